@@ -9,15 +9,15 @@ from collections.abc import AsyncIterator
 from .core.access import require_safe_bind
 from .core.access.open_intake import open_intake_warnings
 from .core.access.open_reading import open_reading_warnings
-from .server.composition import build, running
+from .server.composition import build_commander, open_worker
 from .server.operating.logs import configure_logs
 from .server.operating.startup import read_server_settings, switch_off_broken_parts
 from .server.process import allow_many_connections
-from .web.api import prepare_routes, shortcut_of
-from .web.ui.app import app_of, sockets_of
-from .web.ui.hosting.app import with_reflex_addresses
+from .web.api import create_alert_shortcut, prepare_routes
+from .web.ui.app import create_live_sockets, create_reflex_app
+from .web.ui.hosting.app import apply_reflex_addresses
 from .web.ui.recordings import Recordings
-from .web.ui.serving import serving
+from .web.ui.serving import open_page_services
 from .web.views.operations import Operations
 from .web.views.recording.demo_runs import DemoRuns
 from .web.views.recording.folder import RecordingsFolder
@@ -35,15 +35,15 @@ THREAD_SWITCH_SECONDS = 0.001
 allow_many_connections()
 settings, invalid = read_server_settings()
 configure_logs(settings)
-settings = switch_off_broken_parts(with_reflex_addresses(settings), invalid)
-commander = build(settings, summarises=True)
-app = app_of(commander.api, settings, shortcut_of(commander.api).before)
+settings = switch_off_broken_parts(apply_reflex_addresses(settings), invalid)
+commander = build_commander(settings, summarises=True)
+app = create_reflex_app(commander.api, settings, create_alert_shortcut(commander.api).before)
 
 
 @contextlib.asynccontextmanager
 async def response() -> AsyncIterator[Operations]:
     """Open the database and run the incident response services until the block ends."""
-    async with running(commander, wait=False):
+    async with open_worker(commander, wait=False):
         yield commander.operations
 
 
@@ -59,7 +59,9 @@ async def services() -> AsyncIterator[None]:
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
     status = load_status_file(settings.status_file)
     prepare_routes(commander.api)
-    async with serving(sockets_of(app), response, recordings, commander.permission, final=(), status_file=status):
+    async with open_page_services(
+        create_live_sockets(app), response, recordings, commander.permission, final=(), status_file=status
+    ):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()
         gc.freeze()

@@ -1,14 +1,14 @@
 """The events with which a model's investigation of a whole incident is recorded."""
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.investigation import (
     Citation,
     Conclusion,
+    ConversationStep,
     ModelInvestigation,
-    Step,
     SuggestedCause,
 )
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
 PRIVATE = "card 4111 was declined"
 """A log line of the service `billing`."""
@@ -17,11 +17,11 @@ HOST = "pay.evil.example"
 MODEL_TEXTS = (PRIVATE, COMMAND, "evil.example")
 CITED = (Citation(quote=PRIVATE, line=PRIVATE, source="log lines of billing", service="billing"),)
 STEPS = (
-    Step(kind="question", title="What is the cause?", text=PRIVATE),
-    Step(kind="tool", title="A runbook or tool is not available", text="It timed out."),
-    Step(kind="tool", title='search_logs {"words": "declined"}', text=PRIVATE),
-    Step(kind="rejected", title=f"Not read: {PRIVATE}", text=PRIVATE),
-    Step(kind="answer", title="The model answered."),
+    ConversationStep(kind="question", title="What is the cause?", text=PRIVATE),
+    ConversationStep(kind="tool", title="A runbook or tool is not available", text="It timed out."),
+    ConversationStep(kind="tool", title='search_logs {"words": "declined"}', text=PRIVATE),
+    ConversationStep(kind="rejected", title=f"Not read: {PRIVATE}", text=PRIVATE),
+    ConversationStep(kind="answer", title="The model answered."),
 )
 
 
@@ -52,7 +52,7 @@ def concluded(*found, confidence="high", number=1, at=None, title="", summary=""
     )
     return ModelInvestigation(
         number=number,
-        started_at=at or utc_now(),
+        started_at=at or get_utc_now(),
         suggestions=causes,
         conclusion=conclusion,
         ended="It answered.",
@@ -73,12 +73,12 @@ async def conclude(database, incident, *found, **how):
     async with database.write() as unit:
         number = 1 + len(await unit.ledger.newest_of(incident, ("model.started",), 100))
         for kind, payload in events_of(concluded(*found, number=number, **how)):
-            await append(unit, incident, kind, "diagnosis", payload)
+            await record_manual_change(unit, incident, kind, "diagnosis", payload)
 
 
 async def diagnose(database, incident, diagnosis):
     async with database.write() as unit:
-        await append(unit, incident, "diagnosis.made", "diagnosis", diagnosis.model_dump(mode="json"))
+        await record_manual_change(unit, incident, "diagnosis.made", "diagnosis", diagnosis.model_dump(mode="json"))
 
 
 def has_model_text(written):

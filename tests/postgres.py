@@ -14,7 +14,7 @@ from urllib.parse import quote
 import psycopg
 import pytest
 
-from incident_commander.core.store import migrate
+from incident_commander.core.store import upgrade_schema
 
 from .running import free_port, wait_until
 from .suites import guard
@@ -56,7 +56,7 @@ class PostgresServer:
         self._make()
         self.start()
         self.execute(f"CREATE DATABASE {TEMPLATE}")
-        migrate(self.url(TEMPLATE))
+        upgrade_schema(self.url(TEMPLATE))
 
     def url(self, database: str) -> str:
         """A database's URL as a person writes it."""

@@ -10,11 +10,11 @@ import incident_commander.demo.replay.counterfactuals
 import incident_commander.fixes.agents.panel
 import incident_commander.server.composition  # noqa: F401
 from incident_commander.diagnosis.root_cause.registry import load_rules
-from incident_commander.server.cli import COMMANDS, command_line
+from incident_commander.server.cli import COMMANDS, build_command_line
 
 from . import forked, shortcuts  # noqa: F401
 
-command_line(name for name in COMMANDS if name not in ("bench", "deploy"))
+build_command_line(name for name in COMMANDS if name not in ("bench", "deploy"))
 load_rules()
 sqlalchemy.orm.configure_mappers()
 gc.freeze()

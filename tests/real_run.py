@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from incident_commander.core.base import JsonObject
 from incident_commander.demo.replay.recording import Recording, load_recording
-from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.progress import ProgressReport
 from incident_commander.web.views.recording.demo_runs import DemoRuns
 
 from .forked import run_command
@@ -24,7 +24,7 @@ SCENARIO, SEED = "memory_leak", 3
 class RealRun:
     """A scenario recorded as for a viewer, and beside it what `scenario run --json` prints."""
 
-    progress: tuple[Progress, ...]
+    progress: tuple[ProgressReport, ...]
     recording: Recording
     printed: JsonObject
 
@@ -42,7 +42,7 @@ def real_run(processes: None, tmp_path_factory: pytest.TempPathFactory) -> RealR
 
 
 def _run(elsewhere: Path) -> RealRun:
-    async def watch() -> list[Progress | Recording]:
+    async def watch() -> list[ProgressReport | Recording]:
         return [each async for each in DemoRuns().run(SCENARIO, SEED)]
 
     *progress, recording = asyncio.run(watch())
@@ -50,7 +50,7 @@ def _run(elsewhere: Path) -> RealRun:
     command = ["scenario", "run", SCENARIO, "--seed", SEED, "--json"]
     by_hand = run_command(command, {"PATH": os.environ["PATH"], "HOME": str(elsewhere)}, elsewhere)
     return RealRun(
-        progress=tuple(each for each in progress if isinstance(each, Progress)),
+        progress=tuple(each for each in progress if isinstance(each, ProgressReport)),
         recording=recording,
         printed=TypeAdapter(JsonObject).validate_json(by_hand.stdout),
     )

@@ -9,29 +9,29 @@ from itertools import count
 from incident_commander.core.alert import SEVERITIES, Alert, Severity
 from incident_commander.core.base import Fingerprint, RunId
 
-from .grouping.events import Context
+from .grouping.events import GroupingContext
 from .grouping.placement import AlertOutcome
 
 
 @dataclass(slots=True, eq=False)
-class Request:
+class BacklogRequest:
     """The alerts of one request.
 
     `outcomes` maps the position of each stored alert to its result.
     """
 
     alerts: Sequence[Alert]
-    contexts: Mapping[RunId | None, Context]
+    contexts: Mapping[RunId | None, GroupingContext]
     done: asyncio.Future[None]
     outcomes: dict[int, AlertOutcome] = field(default_factory=dict)
 
 
 @dataclass(slots=True, eq=False)
-class Delivery:
+class QueuedAlert:
     """One alert of a request. `arrival` is its sequence number across all requests."""
 
     alert: Alert
-    request: Request
+    request: BacklogRequest
     position: int
     arrival: int
     taken: bool = False
@@ -52,30 +52,30 @@ class Backlog:
     """
 
     def __init__(self) -> None:
-        self._lanes: dict[Severity, deque[deque[Delivery]]] = {severity: deque() for severity in SEVERITIES}
-        self._by_fingerprint: dict[Fingerprint, deque[Delivery]] = {}
+        self._lanes: dict[Severity, deque[deque[QueuedAlert]]] = {severity: deque() for severity in SEVERITIES}
+        self._by_fingerprint: dict[Fingerprint, deque[QueuedAlert]] = {}
         self._arrivals = count()
         self._waiting = 0
 
     def __len__(self) -> int:
         return self._waiting
 
-    def add(self, request: Request) -> None:
-        by_severity: dict[Severity, deque[Delivery]] = {}
+    def add(self, request: BacklogRequest) -> None:
+        by_severity: dict[Severity, deque[QueuedAlert]] = {}
         for position, alert in enumerate(request.alerts):
-            delivery = Delivery(alert, request, position, next(self._arrivals))
+            delivery = QueuedAlert(alert, request, position, next(self._arrivals))
             by_severity.setdefault(alert.severity, deque()).append(delivery)
             self._by_fingerprint.setdefault(alert.fingerprint, deque()).append(delivery)
         for severity, deliveries in by_severity.items():
             self._lanes[severity].append(deliveries)
         self._waiting += len(request.alerts)
 
-    def take(self, most: int) -> list[Delivery]:
+    def take(self, most: int) -> list[QueuedAlert]:
         """Remove up to `most` alerts from the queue, and return them in order of arrival.
 
         Alerts are dropped if their request has failed or their sender has disconnected.
         """
-        taken: list[Delivery] = []
+        taken: list[QueuedAlert] = []
         for lane in self._lanes.values():
             while lane and len(taken) < most:
                 deliveries = lane.popleft()
@@ -90,7 +90,7 @@ class Backlog:
                     lane.append(deliveries)
         return sorted(taken, key=lambda delivery: delivery.arrival)
 
-    def _take_oldest(self, fingerprint: Fingerprint) -> Delivery:
+    def _take_oldest(self, fingerprint: Fingerprint) -> QueuedAlert:
         same = self._by_fingerprint[fingerprint]
         oldest = same.popleft()
         if not same:

@@ -14,7 +14,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 
 
-def declared_alert(
+def build_declared_alert(
     title: str, service: str, severity: Severity, description: str, by: str, now: datetime, *, is_limited: bool = False
 ) -> Alert:
     """Return the alert for a declaration. It fires until a person resolves or closes its incident.

@@ -10,14 +10,14 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.store import StoredAlert, Unit
 from incident_commander.core.texts import wording as text
 
-from .grouping.closing import resolving_senders, will_be_resolved
-from .grouping.events import Context
-from .grouping.placement import Placement
+from .grouping.closing import find_resolving_senders, will_be_resolved
+from .grouping.events import GroupingContext
+from .grouping.placement import AlertPlacement
 from .grouping.regrouping import split_left_over
-from .senders import resolving_sender_of
+from .senders import identify_resolving_sender
 
 
-def with_expiry(alert: Alert, default: timedelta | None) -> Alert:
+def add_expiry(alert: Alert, default: timedelta | None) -> Alert:
     """Return the alert with `expires_at` set, if the alert should expire when it is not sent again.
 
     Args:
@@ -33,14 +33,16 @@ def with_expiry(alert: Alert, default: timedelta | None) -> Alert:
     return alert
 
 
-async def expire_alerts(unit: Unit, live: Context, due: Sequence[StoredAlert], default: timedelta | None) -> None:
+async def expire_alerts(
+    unit: Unit, live: GroupingContext, due: Sequence[StoredAlert], default: timedelta | None
+) -> None:
     """End the alerts whose expiry time has passed.
 
     If an alert's sender is now known to resolve its alerts, remove the expiry instead.
     """
     undeclared = [each for each in due if each.alert.expires_after_seconds is None and each.alert.resolves is None]
-    resolving = await resolving_senders(unit, [each.alert for each in undeclared])
-    placement = Placement(unit, live)
+    resolving = await find_resolving_senders(unit, [each.alert for each in undeclared])
+    placement = AlertPlacement(unit, live)
     await unit.alerts.prefetch(each.alert.fingerprint for each in due)
     for stored in due:
         alert = stored.alert
@@ -48,13 +50,13 @@ async def expire_alerts(unit: Unit, live: Context, due: Sequence[StoredAlert], d
             stays = any(each.status == "firing" and each.source != alert.source for each in stored.doors)
             why = "its sender set this as the time after which it expires"
         else:
-            has_resolved = alert.resolves is None and resolving_sender_of(alert) in resolving
+            has_resolved = alert.resolves is None and identify_resolving_sender(alert) in resolving
             stays = not default or has_resolved or will_be_resolved(stored)
             why = "its sender has never resolved an alert. IC_ALERT_EXPIRY_HOURS sets this time"
         if stays or alert.expires_at is None:
             await unit.alerts.save(alert.updated({"expires_at": None}), stored.incident_id, stored.doors)
             continue
-        lasted = text.duration((alert.expires_at - alert.received_at).total_seconds())
+        lasted = text.format_duration((alert.expires_at - alert.received_at).total_seconds())
         ended = StoredAlert(alert.updated({"ends_at": live.now}), stored.incident_id, stored.doors)
         await placement.end(ended, f"The alert was not sent again for {lasted}, and {why}.", "never_resolved")
     await split_left_over(unit, live, {each.incident_id for each in due if each.incident_id})

@@ -13,14 +13,14 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import RunId
 from incident_commander.core.store import Database, Unit, is_unavailable
 
-from .backlog import Backlog, Delivery, Request
-from .grouping.events import Context
+from .backlog import Backlog, BacklogRequest, QueuedAlert
+from .grouping.events import GroupingContext
 from .grouping.matching import RuleMatches
-from .grouping.placement import AlertOutcome, Placement
+from .grouping.placement import AlertOutcome, AlertPlacement
 from .grouping.regrouping import split_left_over
-from .grouping.relations import Subject
+from .grouping.relations import GroupingSubject
 
-ALERTS_PER_TRANSACTION = 200
+MAX_ALERTS_PER_TRANSACTION = 200
 """The maximum batch size.
 
 Larger batches would delay critical alerts and notifications, and smaller batches would need more commits.
@@ -34,11 +34,11 @@ its time committing.
 STRETCH_SECONDS = 0.01
 """How long alert processing runs before it yields to other tasks on the event loop."""
 
-TRANSACTIONS_IN_A_ROW, LONGEST_PAUSE_SECONDS = 100, 1.0
+TRANSACTIONS_IN_A_ROW, MAX_IDLE_SECONDS = 100, 1.0
 """The limits on the read cache that consecutive transactions share.
 
 To limit its size, the cache is dropped after `TRANSACTIONS_IN_A_ROW` transactions. It is also dropped after it has been
-idle for `LONGEST_PAUSE_SECONDS`.
+idle for `MAX_IDLE_SECONDS`.
 """
 
 STORM_ALERTS, STORM_SECONDS = 200, 5.0
@@ -77,7 +77,9 @@ class GroupCommit:
     def _has_written(self, alerts: int, seconds: float) -> bool:
         return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
 
-    async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[AlertOutcome, ...]:
+    async def take(
+        self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, GroupingContext]
+    ) -> tuple[AlertOutcome, ...]:
         """Store alerts and group them into incidents, and return their outcomes once they are committed.
 
         An alert that cannot be stored has the outcome `failed`, which does not affect the other alerts.
@@ -87,7 +89,7 @@ class GroupCommit:
         """
         if not alerts:
             return ()
-        request = Request(alerts, contexts, asyncio.get_running_loop().create_future())
+        request = BacklogRequest(alerts, contexts, asyncio.get_running_loop().create_future())
         self._backlog.add(request)
         if self._writer is None:
             self._writer = asyncio.create_task(self._write_all(), name="group commit")
@@ -97,14 +99,14 @@ class GroupCommit:
     async def _write_all(self) -> None:
         if self._forgetting is not None:
             self._forgetting.cancel()
-        batch: list[Delivery] = []
+        batch: list[QueuedAlert] = []
         try:
             while self._backlog:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
                 self._written.extend([time.monotonic()] * len(batch))
                 has_several_senders = self._backlog or len({delivery.request for delivery in batch}) > 1
-                if has_several_senders and len(self._backlog) < ALERTS_PER_TRANSACTION:
+                if has_several_senders and len(self._backlog) < MAX_ALERTS_PER_TRANSACTION:
                     await asyncio.sleep(begun + GATHERING_SECONDS - time.monotonic())
         except BaseException:
             for delivery in (*batch, *self._backlog.take(len(self._backlog))):
@@ -112,13 +114,13 @@ class GroupCommit:
             raise
         finally:
             self._writer = None
-            self._forgetting = asyncio.get_running_loop().call_later(LONGEST_PAUSE_SECONDS, self._forget)
+            self._forgetting = asyncio.get_running_loop().call_later(MAX_IDLE_SECONDS, self._forget)
 
     def _forget(self) -> None:
         self._previous = None
         self._matches.clear()
 
-    async def _write(self, batch: list[Delivery]) -> None:
+    async def _write(self, batch: list[QueuedAlert]) -> None:
         """Write a batch in one transaction.
 
         If an alert makes the transaction fail, bisect the batch to isolate that alert.
@@ -143,11 +145,11 @@ class GroupCommit:
             for delivery, outcome in zip(batch, outcomes, strict=True):
                 delivery.settle(outcome)
 
-    def _fill(self, batch: list[Delivery]) -> None:
+    def _fill(self, batch: list[QueuedAlert]) -> None:
         if not batch:
-            batch += self._backlog.take(ALERTS_PER_TRANSACTION)
+            batch += self._backlog.take(MAX_ALERTS_PER_TRANSACTION)
 
-    async def _recover(self, batch: list[Delivery], error: Exception) -> None:
+    async def _recover(self, batch: list[QueuedAlert], error: Exception) -> None:
         if is_unavailable(error):
             for delivery in batch:
                 if not delivery.request.done.done():
@@ -156,21 +158,21 @@ class GroupCommit:
             await self._write(batch[: len(batch) // 2])
             await self._write(batch[len(batch) // 2 :])
         elif batch:
-            batch[0].settle(_failed(batch[0].alert, error))
+            batch[0].settle(_build_failed_outcome(batch[0].alert, error))
 
 
 async def _place(
-    unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]
+    unit: Unit, batch: Sequence[QueuedAlert], matches: Mapping[RunId | None, RuleMatches]
 ) -> list[AlertOutcome]:
     stretch = _Stretch()
-    placements: dict[RunId | None, Placement] = {}
-    read: list[tuple[Placement, Subject]] = []
+    placements: dict[RunId | None, AlertPlacement] = {}
+    read: list[tuple[AlertPlacement, GroupingSubject]] = []
     for delivery in batch:
         run = delivery.alert.practice_run
         if run not in placements:
             # By an earlier request's time, the end of a resolved alert might still be in the future.
             contexts = (each.request.contexts[run] for each in batch if run in each.request.contexts)
-            placements[run] = Placement(unit, max(contexts, key=lambda context: context.now), matches[run])
+            placements[run] = AlertPlacement(unit, max(contexts, key=lambda context: context.now), matches[run])
         read.append((placements[run], placements[run].read(delivery.alert)))
         await stretch.pause_if_long()
     for placement in placements.values():
@@ -182,7 +184,7 @@ async def _place(
     return outcomes
 
 
-async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[AlertOutcome]) -> bool:
+async def _split_left_over(unit: Unit, batch: Sequence[QueuedAlert], outcomes: Sequence[AlertOutcome]) -> bool:
     """Move old alerts out of a manually merged incident into a separate one, if no other alerts are still firing.
 
     This runs in the transaction that resolves the other alerts, so that nobody is notified of the intermediate state.
@@ -204,7 +206,7 @@ class _Stretch:
             self._began = time.monotonic()
 
 
-def _failed(alert: Alert, error: Exception) -> AlertOutcome:
+def _build_failed_outcome(alert: Alert, error: Exception) -> AlertOutcome:
     _log.error("alert=<%s> | it could not be stored", alert.fingerprint, exc_info=error)
     reason = f"it could not be stored ({type(error).__name__}); the server's log has the details"
     return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="failed", reason=reason)

@@ -20,9 +20,9 @@ from incident_commander.core.files.toml import load_toml
 from incident_commander.core.store import Heartbeat, Unit
 
 from .opsgenie.alerts import SOURCE as OPSGENIE
-from .opsgenie.definitions import definition_of, missed_alert
-from .parsing.labels import fingerprint
-from .words.severity import severity_words
+from .opsgenie.definitions import build_missed_ping_alert, read_heartbeat_definition
+from .parsing.labels import compute_fingerprint
+from .words.severity import load_severity_words
 
 REGULAR_AFTER = 3
 """The number of times that a heartbeat must be received before its absence is reported."""
@@ -60,7 +60,7 @@ def heartbeat_reading() -> HeartbeatReading:
     return load_toml(_FILE, HeartbeatReading)
 
 
-def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
+def classify_control_alert(alert: Alert) -> Literal["heartbeat", "silent"] | None:
     """Classify an alert as a `heartbeat` or as a `silent` alert, neither of which opens an incident.
 
     Return None for an ordinary alert.
@@ -71,7 +71,7 @@ def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
     said = " ".join(alert.annotations.values()) if len(alert.annotations) < 10 else ""
     if _any(reading.names, alert.name, whole=True) or _any(reading.texts, said) or _is_constant(alert.generator_url):
         return "heartbeat"
-    stating = severity_words().labels
+    stating = load_severity_words().labels
     severities = {text.strip().lower() for name, text in alert.labels.items() if name.lower() in stating}
     if _any(reading.silent_names, alert.name, whole=True) or not severities.isdisjoint(reading.silent_severities):
         return "silent"
@@ -98,11 +98,11 @@ async def take_heartbeat(unit: Unit, alert: Alert, now: datetime) -> Alert | Non
     known = await unit.heartbeats.find(alert.fingerprint)
     if alert.status != "firing":
         regular = known is not None and not known.missing and is_regular(known)
-        return await report_stopped(unit, known, now) if known and regular else None
+        return await record_stopped_heartbeat(unit, known, now) if known and regular else None
     if known is None or known.missing:
         await unit.heartbeats.save(Heartbeat(alert, 1, now, now, timedelta(), missing=False))
         over = {"status": "resolved", "ends_at": now}
-        return None if known is None else _stopped(known, now).model_copy(update=over)
+        return None if known is None else _build_stopped_alert(known, now).model_copy(update=over)
     pause = max(known.longest_pause, now - known.last_at)
     await unit.heartbeats.save(
         replace(known, alert=alert, received=known.received + 1, last_at=now, longest_pause=pause)
@@ -110,15 +110,19 @@ async def take_heartbeat(unit: Unit, alert: Alert, now: datetime) -> Alert | Non
     return None
 
 
-async def stopped_heartbeats(unit: Unit, now: datetime) -> list[Heartbeat]:
+async def find_stopped_heartbeats(unit: Unit, now: datetime) -> list[Heartbeat]:
     """Return the heartbeats that are overdue and have not been reported yet."""
     return [heartbeat for heartbeat in await unit.heartbeats.expected() if _is_overdue(heartbeat, now)]
 
 
-async def report_stopped(unit: Unit, heartbeat: Heartbeat, now: datetime) -> Alert:
+async def record_stopped_heartbeat(unit: Unit, heartbeat: Heartbeat, now: datetime) -> Alert:
     """Record that a heartbeat has stopped, and return the alert about it."""
     await unit.heartbeats.save(replace(heartbeat, missing=True))
-    return missed_alert(heartbeat, now) if definition_of(heartbeat) else _stopped(heartbeat, now)
+    return (
+        build_missed_ping_alert(heartbeat, now)
+        if read_heartbeat_definition(heartbeat)
+        else _build_stopped_alert(heartbeat, now)
+    )
 
 
 def is_regular(heartbeat: Heartbeat) -> bool:
@@ -128,22 +132,22 @@ def is_regular(heartbeat: Heartbeat) -> bool:
 
 def _is_overdue(heartbeat: Heartbeat, now: datetime) -> bool:
     silence, usual = now - heartbeat.last_at, 1.5 * heartbeat.longest_pause + SURE_AFTER
-    definition = definition_of(heartbeat)
+    definition = read_heartbeat_definition(heartbeat)
     if definition is None:
         return is_regular(heartbeat) and silence > usual
     learned = usual if is_regular(heartbeat) else max(usual, FIRST_WAIT)
     return definition.enabled and silence > (definition.period + GRACE if definition.period else learned)
 
 
-def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:
+def _build_stopped_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
     """Create the alert for a heartbeat that has stopped. `Placement.place` masks it."""
     alert = heartbeat.alert.as_sent
-    labels = {name: text for name, text in alert.labels.items() if name not in severity_words().labels}
+    labels = {name: text for name, text in alert.labels.items() if name not in load_severity_words().labels}
     labels |= {"alertname": f"{alert.name} stopped"}
     summary = f"The heartbeat alert {alert.name} was last received at {heartbeat.last_at:%H:%M} UTC"
     return alert.model_copy(
         update={
-            "fingerprint": fingerprint(labels),
+            "fingerprint": compute_fingerprint(labels),
             "name": labels["alertname"],
             "severity": "high",
             "status": "firing",

@@ -27,12 +27,12 @@ from incident_commander.core.ports import (
 from incident_commander.core.store import Database, StoredAlert, Unit
 from incident_commander.core.telemetry import Topology
 
-from .expiry import with_expiry
+from .expiry import add_expiry
 from .group_commit import GroupCommit
-from .grouping.events import Context
-from .grouping.placement import AlertOutcome, Placement, firing_alert
+from .grouping.events import GroupingContext
+from .grouping.placement import AlertOutcome, AlertPlacement, find_firing_alert
 from .grouping.regrouping import split_left_over
-from .grouping.upkeep import report_stopped_heartbeats, tidy_ties
+from .grouping.upkeep import report_stopped_heartbeats, tidy_grouping_keys
 
 MAX_WAITING = 20_000
 """The maximum number of alerts that are processed at once. Further requests are rejected, so that senders retry instead
@@ -42,10 +42,10 @@ of timing out.
 RESERVED_FOR_SEVERE = 2_000
 """The extra capacity above `MAX_WAITING` that is reserved for requests with a critical or high alert."""
 
-EXPIRED_PER_TRANSACTION = 200
+MAX_EXPIRED_PER_TRANSACTION = 200
 """The maximum number of alerts to expire in one transaction. After an alert storm, many are due at the same time."""
 
-SHARE_OF_TIME = 0.05
+MAX_EXPIRY_TIME_SHARE = 0.05
 """The maximum fraction of time that is spent checking for expired alerts after an alert storm."""
 
 TIDY_TIES_SECONDS = 300.0
@@ -78,7 +78,7 @@ class Overloaded(Exception):
     retry_after_seconds = 5
 
 
-class Acceptance(Value):
+class IntakeResult(Value):
     """The outcomes of a request's alerts, in the order of the request. All alerts that did not fail are committed."""
 
     outcomes: tuple[AlertOutcome, ...] = ()
@@ -130,7 +130,7 @@ class Intake:
         """Whether alerts are arriving so fast that receiving them competes with the server's other work."""
         return self._commits.in_storm
 
-    async def accept(self, alerts: Sequence[Alert]) -> Acceptance:
+    async def accept(self, alerts: Sequence[Alert]) -> IntakeResult:
         """Store alerts. Each alert opens, joins or updates an incident, or is marked as resolved.
 
         Raises:
@@ -161,7 +161,7 @@ class Intake:
         return tuple(new)
 
     @asynccontextmanager
-    async def transaction(self, run: RunId | None = None) -> AsyncIterator[tuple[Unit, Context]]:
+    async def transaction(self, run: RunId | None = None) -> AsyncIterator[tuple[Unit, GroupingContext]]:
         """Open a write transaction for a sender's request, and yield it together with the current context.
 
         Raises:
@@ -172,7 +172,7 @@ class Intake:
             async with self._database.write() as unit:
                 yield unit, context
 
-    async def live_context(self) -> Context:
+    async def live_context(self) -> GroupingContext:
         """Return the current context of the live environment, which is needed to regroup alerts manually."""
         return await self._context(None)
 
@@ -187,13 +187,13 @@ class Intake:
         """
         with self._in_work():
             async with self._database.read() as unit:
-                firing = await firing_alert(unit, fingerprint)
+                firing = await find_firing_alert(unit, fingerprint)
                 run = await _run_of(unit, firing.incident_id) if firing is not None else None
             if firing is None:
                 return None
             context = await self._context(run, with_topology=False)
             async with self._database.write() as unit:
-                return await Placement(unit, context).acknowledge(fingerprint, source)
+                return await AlertPlacement(unit, context).acknowledge(fingerprint, source)
 
     async def expire(self) -> None:
         """Mark firing alerts as expired if they were not sent again before their `ends_at`, measured on their
@@ -204,7 +204,7 @@ class Intake:
         began = time.monotonic()
         live = await self._context(None, with_topology=False)
         if began >= self._tidy_again_at:
-            await tidy_ties(self._database, live)
+            await tidy_grouping_keys(self._database, live)
             self._tidy_again_at = began + TIDY_TIES_SECONDS
         for incident_id in await report_stopped_heartbeats(self._database, live):
             await self._tell(incident_id)
@@ -213,8 +213,8 @@ class Intake:
             runs = {incident: await _run_of(unit, incident) for incident in {stored.incident_id for stored in ending}}
         contexts = {run: await self._context(run, with_topology=False) for run in set(runs.values())}
         due = [stored for stored in ending if _is_past_end(stored, contexts[runs[stored.incident_id]].now)]
-        for start in range(0, len(due), EXPIRED_PER_TRANSACTION):
-            batch, expired = due[start : start + EXPIRED_PER_TRANSACTION], list[IncidentId | None]()
+        for start in range(0, len(due), MAX_EXPIRED_PER_TRANSACTION):
+            batch, expired = due[start : start + MAX_EXPIRED_PER_TRANSACTION], list[IncidentId | None]()
             async with self._database.write() as unit:
                 await unit.alerts.prefetch(seen.alert.fingerprint for seen in batch)
                 for seen in batch:
@@ -222,12 +222,12 @@ class Intake:
                     for stored in await unit.alerts.by_fingerprint(seen.alert.fingerprint):
                         # It may have been sent again between the two transactions.
                         if stored.incident_id == seen.incident_id and _is_past_end(stored, context.now):
-                            await Placement(unit, context).expire(stored)
+                            await AlertPlacement(unit, context).expire(stored)
                             expired.append(stored.incident_id)
                 await split_left_over(unit, live, {each for each in expired if each})
-        if len(due) > EXPIRED_PER_TRANSACTION:
+        if len(due) > MAX_EXPIRED_PER_TRANSACTION:
             # Thousands of alerts may stay due while their sender is silent; checking them must not delay new alerts.
-            self._expire_again_at = time.monotonic() + (time.monotonic() - began) / SHARE_OF_TIME
+            self._expire_again_at = time.monotonic() + (time.monotonic() - began) / MAX_EXPIRY_TIME_SHARE
 
     @contextmanager
     def _in_work(self, alerts: int = 1, *, severe: bool = False) -> Iterator[None]:
@@ -239,10 +239,10 @@ class Intake:
         finally:
             self._waiting -= alerts
 
-    async def _accept(self, sent: Sequence[Alert]) -> Acceptance:
-        alerts = [with_expiry(self._named(alert), self.expiry) for alert in sent]
+    async def _accept(self, sent: Sequence[Alert]) -> IntakeResult:
+        alerts = [add_expiry(self._named(alert), self.expiry) for alert in sent]
         contexts = {run: await self._context(run) for run in {alert.practice_run for alert in alerts}}
-        acceptance = Acceptance(outcomes=await self._commits.take(alerts, contexts))
+        acceptance = IntakeResult(outcomes=await self._commits.take(alerts, contexts))
         for incident_id in acceptance.opened:
             await self._tell(incident_id)
         return acceptance
@@ -260,7 +260,7 @@ class Intake:
         except Exception:  # noqa: BLE001 - the alert is durable, so its sender must not get an error and repeat it
             _log.exception("incident=<%s> | the response to a new incident could not be started", incident_id)
 
-    async def _context(self, run: RunId | None, *, with_topology: bool = True) -> "Context":
+    async def _context(self, run: RunId | None, *, with_topology: bool = True) -> "GroupingContext":
         note = ""
         try:
             environment = await self._environments.environment(run)
@@ -274,7 +274,9 @@ class Intake:
                 read = self._topologies[run] = await _topology(environment)
             topology, missing = read
             note = " ".join(part for part in (note, missing) if part)
-        return Context(run, environment.traits, environment.clock, await environment.clock.now(), topology, note)
+        return GroupingContext(
+            run, environment.traits, environment.clock, await environment.clock.now(), topology, note
+        )
 
 
 def _is_past_end(stored: StoredAlert, now: datetime) -> bool:

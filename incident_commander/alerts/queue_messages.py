@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from pydantic import JsonValue
 
 from .parsing.bad_alert import BadAlert, Parsed
-from .parsing.other_formats import wrong_endpoint
+from .parsing.other_formats import build_wrong_endpoint_error
 from .sources.cloudwatch import Origin, read_alarm_messages
 from .sources.eventbridge import is_taken, parse_eventbridge
 from .sources.sns import parse_sns
@@ -27,7 +27,7 @@ class BadQueue(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Queue:
+class SqsQueue:
     """An SQS queue, identified by its URL.
 
     Attributes:
@@ -45,8 +45,8 @@ class Queue:
         return f"SQS {self.name}"
 
     @classmethod
-    def at(cls, url: str) -> "Queue":
-        """Create a `Queue` from its URL.
+    def at(cls, url: str) -> "SqsQueue":
+        """Create a `SqsQueue` from its URL.
 
         Raises:
             BadQueue: The URL is not a valid queue URL.
@@ -63,7 +63,7 @@ class Queue:
 
 
 def parse_queued(
-    body: str, queue: Queue, sent_at: datetime, received_at: datetime, topics: Collection[str] = ()
+    body: str, queue: SqsQueue, sent_at: datetime, received_at: datetime, topics: Collection[str] = ()
 ) -> Parsed:
     """Parse an SQS message.
 
@@ -100,4 +100,4 @@ def parse_queued(
             received_at=received_at,
         )
         return read_alarm_messages(document, origin)
-    raise wrong_endpoint(document, _EXPECTED)
+    raise build_wrong_endpoint_error(document, _EXPECTED)

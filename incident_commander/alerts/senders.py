@@ -6,16 +6,16 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.privacy.redaction import PLACEHOLDER
 
 
-def resolving_sender_of(alert: Alert) -> str:
+def identify_resolving_sender(alert: Alert) -> str:
     """Return the sender that is expected to resolve an alert.
 
     Generic senders without a `source` are distinguished by the alert's name.
     """
-    sender = sender_of(alert)
+    sender = identify_alert_sender(alert)
     return f"{sender}/{alert.name[:200]}" if sender == "generic" else sender[:400]
 
 
-def sender_of(alert: Alert) -> str:
+def identify_alert_sender(alert: Alert) -> str:
     """Return a stable name for the sender of an alert, which consists of the endpoint and the sending host or account.
 
     Prometheus replicas in a high-availability setup count as one sender if they share an address.

@@ -15,13 +15,13 @@ from typing import Literal
 
 from pydantic import Field
 
-from incident_commander.core.aws.sdk import Aws, AwsError, Denied, Limits, Pascal
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError, Denied, Pascal
 
 from .intake import Intake
 from .parsing.bad_alert import BadAlert
-from .queue_messages import Queue, parse_queued
+from .queue_messages import SqsQueue, parse_queued
 
-LIMITS = Limits(connect_seconds=5.0, read_seconds=20.0, reads=3, threads=12)
+LIMITS = AwsCallLimits(connect_seconds=5.0, read_seconds=20.0, reads=3, threads=12)
 """The limits of the AWS client. The read timeout must be longer than the wait time of a receive call.
 """
 WAIT_SECONDS = 5
@@ -36,7 +36,7 @@ WORK_SECONDS = 900.0
 """How long processing is retried before a message is returned to the queue. The time is long because a database outage
 can last a while, and each return brings the message closer to the dead-letter queue.
 """
-AT_ONCE = 10
+MAX_CONCURRENT_MESSAGES = 10
 """The maximum number of messages that are processed at once. Further messages stay in the queue."""
 DROPPED_AFTER = 5
 """The number of delivery attempts after which an unreadable message is dropped, if there is no dead-letter queue."""
@@ -44,8 +44,8 @@ DROPPED_AFTER = 5
 ReportRefusal = Callable[[str, str, str, str], None]
 """A function that takes the queue, the sender, the problem and the remedy, like `LostAlerts.report`."""
 
-_FIRST_PAUSE, _LONGEST_PAUSE = 1.0, 30.0
-_AGAIN_SECONDS, _LONGEST_AGAIN_SECONDS = 10, 300
+_FIRST_PAUSE, _MAX_PAUSE_SECONDS = 1.0, 30.0
+_AGAIN_SECONDS, _MAX_REDELIVERY_SECONDS = 10, 300
 _log = logging.getLogger(__name__)
 
 
@@ -63,7 +63,7 @@ class _Told(Pascal):
     sent_timestamp: int = Field(default=0, ge=0, le=253_402_300_799_000)
 
 
-class Message(Pascal):
+class SqsMessage(Pascal):
     """A received message."""
 
     message_id: str
@@ -82,7 +82,7 @@ class Message(Pascal):
         return datetime.fromtimestamp(self.attributes.sent_timestamp / 1000, UTC)
 
 
-async def look_at(queue: Queue, aws: Aws) -> tuple[QueueState, bool]:
+async def check_queue_health(queue: SqsQueue, aws: Aws) -> tuple[QueueState, bool]:
     """Return the health of a queue, and whether it has a dead-letter queue.
 
     Raises:
@@ -116,7 +116,7 @@ class SqsConsumer:
 
     def __init__(
         self,
-        queue: Queue,
+        queue: SqsQueue,
         intake: Intake,
         aws: Aws,
         topics: Collection[str] = (),
@@ -136,7 +136,7 @@ class SqsConsumer:
         self._pause_seconds = pause_seconds
         self.report_refusal: ReportRefusal | None = None
         self._has_dead_letters: bool | None = None
-        self._places = asyncio.Semaphore(AT_ONCE)
+        self._places = asyncio.Semaphore(MAX_CONCURRENT_MESSAGES)
         self._state = QueueState(self._queue.title, "ok", "not asked yet")
 
     @property
@@ -158,7 +158,7 @@ class SqsConsumer:
                     self._note("down", str(error))
                     _log.warning("queue=<%s>, error=<%s> | the queue cannot be read", self._queue.url, error)
                     await asyncio.sleep(pause)
-                    pause = min(2 * pause, _LONGEST_PAUSE)
+                    pause = min(2 * pause, _MAX_PAUSE_SECONDS)
                     continue
                 pause = self._pause_seconds
                 self._free(taken - len(messages))
@@ -171,7 +171,7 @@ class SqsConsumer:
         The consumer may be able to receive messages even if it lacks the permission for this check.
         """
         try:
-            state, has_dead_letters = await look_at(self._queue, self._aws)
+            state, has_dead_letters = await check_queue_health(self._queue, self._aws)
         except Denied as error:
             self._note("degraded", str(error))
             return True  # so that no message is dropped by mistake
@@ -190,7 +190,7 @@ class SqsConsumer:
         for _ in range(places):
             self._places.release()
 
-    async def _receive(self, most: int) -> tuple[Message, ...]:
+    async def _receive(self, most: int) -> tuple[SqsMessage, ...]:
         asked = {
             "QueueUrl": self._queue.url,
             "MaxNumberOfMessages": most,
@@ -200,7 +200,7 @@ class SqsConsumer:
         }
         return (await self._aws.read(_Received, "sqs", "ReceiveMessage", asked)).messages[:most]
 
-    async def _work(self, message: Message) -> None:
+    async def _work(self, message: SqsMessage) -> None:
         """Process a message while it is hidden from other consumers, then delete it or return it to the queue."""
         try:
             async with self._hidden(message):
@@ -209,14 +209,14 @@ class SqsConsumer:
                 if done:
                     await self._call("DeleteMessage", message)
                 else:
-                    again_in = min(_AGAIN_SECONDS * 2 ** min(message.receives - 1, 5), _LONGEST_AGAIN_SECONDS)
+                    again_in = min(_AGAIN_SECONDS * 2 ** min(message.receives - 1, 5), _MAX_REDELIVERY_SECONDS)
                     await self._call("ChangeMessageVisibility", message, VisibilityTimeout=again_in)
             except AwsError as error:  # it is received again, and recognised
                 _log.warning("queue=<%s>, error=<%s> | a message stays in the queue", self._queue.url, error)
         finally:
             self._free(1)
 
-    async def _taken(self, message: Message) -> bool:
+    async def _taken(self, message: SqsMessage) -> bool:
         """Process a message and return whether it can be deleted.
 
         Internal failures are retried for up to `work_seconds`.
@@ -244,9 +244,9 @@ class SqsConsumer:
                 self._note("ok", "the last message was processed")
                 return True
             await asyncio.sleep(pause)
-            pause = min(2 * pause, _LONGEST_PAUSE)
+            pause = min(2 * pause, _MAX_PAUSE_SECONDS)
 
-    def _unreadable(self, message: Message, error: BadAlert) -> bool:
+    def _unreadable(self, message: SqsMessage, error: BadAlert) -> bool:
         """Return whether to drop an unreadable message.
 
         It is dropped after `DROPPED_AFTER` attempts if there is no dead-letter queue.
@@ -265,7 +265,7 @@ class SqsConsumer:
             self.report_refusal(self._queue.title, "the queue", f"{bad.field}: {bad.problem}", bad.remedy)
 
     @contextlib.asynccontextmanager
-    async def _hidden(self, message: Message) -> AsyncIterator[None]:
+    async def _hidden(self, message: SqsMessage) -> AsyncIterator[None]:
         """Hide a message from other consumers until the `with` block exits."""
 
         async def extend() -> None:
@@ -281,7 +281,7 @@ class SqsConsumer:
             extending.cancel()
             await asyncio.gather(extending, return_exceptions=True)
 
-    async def _call(self, operation: str, message: Message, **more: object) -> None:
+    async def _call(self, operation: str, message: SqsMessage, **more: object) -> None:
         asked = {"QueueUrl": self._queue.url, "ReceiptHandle": message.receipt_handle, **more}
         await self._aws.read(_Nothing, "sqs", operation, asked)
 
@@ -292,7 +292,7 @@ class SqsConsumer:
 class SqsConsumers:
     """Runs one consumer for each configured SQS queue."""
 
-    def __init__(self, ways: Sequence[tuple[Queue, Aws]], intake: Intake, topics: Collection[str] = ()) -> None:
+    def __init__(self, ways: Sequence[tuple[SqsQueue, Aws]], intake: Intake, topics: Collection[str] = ()) -> None:
         self._ways = ways
         self._consumers = [SqsConsumer(queue, intake, aws, topics) for queue, aws in ways]
 
@@ -316,7 +316,7 @@ class SqsConsumers:
 
 
 class _Received(Pascal):
-    messages: tuple[Message, ...] = Field(default=())
+    messages: tuple[SqsMessage, ...] = Field(default=())
 
 
 class _Attributes(Pascal):

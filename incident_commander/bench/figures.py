@@ -15,7 +15,7 @@ Aggregate = Literal["value", "median", "p50", "p95", "p99"]
 LAG_PERIOD_SECONDS = 0.005
 
 
-class Figure(Value):
+class BenchmarkFigure(Value):
     """One measured figure.
 
     Attributes:
@@ -38,20 +38,20 @@ class Figure(Value):
         return None if self.measured is None or self.limit is None else self.measured <= self.limit
 
 
-def figure(
+def build_figure(
     name: str,
     aggregate: Aggregate,
     samples: Sequence[float],
     unit: str,
     limit: float | None = None,
     detail: str = "",
-) -> Figure:
+) -> BenchmarkFigure:
     """Summarise samples, given in `unit`, as one figure. Without samples, the figure has no value."""
     measured: float | None = None
     if samples:
         quantile = {"value": 0.5, "median": 0.5, "p50": 0.5, "p95": 0.95, "p99": 0.99}[aggregate]
         measured = float(np.quantile(samples, quantile))
-    return Figure(
+    return BenchmarkFigure(
         name=name, aggregate=aggregate, measured=measured, unit=unit, limit=limit, samples=len(samples), detail=detail
     )
 
@@ -64,10 +64,10 @@ async def sample_lag(lags: list[float]) -> None:
         lags.append((time.perf_counter() - asked - LAG_PERIOD_SECONDS) * 1000)
 
 
-def figures_table(figures: Sequence[Figure]) -> str:
+def format_figures(figures: Sequence[BenchmarkFigure]) -> str:
     """Format figures as an aligned table, one per line."""
     verdicts = {True: "kept", False: "MISSED", None: ""}
-    return table(
+    return format_text_table(
         ("figure", "", "measured", "limit", "", "samples", "detail"),
         [
             (
@@ -84,7 +84,7 @@ def figures_table(figures: Sequence[Figure]) -> str:
     )
 
 
-def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+def format_text_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     """Format rows as aligned columns of text with an underlined header."""
     widths = [max(len(line[column]) for line in (head, *rows)) for column in range(len(head))]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)) for line in (head, *rows)]
@@ -92,12 +92,12 @@ def table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "\n".join(line.rstrip() for line in lines)
 
 
-def or_dash(value: float | None, form: str) -> str:
+def format_or_dash(value: float | None, form: str) -> str:
     """Format a value with a format specification such as `.0%`. Return `-` if the value is None."""
     return "-" if value is None else format(value, form)
 
 
-def seeds_tried(first_seed: int, seeds: int) -> str:
+def describe_seeds(first_seed: int, seeds: int) -> str:
     """Return a sentence, without final punctuation, that describes which practice runs were evaluated."""
     last_seed = first_seed + seeds - 1
     return f"Seeds {first_seed} to {last_seed} of each scenario of the simulated practice company"

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from .figures import Figure, figures_table
+from .figures import BenchmarkFigure, format_figures
 from .input_files import BadData
 
 Json = Annotated[bool, typer.Option("--json", help="Print the result as JSON.")]
@@ -15,16 +15,16 @@ FirstSeed = Annotated[int, typer.Option(min=0, help="The first seed. Further see
 Runs = Annotated[int, typer.Option(min=1, help="How many times to repeat each measurement that has a limit.")]
 
 
-def print_figures(figures: Sequence[Figure], as_json: bool) -> None:
+def print_figures(figures: Sequence[BenchmarkFigure], as_json: bool) -> None:
     """Print figures as a table or as one JSON object."""
     if as_json:
         typer.echo(json.dumps({"figures": [each.model_dump(mode="json") for each in figures]}, indent=2))
     else:
-        typer.echo(figures_table(figures))
+        typer.echo(format_figures(figures))
 
 
 @contextmanager
-def bad_data_told() -> Iterator[None]:
+def exit_on_bad_data() -> Iterator[None]:
     """Catch BadData, print its message and exit with status 1."""
     try:
         yield

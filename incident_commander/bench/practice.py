@@ -18,7 +18,7 @@ from incident_commander.core.telemetry import Signal, Topology
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.server.composition import Commander, build, running
+from incident_commander.server.composition import Commander, build_commander, open_worker
 
 from .figures import sample_lag
 
@@ -64,7 +64,7 @@ class WatchedRun:
 
 
 @contextlib.asynccontextmanager
-async def practising(
+async def open_practice_services(
     sns: Sns | None = None, without: Collection[Signal] = (), services: Company | None = None
 ) -> AsyncIterator[Commander]:
     """Start the services on a temporary database, with every setting at its default.
@@ -78,13 +78,17 @@ async def practising(
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder:
         defaults = Settings.model_validate({"data_dir": Path(folder), "cache_dir": Path(folder) / "cache"})
-        built = build(defaults, awaited=True, services=services, sns=sns, without=frozenset(without), memory="off")
-        async with running(built) as commander:
+        built = build_commander(
+            defaults, awaited=True, services=services, sns=sns, without=frozenset(without), memory="off"
+        )
+        async with open_worker(built) as commander:
             await commander.analysts.warm()
             yield commander
 
 
-async def watch(commander: Commander, scenarios: Sequence[str], seeds: Iterable[int]) -> AsyncIterator[WatchedRun]:
+async def watch_scenarios(
+    commander: Commander, scenarios: Sequence[str], seeds: Iterable[int]
+) -> AsyncIterator[WatchedRun]:
     """Run each scenario with each seed, one after another.
 
     Raises:
@@ -92,10 +96,10 @@ async def watch(commander: Commander, scenarios: Sequence[str], seeds: Iterable[
     """
     for seed in seeds:
         for scenario in scenarios:
-            yield await watch_one(commander, scenario, seed)
+            yield await watch_scenario(commander, scenario, seed)
 
 
-async def watch_one(commander: Commander, scenario: str, seed: int) -> WatchedRun:
+async def watch_scenario(commander: Commander, scenario: str, seed: int) -> WatchedRun:
     """Run a scenario with one seed until it ends.
 
     Raises:

@@ -28,14 +28,14 @@ class NeverHappened(Exception):
     """A condition was not met in time. The message gives the condition and the last error."""
 
 
-def free_port() -> int:
+def find_free_port() -> int:
     """Return a TCP port of 127.0.0.1 that was free a moment ago."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         return int(probe.getsockname()[1])
 
 
-def processes() -> Iterator[tuple[int, int, int]]:
+def list_running_processes() -> Iterator[tuple[int, int, int]]:
     """Yield the ID of each running process, together with the IDs of its parent and its process group."""
     for entry in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
@@ -128,7 +128,7 @@ class ProcessGroup:
 
     def members(self) -> tuple[int, ...]:
         """Return the IDs of the group's running processes. This reads /proc, so it works only on Linux."""
-        return tuple(sorted(pid for pid, _, group in processes() if group == self.pid))
+        return tuple(sorted(pid for pid, _, group in list_running_processes() if group == self.pid))
 
     def proportional_memory_mib(self) -> float:
         """Return the proportional set size of the process group in MiB.

@@ -6,8 +6,8 @@ from typing import Annotated, Literal
 from pydantic import Field, StringConstraints
 
 from .base import Fingerprint, RunId, ServiceName, UtcDatetime, Value
-from .privacy.redaction import restore, restore_fields
-from .traits import Traits, traits_of
+from .privacy.redaction import restore_fields, restore_redacted_values
+from .traits import Traits, get_environment_traits
 
 AlertStatus = Literal["firing", "resolved", "expired"]
 AlertSource = Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,31}$")]
@@ -121,8 +121,8 @@ class Alert(Value):
         if not (originals := self.originals):
             return self
         fields: dict[str, object] = {
-            "name": restore(self.name, originals),
-            "service": self.service and restore(self.service, originals),
+            "name": restore_redacted_values(self.name, originals),
+            "service": self.service and restore_redacted_values(self.service, originals),
             "labels": restore_fields(self.labels, originals),
             "annotations": restore_fields(self.annotations, originals),
             "originals": {},
@@ -162,7 +162,7 @@ class Alert(Value):
     @property
     def traits(self) -> Traits:
         """The traits of the alert's environment (live or practice), as determined from the alert's labels."""
-        return traits_of(self.practice_run)
+        return get_environment_traits(self.practice_run)
 
     @property
     def wording(self) -> dict[str, str]:

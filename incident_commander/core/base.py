@@ -20,7 +20,7 @@ JsonObject = dict[str, JsonValue]
 _MAX_EXACT_INTEGER = 2**53 - 1
 
 
-def utc_now() -> datetime:
+def get_utc_now() -> datetime:
     """Return the current wall-clock time in UTC."""
     return datetime.now(UTC)
 
@@ -48,7 +48,7 @@ class Value(BaseModel):
 
         Because defaults are omitted, digests and signatures stay valid when a later version adds a field.
         """
-        return canonical_json(self.model_dump(mode="json", exclude_defaults=True))
+        return encode_canonical_json(self.model_dump(mode="json", exclude_defaults=True))
 
     def updated(self, fields: Mapping[str, object]) -> Self:
         """Return a copy with the given fields replaced, without validating them.
@@ -62,14 +62,14 @@ class Value(BaseModel):
         return Digest(hashlib.sha256(self.canonical()).hexdigest())
 
 
-def canonical_json(value: JsonValue) -> bytes:
+def encode_canonical_json(value: JsonValue) -> bytes:
     """Serialise a value as canonical JSON (RFC 8785), so that equal values give the same bytes on every machine.
 
     Raises:
         rfc8785.CanonicalizationError: the value holds NaN, infinity, an integer beyond 2**53 or a lone surrogate.
     """
     try:
-        return to_json(_sorted(value))
+        return to_json(_sort_keys(value))
     except (_NotPlain, PydanticSerializationError):
         return rfc8785.dumps(value)
 
@@ -81,7 +81,7 @@ class _NotPlain(Exception):
     """
 
 
-def _sorted(value: JsonValue) -> JsonValue:
+def _sort_keys(value: JsonValue) -> JsonValue:
     """Return the value with its keys sorted.
 
     With sorted keys, Pydantic produces the same output as the rfc8785 library, but ten times faster.
@@ -90,9 +90,9 @@ def _sorted(value: JsonValue) -> JsonValue:
         if not "".join(value).isascii():
             raise _NotPlain
         # Most values are strings: checking them here saves a call for each.
-        return {key: each if type(each := value[key]) is str else _sorted(each) for key in sorted(value)}
+        return {key: each if type(each := value[key]) is str else _sort_keys(each) for key in sorted(value)}
     if isinstance(value, list):
-        return [_sorted(each) for each in value]
+        return [_sort_keys(each) for each in value]
     if value is None or isinstance(value, str) or (isinstance(value, int) and abs(value) <= _MAX_EXACT_INTEGER):
         return value
     raise _NotPlain

@@ -108,7 +108,7 @@ class HostService(Reported):
     samples: tuple[ServiceSample, ...] = Field(default=(), max_length=MAX_ITEMS)
 
 
-class Endpoint(Reported):
+class ObservedEndpoint(Reported):
     """An address that was seen in some samples. It is in use now if `last_seen` is the report's `sampled_at`."""
 
     service: Name
@@ -119,7 +119,7 @@ class Endpoint(Reported):
     last_seen: UtcDatetime
 
 
-class Listener(Endpoint):
+class Listener(ObservedEndpoint):
     """A port that a service listens on, or used to.
 
     Attributes:
@@ -131,7 +131,7 @@ class Listener(Endpoint):
     clients: tuple[tuple[Name, Count], ...] = Field(default=(), max_length=MAX_ITEMS)
 
 
-class Connection(Endpoint):
+class HostConnection(ObservedEndpoint):
     """An address that a service connects to. The service is empty if the connections were seen only after they closed.
 
     Attributes:
@@ -153,7 +153,7 @@ class HostLog(Reported):
     size: Count | None = None
 
 
-class Growth(Reported):
+class FileGrowth(Reported):
     """A file that was written lately, or a folder with several. A deleted file's path ends in ` (deleted)`.
 
     Attributes:
@@ -174,11 +174,11 @@ class Disk(Reported):
     size_bytes: Count
     inodes: Amount
     is_read_only: bool = False
-    grown: tuple[Growth, ...] = Field(default=(), max_length=MAX_ITEMS)
+    grown: tuple[FileGrowth, ...] = Field(default=(), max_length=MAX_ITEMS)
     samples: tuple[DiskSample, ...] = Field(default=(), max_length=MAX_ITEMS)
 
 
-class Certificate(Reported):
+class HostCertificate(Reported):
     """A certificate that the configuration of some services refers to."""
 
     path: Name
@@ -186,7 +186,7 @@ class Certificate(Reported):
     expires_at: UtcDatetime
 
 
-class Event(Reported):
+class ProbeEvent(Reported):
     """Something that happened to `subject`.
 
     Attributes:
@@ -200,13 +200,13 @@ class Event(Reported):
     is_by_probe: bool = False
 
 
-class HostEvent(Event):
+class HostEvent(ProbeEvent):
     """An event of the whole host. The subject of `read_only` is a mount point."""
 
     what: Literal["booted", "out_of_memory", "read_only"]
 
 
-class ServiceEvent(Event):
+class ServiceEvent(ProbeEvent):
     """A change of a service's state. `reason` is written like `HostService.exit_reason`."""
 
     what: Literal["started", "stopped", "restarted", "paused", "resumed", "out_of_memory"]
@@ -231,7 +231,7 @@ class Restore(Reported):
     current_permissions: Permissions | None = None
 
 
-class FileChange(Event):
+class FileChange(ProbeEvent):
     """A change of the file at the path `subject`. The fields from `diff` on are set only if the host names the file.
 
     Attributes:
@@ -259,7 +259,7 @@ class FileChange(Event):
         return f"{host}:{self.subject}@{self.at:%Y%m%dT%H%M%SZ}"
 
 
-class PackageChange(Event):
+class PackageChange(ProbeEvent):
     """A change of the package `subject`. A version is empty if the package was not installed."""
 
     manager: Literal["dpkg", "rpm"]
@@ -267,7 +267,7 @@ class PackageChange(Event):
     now: Name
 
 
-class FirewallChange(Event):
+class FirewallChange(ProbeEvent):
     """A firewall rule that was added or removed. `handle` is the number by which nft deletes it."""
 
     what: Literal["added", "removed"]
@@ -278,7 +278,7 @@ class FirewallChange(Event):
     handle: Count | None = None
 
 
-class Answer(Reported):
+class ProbeAnswer(Reported):
     """The fields of every answer.
 
     Attributes:
@@ -291,7 +291,7 @@ class Answer(Reported):
     is_shortened: bool = False
 
 
-class HostReport(Answer):
+class HostReport(ProbeAnswer):
     """The state of a host, and its recent history. Events are listed oldest first.
 
     Attributes:
@@ -312,10 +312,10 @@ class HostReport(Answer):
     samples: tuple[HostSample, ...] = Field(default=(), max_length=MAX_ITEMS)
     services: tuple[HostService, ...] = Field(default=(), max_length=MAX_ITEMS)
     listeners: tuple[Listener, ...] = Field(default=(), max_length=MAX_ITEMS)
-    connections: tuple[Connection, ...] = Field(default=(), max_length=MAX_ITEMS)
+    connections: tuple[HostConnection, ...] = Field(default=(), max_length=MAX_ITEMS)
     logs: tuple[HostLog, ...] = Field(default=(), max_length=MAX_ITEMS)
     disks: tuple[Disk, ...] = Field(default=(), max_length=MAX_ITEMS)
-    certificates: tuple[Certificate, ...] = Field(default=(), max_length=MAX_ITEMS)
+    certificates: tuple[HostCertificate, ...] = Field(default=(), max_length=MAX_ITEMS)
     host_events: tuple[HostEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
     service_events: tuple[ServiceEvent, ...] = Field(default=(), max_length=MAX_ITEMS)
     file_changes: tuple[FileChange, ...] = Field(default=(), max_length=MAX_ITEMS)
@@ -351,11 +351,11 @@ class LogLines(Reported):
     problem: Name = ""
 
 
-class LogsAnswer(Answer):
+class LogsAnswer(ProbeAnswer):
     logs: tuple[LogLines, ...] = Field(max_length=MAX_ITEMS)
 
 
-class ActionStatus(Answer):
+class ActionStatus(ProbeAnswer):
     """The state of an action on the host.
 
     Attributes:

@@ -10,7 +10,7 @@ from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
 from .diagnosis.findings import Verdict
 from .diagnosis.risk import Risk
 from .privacy.redaction import MaskedText
-from .traits import FIX_AHEAD, Traits, traits_of
+from .traits import FIX_AHEAD, Traits, get_environment_traits
 
 IncidentStatus = Literal["open", "awaiting_approval", "resolved", "escalated", "closed"]
 ClockKind = Literal["wall", "simulated"]
@@ -112,7 +112,7 @@ class Incident(Value):
     @property
     def traits(self) -> Traits:
         """The traits of the environment, live or practice, in which the incident happened."""
-        return FIX_AHEAD if self.risk else traits_of(self.practice_run)
+        return FIX_AHEAD if self.risk else get_environment_traits(self.practice_run)
 
     def names_of(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return a service's name, followed by the former names that it may have had in this incident."""

@@ -12,7 +12,7 @@ from datetime import datetime
 from typing import Protocol, TypeVar, runtime_checkable
 
 from .alert import Alert
-from .aws.account import AccountState
+from .aws.account import AccountSnapshot
 from .base import RunId, ServiceName
 from .diagnosis.findings import Cure, Impact, Prediction, PredictionOutcome
 from .diagnosis.memory import Remembered, Similar
@@ -40,7 +40,7 @@ from .telemetry import (
     Suspect,
     Topology,
     Window,
-    gaps_of,
+    get_result_gaps,
 )
 from .traits import LIVE, Traits
 
@@ -73,7 +73,7 @@ async def read_or(gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: 
     except SourceUnavailable as error:
         gaps.extend(error.gaps)
         return otherwise
-    gaps.extend(gaps_of(found))
+    gaps.extend(get_result_gaps(found))
     return found
 
 
@@ -207,7 +207,7 @@ class ClusterPort(Protocol):
 
 
 class AccountPort(Protocol):
-    async def resources(self, services: Sequence[ServiceName], window: Window) -> tuple[AccountState, ...]:
+    async def resources(self, services: Sequence[ServiceName], window: Window) -> tuple[AccountSnapshot, ...]:
         """Return the current state of the AWS resources of some services and their neighbours, without secrets.
 
         If not everything can be read, the first services take precedence.

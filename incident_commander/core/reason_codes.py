@@ -66,7 +66,7 @@ _OLD_SENTENCES: dict[EventKind, dict[ReasonCode, str]] = {
 _OLD_PAGERDUTY = tuple(f"{what} in PagerDuty" for what in ("acknowledged", "reassigned", "resolved", "reopened"))
 
 
-def coded_reason(kind: EventKind, payload: JsonObject, actor: str = "") -> CodedReason:
+def read_coded_reason(kind: EventKind, payload: JsonObject, actor: str = "") -> CodedReason:
     """Return why an event happened. The text is read only if an earlier version stored the event without a code.
 
     Args:

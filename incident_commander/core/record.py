@@ -74,12 +74,12 @@ from .fixes.plan import (
 )
 from .impact import Assessment
 from .incident import Incident, Stage
-from .llm.investigation import ModelInvestigation, model_investigations_in
-from .llm.opinion import ModelOpinion, opinion_of
+from .llm.investigation import ModelInvestigation, extract_model_investigations
+from .llm.opinion import ModelOpinion, build_model_opinion
 from .llm.requests import NO_AI_ANSWERS, AiAnswers
 from .llm.usage import Usage
 from .provenance import Provenance
-from .reason_codes import CodedReason, coded_reason
+from .reason_codes import CodedReason, read_coded_reason
 
 V = TypeVar("V", bound=Value)
 
@@ -118,7 +118,7 @@ class IncidentRecord:
     @cached_property
     def groupings(self) -> dict[Fingerprint, str]:
         """An explanation of why each alert was grouped into this incident, keyed by fingerprint."""
-        return grouping_reasons(self.events)
+        return collect_grouping_reasons(self.events)
 
     def of_kind(self, *kinds: EventKind) -> tuple[Event, ...]:
         """Return the events of the given kinds, oldest first."""
@@ -204,7 +204,7 @@ class IncidentRecord:
         A model investigation can span several investigations by the agents. Read this property from the complete
         record, not from `newest_investigation`.
         """
-        return model_investigations_in(self.events)
+        return extract_model_investigations(self.events)
 
     @property
     def standing_investigation(self) -> ModelInvestigation | None:
@@ -227,7 +227,7 @@ class IncidentRecord:
         if (standing := self.standing_investigation) is None:
             return None
         found = self.diagnosis
-        return opinion_of(
+        return build_model_opinion(
             standing,
             found.cause if found else None,
             is_labelled=self.label is not None,
@@ -478,7 +478,7 @@ class IncidentRecord:
     def coded_status_reason(self) -> CodedReason:
         """The reason for the incident's current status, in the form that decisions use."""
         event = self.latest("incident.status_changed")
-        return coded_reason(event.kind, event.payload, event.actor) if event else CodedReason()
+        return read_coded_reason(event.kind, event.payload, event.actor) if event else CodedReason()
 
     @property
     def comparison(self) -> Comparison | None:
@@ -491,7 +491,7 @@ class IncidentRecord:
         return self._value(Assessment, "impact.assessed")
 
 
-def grouping_reasons(events: Sequence[Event]) -> dict[Fingerprint, str]:
+def collect_grouping_reasons(events: Sequence[Event]) -> dict[Fingerprint, str]:
     """Return the reason why each alert was grouped into an incident, based on the incident's events."""
     return {
         Fingerprint(str(event.payload["fingerprint"])): str(event.payload["reason"])
@@ -516,13 +516,13 @@ def _tuple_of(model: type[V], values: object) -> tuple[V, ...]:
     return TypeAdapter(tuple[model, ...]).validate_python(values)  # type: ignore[valid-type]
 
 
-def impact_now(events: Sequence[Event]) -> Impact | None:
+def find_latest_impact(events: Sequence[Event]) -> Impact | None:
     """Return the customer impact recorded with the latest predictions, or None if it was not measured."""
     found = [event for event in events if event.kind == "predictions.made"]
     raw = found[-1].payload.get("impact") if found else None
     return Impact.model_validate(raw) if raw is not None else None
 
 
-def reopens(event: Event) -> bool:
+def reopens_incident(event: Event) -> bool:
     """Return whether an event reopened an incident that had ended."""
     return event.kind == "incident.status_changed" and event.payload.get("from") in ("resolved", "closed")

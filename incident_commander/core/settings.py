@@ -34,10 +34,10 @@ from pydantic_settings import (
 
 from .diagnosis.memory import MemoryMode
 from .extensions.choice import PluginChoice
-from .files.env_file import env_values
+from .files.env_file import read_env_file
 from .fixes.plan import ActionName
 from .switched_off import SwitchedOff
-from .texts.urls import Network, Origin, PublicUrl, origin_of
+from .texts.urls import Network, Origin, PublicUrl, format_url_origin
 
 REGION_PATTERN = r"^$|^[a-z]{2,4}(-[a-z]+)+-\d$"
 """Matches the name of an AWS region, or an empty string."""
@@ -61,7 +61,7 @@ class BadSettings(Exception):
 class _EnvFile(DotEnvSettingsSource):
     def _read_env_file(self, file_path: Path) -> dict[str, str]:
         try:
-            return {name.lower(): value for name, value in env_values(file_path).items()}
+            return {name.lower(): value for name, value in read_env_file(file_path).items()}
         except OSError as error:
             raise BadSettings(f"{file_path} cannot be read: {error.strerror}; give this user access to it") from error
 
@@ -761,7 +761,7 @@ class Settings(BaseSettings):
         """
         hosts = [host for host in (self.host, "127.0.0.1", "localhost", "::1") if host not in ("", "0.0.0.0", "::")]
         own = [f"http://{f'[{host}]' if ':' in host else host}:{self.port}" for host in hosts]
-        return list(dict.fromkeys(map(origin_of, (self.resolved_public_url(), *self.allowed_origins, *own))))
+        return list(dict.fromkeys(map(format_url_origin, (self.resolved_public_url(), *self.allowed_origins, *own))))
 
     def trusts_proxy(self, peer: str) -> bool:
         """Return whether `peer` is the IP address of a trusted proxy."""
@@ -817,7 +817,7 @@ def read_valid_settings() -> tuple[Settings, dict[str, str]]:
     invalid: dict[str, str] = {}
     while True:
         try:
-            return Settings(**{name: default_of(name) for name in invalid}), invalid
+            return Settings(**{name: get_setting_default(name) for name in invalid}), invalid
         except (SettingsError, ValidationError) as error:
             found = _describe_unread(error) if isinstance(error, SettingsError) else _describe_invalid(error)
             if found.keys() <= invalid.keys():
@@ -825,7 +825,7 @@ def read_valid_settings() -> tuple[Settings, dict[str, str]]:
             invalid |= {name: f"{wrong}{_meaning(name)}; {_CORRECT_IT}" for name, wrong in found.items()}
 
 
-def default_of(name: str) -> Any:  # noqa: ANN401 - the type depends on the setting
+def get_setting_default(name: str) -> Any:  # noqa: ANN401 - the type depends on the setting
     """Return the default value of a setting."""
     return Settings.model_fields[name].get_default(call_default_factory=True)
 
@@ -836,7 +836,7 @@ def _describe_unread(error: SettingsError) -> dict[str, str]:
     if named is None:
         return {}
     like = '{"name": "value"}' if "dict" in str(Settings.model_fields[named[1]].annotation) else '["one", "two"]'
-    return {named[1]: f"{variable_of(named[1])} is not JSON; write a value such as {like}"}
+    return {named[1]: f"{get_setting_variable(named[1])} is not JSON; write a value such as {like}"}
 
 
 def _describe_invalid(error: ValidationError) -> dict[str, str]:
@@ -872,7 +872,7 @@ def _meaning(name: str) -> str:
     return f" ({description.removesuffix('.')})" if description else ""
 
 
-def variable_of(name: int | str) -> str:
+def get_setting_variable(name: int | str) -> str:
     """Return the name of the environment variable for a setting, including any aliases."""
     for field in Settings.model_fields.values():
         if isinstance(field.validation_alias, AliasChoices) and name in field.validation_alias.choices:

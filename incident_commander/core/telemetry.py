@@ -18,12 +18,12 @@ import numpy.typing as npt
 from pydantic import Field, model_validator
 
 from .alert import Alert
-from .aws.account import AccountState, ApiCall
+from .aws.account import AccountSnapshot, ApiCall
 from .aws.lookups.results import AwsLookup
 from .base import ServiceName, UtcDatetime, Value
 from .hosts import HostState
 from .kubernetes import ClusterState
-from .privacy.redaction import MaskedDiff, MaskedText, TextWithoutSecrets, redact, redact_fields
+from .privacy.redaction import MaskedDiff, MaskedText, TextWithoutSecrets, redact_fields, redact_text
 from .provenance import Provenance
 from .source_links import JaegerLink, LogsLink, MetricLink
 
@@ -49,12 +49,12 @@ DATABASE_FINDING = "database_finding"
 """The log attribute that marks a finding about a database. Its value is `event`, `load`, `sql`, `locks` or `storage`.
 SQL text goes in the `detail` attribute, so that it is not mistaken for an error message.
 """
-_LONGEST_ALERT_TEXT = 1000
+_MAX_ALERT_TEXT_LENGTH = 1000
 """The length, in characters, to which an alert's text is truncated.
 
 In a longer description, the remainder is usually a runbook or a list of labels.
 """
-MOST_STARTED = 200
+MAX_STARTED_INSTANCES = 200
 """The maximum number of started instances that are listed across all steps of a release.
 
 The number is limited because the steps are stored with the incident.
@@ -140,7 +140,7 @@ class AlertSignal:
     def of(cls, alert: Alert) -> Self:
         """Create an `AlertSignal` from the alert's own fields, without information about its rule."""
         texts = dict.fromkeys(alert.annotations.get(name, "").strip() for name in ("summary", "description", "message"))
-        text = "\n".join(filter(None, texts))[:_LONGEST_ALERT_TEXT]
+        text = "\n".join(filter(None, texts))[:_MAX_ALERT_TEXT_LENGTH]
         return cls(alert.name, alert.service, alert.starts_at, text, tuple(sorted(alert.labels.items())))
 
     @property
@@ -175,7 +175,7 @@ class LogRecord:
 
     def masked(self) -> "LogRecord":
         """Return the line without secrets and personal data. Every source does this before it returns a line."""
-        message, attributes = redact(self.message), redact_fields(self.attributes)
+        message, attributes = redact_text(self.message), redact_fields(self.attributes)
         if message == self.message and attributes == self.attributes:
             return self
         return replace(self, message=message, attributes=attributes)
@@ -191,7 +191,7 @@ LogSearch = Callable[[LogRecord], bool]
 """Returns whether a line matches a person's search."""
 
 
-def as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:
+def mark_logs_as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:
     """Mark log lines as only some of those that their source has."""
     return [replace(each, is_sampled=True) for each in records]
 
@@ -220,7 +220,7 @@ class Span:
 
     def masked(self) -> "Span":
         """Return the span without secrets and personal data. Every source does this before it returns a span."""
-        name, attributes = redact(self.name), redact_fields(self.attributes)
+        name, attributes = redact_text(self.name), redact_fields(self.attributes)
         if name == self.name and attributes == self.attributes:
             return self
         return replace(self, name=name, attributes=attributes)
@@ -268,12 +268,12 @@ class ReleaseStep(Value):
     stopped_instances: tuple[str, ...] = ()
 
 
-def steps_from(started: Iterable[tuple[datetime, str]]) -> tuple[ReleaseStep, ...]:
+def build_release_steps(started: Iterable[tuple[datetime, str]]) -> tuple[ReleaseStep, ...]:
     """Group instance starts, given as (time, name) pairs, into one rollout step per minute.
 
-    Only the first `MOST_STARTED` instances are included.
+    Only the first `MAX_STARTED_INSTANCES` instances are included.
     """
-    by_minute = groupby(sorted(started)[:MOST_STARTED], key=lambda each: each[0].timestamp() // 60)
+    by_minute = groupby(sorted(started)[:MAX_STARTED_INSTANCES], key=lambda each: each[0].timestamp() // 60)
     groups = (list(group) for _, group in by_minute)
     return tuple(ReleaseStep(finished=each[0][0], started_instances=tuple(name for _, name in each)) for each in groups)
 
@@ -365,12 +365,12 @@ class Incomplete(tuple[T, ...]):
         return found
 
 
-def gaps_of(found: object) -> tuple[Gap, ...]:
+def get_result_gaps(found: object) -> tuple[Gap, ...]:
     """Return the gaps of a source's result. A complete result has none."""
     return found.gaps if isinstance(found, Incomplete | Topology) else ()
 
 
-def with_gaps_of(read: object, items: Iterable[T]) -> tuple[T, ...]:
+def copy_result_gaps(read: object, items: Iterable[T]) -> tuple[T, ...]:
     """Return items that were derived from a source's result, together with any gaps of that result."""
     return Incomplete(items, read.gaps) if isinstance(read, Incomplete) else tuple(items)
 
@@ -692,7 +692,7 @@ class Observations:
     discovered: tuple[MetricSeries, ...] = ()
     clusters: tuple[ClusterState, ...] = ()
     quiet_days: tuple[MetricSeries, ...] = ()
-    accounts: tuple[AccountState, ...] = ()
+    accounts: tuple[AccountSnapshot, ...] = ()
     constant: tuple[MetricSeries, ...] = ()
     hosts: tuple[HostState, ...] = ()
     aws_lookups: tuple[AwsLookup, ...] = ()
@@ -710,7 +710,7 @@ class Observations:
         return Provenance(kind=self.provenance.kind, source="; ".join(dict.fromkeys(named)))
 
 
-def from_epoch(seconds: float) -> datetime:
+def convert_epoch_to_utc(seconds: float) -> datetime:
     """Convert seconds since the epoch to a UTC datetime."""
     return datetime.fromtimestamp(seconds, UTC)
 

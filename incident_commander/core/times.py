@@ -58,7 +58,7 @@ class NamedDuration(NamedTuple):
     @property
     def text(self) -> str:
         """The formatted duration, such as `3 min 20 s`."""
-        return text.duration(self.seconds)
+        return text.format_duration(self.seconds)
 
 
 class IncidentTimes(Value):
@@ -105,7 +105,7 @@ class IncidentTimes(Value):
             TO_HAND_OVER: (self.started_at, self.handed_over_at),
         }
         return tuple(
-            NamedDuration(label, seconds_between(since, until), MEANINGS[label])
+            NamedDuration(label, measure_seconds_between(since, until), MEANINGS[label])
             for label, (since, until) in spans.items()
             if until is not None
         )
@@ -126,7 +126,7 @@ class IncidentTimes(Value):
         return tuple(sorted(known, key=lambda each: each.at))
 
 
-def incident_times(record: IncidentRecord) -> IncidentTimes:
+def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
     """Return the key times of an incident. A reopened incident lasts from its first start to its last resolution."""
     incident, comparison = record.incident, record.comparison
     started_at, basis = start_of(incident.began_at, incident.opened_at, comparison or record.assessment)
@@ -169,7 +169,7 @@ def is_response(kind: EventKind, payload: JsonObject) -> bool:
     return kind in ("incident.taken", "alert.acknowledged", "order.accepted")
 
 
-def seconds_between(since: datetime, until: datetime) -> float:
+def measure_seconds_between(since: datetime, until: datetime) -> float:
     """Return the number of seconds from `since` to `until`, or 0 if `until` is earlier."""
     return max(0.0, (until - since).total_seconds())
 

@@ -78,7 +78,7 @@ FIX_AHEAD = replace(LIVE, staffed=False, followed_up=False, learns=False, priced
 """The traits of the record of a risk's fix, which acts on the live environment but is not an incident."""
 
 
-def traits_of(run: RunId | None) -> Traits:
+def get_environment_traits(run: RunId | None) -> Traits:
     """Return the traits of a practice run, or of the live environment if `run` is None.
 
     This function does not load the environment, because that could require restoring a simulation.

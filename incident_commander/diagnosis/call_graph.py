@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.mentions import call_targets
+from incident_commander.core.discovery.mentions import find_call_targets
 from incident_commander.core.telemetry import MetricSeries, Observations, Span
 
 Name = TypeVar("Name", bound=str)
@@ -26,11 +26,11 @@ class CallGraph:
 
     def dependents(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return all services that depend on `service` directly or indirectly, nearest first."""
-        return reached_from(service, self.callers)
+        return find_reachable_services(service, self.callers)
 
     def dependencies(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return all direct and indirect dependencies of `service`, nearest first."""
-        return reached_from(service, self.callees)
+        return find_reachable_services(service, self.callees)
 
     def is_only_guessed(self, services: Iterable[ServiceName], dependency: ServiceName) -> bool:
         """Return whether calls lead from any of `services` to a dependency, but every such path has a guessed call."""
@@ -39,7 +39,9 @@ class CallGraph:
             for caller, callees in self.callees.items()
         }
         callers = [name for name in services if dependency in (name, *self.dependencies(name))]
-        return bool(callers) and not any(dependency in (name, *reached_from(name, shown)) for name in callers)
+        return bool(callers) and not any(
+            dependency in (name, *find_reachable_services(name, shown)) for name in callers
+        )
 
     def callee_in(self, series: MetricSeries) -> ServiceName | None:
         """Return the dependency that a client-side metric measures, if its name or labels identify it unambiguously."""
@@ -49,14 +51,14 @@ class CallGraph:
         return named[0] if len(named) == 1 else None
 
 
-def call_graph(observations: Observations) -> CallGraph:
+def build_call_graph(observations: Observations) -> CallGraph:
     """Build the call graph from the topology and traces.
 
     If there is no topology, also use service names in log lines. Neither traces nor logs add a call that a person has
     ruled out.
     """
     ruled_out = set(observations.topology.not_calls)
-    edges = set(observations.topology.calls) | (set(span_edges(observations.traces)) - ruled_out)
+    edges = set(observations.topology.calls) | (set(find_span_edges(observations.traces)) - ruled_out)
     guessed: set[tuple[ServiceName, ServiceName]] = set()
     if not observations.topology.calls:
         logged = _log_edges(observations)
@@ -76,7 +78,7 @@ def call_graph(observations: Observations) -> CallGraph:
     )
 
 
-def span_edges(spans: Iterable[Span]) -> Iterable[tuple[ServiceName, ServiceName]]:
+def find_span_edges(spans: Iterable[Span]) -> Iterable[tuple[ServiceName, ServiceName]]:
     """Yield (caller, callee) for every span whose parent is known and belongs to another service."""
     by_id = {(span.trace_id, span.span_id): span for span in spans}
     for span in by_id.values():
@@ -85,7 +87,7 @@ def span_edges(spans: Iterable[Span]) -> Iterable[tuple[ServiceName, ServiceName
             yield parent.service, span.service
 
 
-def mentioned(text: str, names: Iterable[ServiceName]) -> tuple[ServiceName, ...]:
+def find_service_names_in_text(text: str, names: Iterable[ServiceName]) -> tuple[ServiceName, ...]:
     """Return the service names that a text contains as whole words or as host names, in alphabetical order."""
     words = frozenset(re.findall(r"[A-Za-z0-9_.-]+", text))
     stripped = frozenset(word.strip(".-_") for word in words)
@@ -93,7 +95,7 @@ def mentioned(text: str, names: Iterable[ServiceName]) -> tuple[ServiceName, ...
     return tuple(sorted(name for name in names if name in stripped or name in hosts))
 
 
-def reached_from(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tuple[Name, ...]:
+def find_reachable_services(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tuple[Name, ...]:
     """Return every other service that is reachable from `start`, nearest first."""
     seen = {start}
     order: list[Name] = []
@@ -117,7 +119,7 @@ def _log_edges(observations: Observations) -> dict[tuple[ServiceName, ServiceNam
     errors = {(log.service, log.message) for log in observations.logs if log.level in ("WARN", "ERROR", "FATAL")}
     edges: dict[tuple[ServiceName, ServiceName], bool] = {}
     for caller, message in errors:
-        for word in mentioned(message, map(ServiceName, service_of)):
+        for word in find_service_names_in_text(message, map(ServiceName, service_of)):
             if (callee := service_of[word]) != caller:
-                edges[caller, callee] = edges.get((caller, callee)) or word.lower() in call_targets(message)
+                edges[caller, callee] = edges.get((caller, callee)) or word.lower() in find_call_targets(message)
     return edges

@@ -2,17 +2,17 @@
 
 import numpy as np
 
-from incident_commander.core.telemetry import MetricSeries, MetricTrace, from_epoch
+from incident_commander.core.telemetry import MetricSeries, MetricTrace, convert_epoch_to_utc
 
-from .anomalies.deviations import clean
+from .anomalies.deviations import clean_series
 
 
-def downsampled(series: MetricSeries, points: int) -> MetricTrace | None:
+def downsample_series(series: MetricSeries, points: int) -> MetricTrace | None:
     """Downsample a series to about `points` samples. Return None if it has fewer than two.
 
     From each interval, the value that is farthest from the series' median is kept, so that peaks are preserved.
     """
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if times.size < 2:
         return None
     interval = max(float(np.median(np.diff(times))), float(times[-1] - times[0]) / points)
@@ -23,7 +23,7 @@ def downsampled(series: MetricSeries, points: int) -> MetricTrace | None:
         service=series.service,
         metric=series.metric,
         unit=series.unit,
-        start=from_epoch(float(times[0])),
+        start=convert_epoch_to_utc(float(times[0])),
         interval_seconds=interval,
         values=tuple(by_place.get(place) for place in range(places[-1] + 1)),
     )

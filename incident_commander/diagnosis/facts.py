@@ -1,4 +1,4 @@
-"""Keeps the interface of this package in version 0.4 working. New code uses `analysis.observations`."""
+"""Keeps the interface of this package in version 0.4 working. New code uses `diagnosis.observations`."""
 
 import warnings
 from collections.abc import Set
@@ -12,12 +12,12 @@ from incident_commander.core.telemetry import MetricSeries, Observations, Signal
 
 from . import observations
 from .meaning.observation_kinds import ObservationKind
-from .observations import Components, Observation, Period
+from .observations import Components, IncidentPeriod, Observation
 
-__all__ = ["Components", "Fact", "Period", "facts_in", "form_of", "has_requirements"]
+__all__ = ["Components", "Fact", "IncidentPeriod", "facts_in", "form_of", "has_requirements"]
 
 warnings.warn(
-    f"{__name__} is now {observations.__name__}; use Observation, observe and observation_kind from there",
+    f"{__name__} is now {observations.__name__}; use it instead",
     DeprecationWarning,
     stacklevel=2,
 )
@@ -54,7 +54,7 @@ class Fact:
         return _as_observation(self).is_effect
 
 
-class Form(ObservationKind):
+class LegacyObservationKind(ObservationKind):
     """An `ObservationKind` that also has the names of its fields in version 0.4."""
 
     @property
@@ -70,17 +70,18 @@ class Form(ObservationKind):
         return self.faults
 
 
-def facts_in(seen: Observations, period: Period, components: Components) -> tuple[Fact, ...]:
+def facts_in(seen: Observations, period: IncidentPeriod, components: Components) -> tuple[Fact, ...]:
     """Return the facts in all series, log lines and alerts, strongest first."""
     return tuple(
-        Fact(form=each.kind, **_shared_fields(each)) for each in observations.observe(seen, period, components)
+        Fact(form=each.kind, **_shared_fields(each))
+        for each in observations.collect_observations(seen, period, components)
     )
 
 
 @cache
-def form_of(name: str) -> Form:
+def form_of(name: str) -> LegacyObservationKind:
     """Return the kind of observation with a name."""
-    return Form(**dict(observations.observation_kind(name)))
+    return LegacyObservationKind(**dict(observations.get_observation_kind(name)))
 
 
 def has_requirements(fault: FaultKind, seen: Set[str]) -> bool:

@@ -9,10 +9,10 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
 
-from .anomalies.deviations import clean
-from .anomalies.excursions import true_ranges
-from .call_graph import reached_from
-from .meaning.metric_kinds import meaning_of
+from .anomalies.deviations import clean_series
+from .anomalies.excursions import find_true_ranges
+from .call_graph import find_reachable_services
+from .meaning.metric_kinds import infer_metric_meaning
 
 _MINUTE_SECONDS = 60.0
 _SLACK_SECONDS = 90.0
@@ -78,8 +78,8 @@ class FirstSymptoms:
     def _is_connected(self, alerting: ServiceName | None, services: Collection[ServiceName]) -> bool:
         if alerting is None or alerting in services:
             return True
-        dependencies = reached_from(alerting, self.callees)
-        return any(name in dependencies or alerting in reached_from(name, self.callees) for name in services)
+        dependencies = find_reachable_services(alerting, self.callees)
+        return any(name in dependencies or alerting in find_reachable_services(name, self.callees) for name in services)
 
 
 def is_clearly_after(at: float, symptom: float) -> bool:
@@ -87,7 +87,7 @@ def is_clearly_after(at: float, symptom: float) -> bool:
     return at > symptom + _SLACK_SECONDS
 
 
-def step_from_threshold(alert: AlertSignal, values: FloatArray) -> int | None:
+def find_step_from_threshold(alert: AlertSignal, values: FloatArray) -> int | None:
     """Return the index at which a value that rested exactly on an alert's threshold first passed it, or None.
 
     Such a value is healthy, even if it is unusual. An alarm for fewer than 4 tasks is quiet after a scale-in to 4.
@@ -101,13 +101,15 @@ def step_from_threshold(alert: AlertSignal, values: FloatArray) -> int | None:
     return first if np.all(values[first - _MIN_RESTING_SAMPLES : first] == alert.threshold) else None
 
 
-def alert_spans(alerts: Iterable[AlertSignal], telemetry: Observations) -> list[SymptomSpan]:
+def find_alert_spans(alerts: Iterable[AlertSignal], telemetry: Observations) -> list[SymptomSpan]:
     """Return the symptoms behind the present wave of alerts."""
     earliest = telemetry.onset_hint.timestamp() - _SAME_WAVE_SECONDS
-    return [SymptomSpan(each.service, symptom_start(each)) for each in alerts if each.fired_at.timestamp() >= earliest]
+    return [
+        SymptomSpan(each.service, find_symptom_start(each)) for each in alerts if each.fired_at.timestamp() >= earliest
+    ]
 
 
-def error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
+def find_error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
     """Return the periods in which a clear share of a service's requests failed.
 
     The anomaly detector is no help here, because it ignores a short period that a responder has already ended.
@@ -116,11 +118,11 @@ def error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
 
 
 def _is_error_ratio(series: MetricSeries) -> bool:
-    return series.unit in _FULL_SCALE_BY_UNIT and meaning_of(series.metric, series.unit).kind == "errors"
+    return series.unit in _FULL_SCALE_BY_UNIT and infer_metric_meaning(series.metric, series.unit).kind == "errors"
 
 
 def _failing_spans(series: MetricSeries) -> Iterator[SymptomSpan]:
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if values.size < _MIN_SAMPLES:
         return
     usual = float(np.quantile(values[: values.size // 2], _USUAL_QUANTILE))
@@ -129,24 +131,24 @@ def _failing_spans(series: MetricSeries) -> Iterator[SymptomSpan]:
         _MIN_TIMES_USUAL * usual,
         _MIN_SHARE_OF_PEAK * float(values.max()),
     )
-    for first, end in true_ranges(values >= threshold):
+    for first, end in find_true_ranges(values >= threshold):
         if times[end - 1] - times[first] >= _MIN_FAILING_SECONDS:
             yield SymptomSpan(series.service, start=_latest_start(times, first), end=float(times[end - 1]))
 
 
-def symptom_start(alert: AlertSignal) -> float:
+def find_symptom_start(alert: AlertSignal) -> float:
     """Return when an alert's metric began to move towards its threshold or, if that is unknown, when it fired."""
     fired = alert.fired_at.timestamp()
     if alert.series is None or alert.threshold is None or alert.direction is None:
         return fired
-    times, values = clean(alert.series.timestamps, alert.series.values)
+    times, values = clean_series(alert.series.timestamps, alert.series.values)
     sign = 1 if alert.direction == "above" else -1  # With this sign, higher is always worse.
     values = sign * values[times <= fired]
     threshold = sign * alert.threshold
     breaches = np.flatnonzero(values >= threshold)
     if not breaches.size:
         return fired
-    if (step := step_from_threshold(alert, values * sign)) is not None:
+    if (step := find_step_from_threshold(alert, values * sign)) is not None:
         return min(fired, _latest_start(times, step))
     usual = min(float(np.median(values)), threshold)
     symptom_level = usual + _MIN_SHARE_TO_THRESHOLD * (threshold - usual)

@@ -40,22 +40,22 @@ class _File(Value):
     phrases: _Tables
 
 
-def shipped_weights() -> dict[str, float]:
+def load_default_weights() -> dict[str, float]:
     """Return the default rule weights, which were fitted on all labelled data sets."""
-    return {name: rule.weight for name, rule in _loaded().rules.items()}
+    return {name: rule.weight for name, rule in _load_evidence_file().rules.items()}
 
 
-def prior_weights() -> dict[str, float]:
+def load_prior_weights() -> dict[str, float]:
     """Return the prior rule weights, which were set by judgement.
 
     Fitting always starts from these weights and is regularised towards them.
     """
-    return {name: rule.prior for name, rule in _loaded().rules.items()}
+    return {name: rule.prior for name, rule in _load_evidence_file().rules.items()}
 
 
-def rule_description(name: str) -> str:
+def get_rule_description(name: str) -> str:
     """Return a one-sentence description of what a rule looks for."""
-    return _loaded().rules[name].about
+    return _load_evidence_file().rules[name].about
 
 
 def write_weights(weights: Weights) -> None:
@@ -65,27 +65,27 @@ def write_weights(weights: Weights) -> None:
         text = re.sub(rf"(?m)^({re.escape(name)} = .*? weight = )[-\d.]+", rf"\g<1>{round(weight, 2)}", text)
     _File.model_validate(parse_toml(text))
     FILE.write_text(text, encoding="utf-8")
-    _loaded.cache_clear()
+    _load_evidence_file.cache_clear()
 
 
-def says(topic: str, text: str) -> bool:
+def has_topic_phrase(topic: str, text: str) -> bool:
     """Return whether a text contains one of the phrases listed for a topic in `[phrases.lines]`."""
-    return _joined("lines")[topic].search(text.lower()) is not None
+    return _join_phrase_patterns("lines")[topic].search(text.lower()) is not None
 
 
-def fault_named(table: str, text: str) -> FaultKind | None:
+def find_fault_by_phrase(table: str, text: str) -> FaultKind | None:
     """Return the first kind of fault in a phrase table that has a matching phrase in the text, or None."""
     lower = text.lower()
-    kinds: Mapping[FaultKind, _Phrases] = getattr(_loaded().phrases, table)
-    return next((fault for fault in kinds if _joined(table)[fault].search(lower)), None)
+    kinds: Mapping[FaultKind, _Phrases] = getattr(_load_evidence_file().phrases, table)
+    return next((fault for fault in kinds if _join_phrase_patterns(table)[fault].search(lower)), None)
 
 
 @cache
-def _joined(table: str) -> dict[str, re.Pattern[str]]:
-    listed: Mapping[str, _Phrases] = getattr(_loaded().phrases, table)
+def _join_phrase_patterns(table: str) -> dict[str, re.Pattern[str]]:
+    listed: Mapping[str, _Phrases] = getattr(_load_evidence_file().phrases, table)
     return {name: re.compile("|".join(each.pattern for each in phrases)) for name, phrases in listed.items()}
 
 
 @cache
-def _loaded() -> _File:
+def _load_evidence_file() -> _File:
     return load_toml(FILE, _File)

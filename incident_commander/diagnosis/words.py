@@ -1,8 +1,8 @@
 """Formats amounts, deviations and log lines for use in evidence."""
 
-from incident_commander.core.privacy.redaction import redact
-from incident_commander.core.telemetry import from_epoch
-from incident_commander.core.texts.wording import metric_of, quantity
+from incident_commander.core.privacy.redaction import redact_text
+from incident_commander.core.telemetry import convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_quantity, format_service_metric
 
 from .anomalies.deviations import Deviation
 
@@ -12,7 +12,7 @@ _MAX_EXACT_FACTOR = 100
 """A larger factor mostly shows that the usual value was close to zero, so its digits mean nothing."""
 
 
-def amount(value: float, unit: str) -> str:
+def format_rounded_amount(value: float, unit: str) -> str:
     """Return a value with its unit, rounded for reading."""
     match unit:
         case "ratio":
@@ -22,7 +22,7 @@ def amount(value: float, unit: str) -> str:
         case "per_second":
             return f"{_figures(value, 3)}/s"
         case "bytes" | "bytes_per_second":
-            return quantity(value, unit)
+            return format_quantity(value, unit)
         case "count" | "":
             return _figures(value, 4)
         case "seconds":
@@ -39,32 +39,36 @@ def _figures(value: float, figures: int) -> str:
     return f"{rounded:.{figures}g}"
 
 
-def multiple(factor: float) -> str:
+def format_growth_factor(factor: float) -> str:
     """Format a growth factor, for example as `4.4`. Factors above 100 are shown as `over 100`."""
     return f"over {_MAX_EXACT_FACTOR}" if factor > _MAX_EXACT_FACTOR else f"{factor:.2g}"
 
 
-def quoted(line: str, max_length: int | None = None) -> str:
+def quote_log_message(line: str, max_length: int | None = None) -> str:
     """Quote a log message on a single line, without secrets and personal data, and truncate it if it is too long."""
-    printable = "".join(letter if letter.isprintable() else " " for letter in redact(line))
+    printable = "".join(letter if letter.isprintable() else " " for letter in redact_text(line))
     text = " ".join(printable.split()).removesuffix(".")
     if max_length is not None and len(text) > max_length:
         return f'"{text[:max_length]}…"'
     return f'"{text}"'
 
 
-def sentence(deviation: Deviation) -> str:
+def describe_deviation(deviation: Deviation) -> str:
     """Describe a deviation in a sentence.
 
     For example: `Error ratio of orders began to rise at 09:31:20 UTC, from 1% to a peak of 48%.`
     """
     series = deviation.series
     excursion = deviation.excursion
-    subject = metric_of(series.metric, series.service)
-    began = f"{from_epoch(deviation.onset):%H:%M:%S} UTC"
-    usual = amount(excursion.baseline, series.unit)
-    extreme = amount(excursion.extreme, series.unit)
-    recovery = "" if excursion.ongoing else f" It has since returned to {amount(excursion.latest, series.unit)}."
+    subject = format_service_metric(series.metric, series.service)
+    began = f"{convert_epoch_to_utc(deviation.onset):%H:%M:%S} UTC"
+    usual = format_rounded_amount(excursion.baseline, series.unit)
+    extreme = format_rounded_amount(excursion.extreme, series.unit)
+    recovery = (
+        ""
+        if excursion.ongoing
+        else f" It has since returned to {format_rounded_amount(excursion.latest, series.unit)}."
+    )
     if excursion.direction == "up":
         return f"{subject} began to rise at {began}, from {usual} to a peak of {extreme}.{recovery}"
     return f"{subject} began to fall at {began}, from {usual} to a low of {extreme}.{recovery}"

@@ -10,7 +10,7 @@ from pydantic import Field, StringConstraints, ValidationError, model_validator
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure, FaultKind, Remediation
 from incident_commander.core.diagnosis.risk import RiskKind
-from incident_commander.core.files.toml import TomlFile, explained
+from incident_commander.core.files.toml import TomlFile, explain_validation_error
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
 from incident_commander.core.telemetry import ServiceKind
 from incident_commander.core.texts.wording import ACTIONS_FILE
@@ -302,11 +302,11 @@ def load_catalogue(path: Path = ACTIONS_FILE) -> Catalogue:
     Raises:
         CatalogueError: the file is not TOML, or a value in it is wrong; the message names the file and the key.
     """
-    return _shipped() if path == ACTIONS_FILE else _read(path)
+    return _load_built_in_catalogue() if path == ACTIONS_FILE else _read(path)
 
 
 @cache
-def _shipped() -> Catalogue:
+def _load_built_in_catalogue() -> Catalogue:
     """Return the built-in catalogue. It is cached, because every vote and every view of a decision needs it."""
     return _read(ACTIONS_FILE)
 
@@ -317,7 +317,7 @@ def _read(path: Path) -> Catalogue:
     try:
         return Catalogue.model_validate(content)
     except ValidationError as error:
-        location, problem = explained(error, Catalogue, content)
+        location, problem = explain_validation_error(error, Catalogue, content)
         raise file.mistake(location[1:], problem) from None
 
 

@@ -25,7 +25,7 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
 
 from .catalogue import Catalogue, OutOfBounds
-from .policy.kill_switch import kill_switch, stopped_by
+from .policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 log = logging.getLogger(__name__)
 
@@ -65,7 +65,7 @@ class Progress(Value):
         return cls(state="done" if now == goal else "untouched" if now == start else "drifted", detail=detail)
 
 
-class Running(Protocol):
+class RunningOperation(Protocol):
     """An operation whose goal has been computed. States are passed as JSON."""
 
     @property
@@ -90,7 +90,7 @@ class Prepared(NamedTuple):
     """
 
     resource: str
-    task: Running
+    task: RunningOperation
     start: JsonObject
     goal: JsonObject
     dry_run: str
@@ -144,7 +144,7 @@ class JournalExecutor(ABC):
         """Read the resource and compute its goal, without changing anything. Raises ActionFailed."""
 
     @abstractmethod
-    def _task_of(self, execution: Execution) -> Running:
+    def _task_of(self, execution: Execution) -> RunningOperation:
         """Return the operation of an execution that was started. Raises OutcomeUnknown."""
 
     async def received(self, idempotency_key: str) -> Receipt | None:
@@ -161,11 +161,11 @@ class JournalExecutor(ABC):
     async def _received(self, idempotency_key: str) -> Receipt | None:
         known = await self._known(idempotency_key)
         if known is None or known.receipt is not None:
-            return _repeated(known)
+            return _build_repeated_receipt(known)
         async with self._alone(self._lock_name(known.action, known)):
             known = await self._known(idempotency_key)
             if known is None or known.receipt is not None:
-                return _repeated(known)
+                return _build_repeated_receipt(known)
             task = self._task_of(known)
             progress, _ = await self._look(known, task)
             if progress.state == "untouched" and task.repeatable:
@@ -217,7 +217,7 @@ class JournalExecutor(ABC):
             undone = await self._undone(action, key)
         except OutOfBounds as error:
             raise ActionFailed(f"nothing was changed: {error}") from error
-        resource, task, start, goal, dry_run = await self._prepare(action, token_of(key), undone)
+        resource, task, start, goal, dry_run = await self._prepare(action, derive_idempotency_token(key), undone)
         execution = Execution(
             key=key,
             action=action,
@@ -237,7 +237,7 @@ class JournalExecutor(ABC):
             return await self._ended(execution, task, "dry_run", dry_run), None
         async with self._database.write() as unit:
             # The gate checks this too, but reading the resource may have taken a while since.
-            stopped = stopped_by(await kill_switch(unit))
+            stopped = describe_kill_switch_block(await read_kill_switch(unit))
             if stopped:
                 raise ActionFailed(f"nothing was changed: {stopped}")
             return execution, await unit.executions.begin(execution)
@@ -262,7 +262,7 @@ class JournalExecutor(ABC):
             )
         return first
 
-    async def _nothing_to_undo(self, first: Execution, undo: Execution, task: Running) -> Execution | None:
+    async def _nothing_to_undo(self, first: Execution, undo: Execution, task: RunningOperation) -> Execution | None:
         """Complete the undo if the resource is already in its previous state. Return None if the undo still has to run.
 
         Raises:
@@ -284,16 +284,16 @@ class JournalExecutor(ABC):
         progress, now = await self._look(execution, task)
         if progress.state == "untouched" and task.repeatable:
             async with self._database.read() as unit:
-                stopped = stopped_by(await kill_switch(unit))
+                stopped = describe_kill_switch_block(await read_kill_switch(unit))
             if stopped:
                 raise OutcomeUnknown(f"the action has had no visible effect and will not be retried, because {stopped}")
             return await self._act(execution, task, now, first=False)
         return await self._settle(execution, task, None)
 
-    async def _act(self, execution: Execution, task: Running, now: JsonObject, *, first: bool) -> Receipt:
+    async def _act(self, execution: Execution, task: RunningOperation, now: JsonObject, *, first: bool) -> Receipt:
         """Make the call, then read the resource to determine the outcome."""
         try:
-            request = await task.sent(now, execution.goal, token_of(execution.key))
+            request = await task.sent(now, execution.goal, derive_idempotency_token(execution.key))
         except CallFailed as error:
             if error.nothing_done and first:
                 async with self._database.write() as unit:
@@ -305,7 +305,9 @@ class JournalExecutor(ABC):
             return await self._settle(execution, task, error)
         return await self._settle(execution, task, None, f" (request {request})")
 
-    async def _settle(self, execution: Execution, task: Running, failure: Exception | None, taken: str = "") -> Receipt:
+    async def _settle(
+        self, execution: Execution, task: RunningOperation, failure: Exception | None, taken: str = ""
+    ) -> Receipt:
         """Read the resource until the outcome is known.
 
         Args:
@@ -332,7 +334,7 @@ class JournalExecutor(ABC):
                 return await self._finish(execution, task, "half_done", detail)
             await self._clock.advance_to(min(now + self._poll, deadline))
 
-    async def _progress(self, execution: Execution, task: Running, *, is_last_attempt: bool) -> Progress:
+    async def _progress(self, execution: Execution, task: RunningOperation, *, is_last_attempt: bool) -> Progress:
         """Read the resource's progress. A failed read counts as still working, except in the last attempt."""
         try:
             progress, _ = await self._look(execution, task)
@@ -343,7 +345,7 @@ class JournalExecutor(ABC):
         return progress
 
     async def _finish_without_effect(
-        self, execution: Execution, task: Running, progress: Progress, failure: Exception | None
+        self, execution: Execution, task: RunningOperation, progress: Progress, failure: Exception | None
     ) -> Receipt:
         """Record an unknown outcome for a call without a visible effect. Raise instead if it is safe to repeat."""
         if task.repeatable:
@@ -354,21 +356,21 @@ class JournalExecutor(ABC):
         detail = f"it is unknown whether the action was applied, and it will not be retried: {progress.detail}"
         return await self._finish(execution, task, "unknown", f"{detail}; {failure or 'it was interrupted'}")
 
-    async def _look(self, execution: Execution, task: Running) -> tuple[Progress, JsonObject]:
+    async def _look(self, execution: Execution, task: RunningOperation) -> tuple[Progress, JsonObject]:
         try:
-            now = await task.observed(token_of(execution.key), execution.goal)
+            now = await task.observed(derive_idempotency_token(execution.key), execution.goal)
         except Impossible as error:
             raise OutcomeUnknown(f"{execution.resource} was being changed by {execution.key!r}: {error}") from error
         return task.judged(execution.start, execution.goal, now), now
 
-    async def _finish(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Receipt:
+    async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
         """Record the outcome. If another process has already recorded an outcome, return that receipt instead."""
         known = await self._ended(execution, task, ended, f"{execution.resource}: {detail}")
         if known.receipt is None:
             raise LookupError(f"the execution {execution.key!r} ended without a receipt")
         return known.receipt
 
-    async def _ended(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Execution:
+    async def _ended(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Execution:
         receipt = Receipt(
             idempotency_key=execution.key,
             action=execution.action,
@@ -398,7 +400,7 @@ class JournalExecutor(ABC):
         return self._busy.setdefault(resource, asyncio.Lock())
 
 
-def token_of(key: str) -> str:
+def derive_idempotency_token(key: str) -> str:
     """Derive a UUID from an idempotency key. The same key always gives the same UUID."""
     return str(uuid5(_TOKENS, key))
 
@@ -414,7 +416,7 @@ def _final_outcome(progress: Progress, *, was_accepted: bool) -> tuple[Ended, st
     return None
 
 
-def _repeated(execution: Execution | None) -> Receipt | None:
+def _build_repeated_receipt(execution: Execution | None) -> Receipt | None:
     if execution is None or execution.receipt is None:
         return None
     return execution.receipt.model_copy(update={"repeated": True})

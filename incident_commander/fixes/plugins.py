@@ -10,7 +10,7 @@ from pydantic import TypeAdapter
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.extensions.contracts import Controller
-from incident_commander.core.extensions.loading import Connected, plugins_of
+from incident_commander.core.extensions.loading import Connected, load_plugins
 from incident_commander.core.extensions.plugin import Plugin, PluginFailed
 from incident_commander.core.fixes.execution import Execution
 from incident_commander.core.fixes.plan import Action, ActionName
@@ -30,18 +30,18 @@ GOAL_SECONDS = 300.0
 _STATE: TypeAdapter[JsonObject] = TypeAdapter(JsonObject)
 
 
-def plugin_executors(
+def create_plugin_executors(
     settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
 ) -> tuple["PluginExecutor", ...]:
     """Return an executor for each plugin that is loaded and configured, sorted by name."""
     return tuple(
         PluginExecutor(each, each.value, settings.plugin_live_actions.get(each.name, ()), catalogue, database, clock)
-        for each in plugins_of("action_executors", settings)
+        for each in load_plugins("action_executors", settings)
         if isinstance(each.value, Connected)
     )
 
 
-def checked_state(state: object) -> JsonObject:
+def require_json_state(state: object) -> JsonObject:
     """Return the state as it would be read back from storage. Raises an error if it is not a JSON object."""
     return _STATE.validate_json(json.dumps(state, allow_nan=False))
 
@@ -135,16 +135,18 @@ class _Task:
         return f"Plugin {self.plugin.name}"
 
     async def observed(self, token: str, goal: JsonObject | None) -> JsonObject:
-        return await self._ask(lambda action: checked_state(self.controller.state(action)))
+        return await self._ask(lambda action: require_json_state(self.controller.state(action)))
 
     async def goal(self, start: JsonObject) -> JsonObject:
-        return await self._ask(lambda action: checked_state(self.controller.goal(action, checked_state(start))))
+        return await self._ask(
+            lambda action: require_json_state(self.controller.goal(action, require_json_state(start)))
+        )
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         return Progress.of(start, goal, now, f"the state is {_shown(now)}")
 
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
-        await self._ask(lambda action: self.controller.apply(action, checked_state(goal), token))
+        await self._ask(lambda action: self.controller.apply(action, require_json_state(goal), token))
         return token
 
     async def _ask(self, call: Callable[[Action], T]) -> T:

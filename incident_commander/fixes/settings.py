@@ -20,7 +20,7 @@ Request = tuple[ApiCall, str]
 """An API call, and a JMESPath expression for its parameters."""
 
 
-class Capacity(Value):
+class ManagedCapacity(Value):
     """The capacity that AWS keeps within some limits: the expression that reads it, and the parameter that sets it."""
 
     value: str
@@ -41,7 +41,7 @@ class SettingGroup(Value):
     busy: str = "`false`"
     failure: str = "`null`"
     kept: str = "`null`"
-    capacity: Capacity | None = None
+    capacity: ManagedCapacity | None = None
     write: Request
     write_for: dict[str, Request] = {}
     on: tuple[str, ...] = ()
@@ -50,11 +50,11 @@ class SettingGroup(Value):
     @property
     def means(self) -> Means:
         """The IAM permissions for reading the settings, changing them, and undoing the change."""
-        writes = tuple(permission_for(call) for call, _ in (self.write, *self.write_for.values()))
-        return Means(reads=tuple(permission_for(call) for call, _ in self.reads), call=writes[0], back=writes)
+        writes = tuple(get_iam_permission(call) for call, _ in (self.write, *self.write_for.values()))
+        return Means(reads=tuple(get_iam_permission(call) for call, _ in self.reads), call=writes[0], back=writes)
 
 
-class Setting(NamedTuple):
+class RestorableSetting(NamedTuple):
     """A setting that may be restored. `part` is empty unless the setting belongs to a part, such as an index."""
 
     group: SettingGroup
@@ -66,21 +66,21 @@ class Setting(NamedTuple):
 
 
 @cache
-def setting_groups() -> dict[str, SettingGroup]:
+def load_setting_groups() -> dict[str, SettingGroup]:
     return load_toml(SETTINGS_FILE, RootModel[dict[str, SettingGroup]]).root
 
 
-def setting_named(written: str) -> Setting | None:
+def find_restorable_setting(written: str) -> RestorableSetting | None:
     """Return the setting that is written as `Name` or `part.Name`, or None if it may not be restored."""
     part, _, name = written.rpartition(".")
-    for group in setting_groups().values():
+    for group in load_setting_groups().values():
         if group.of_part and name in group.settings and _PART.fullmatch(part):
-            return Setting(group, part, name)
+            return RestorableSetting(group, part, name)
         if not group.of_part and written in group.settings:
-            return Setting(group, "", written)
+            return RestorableSetting(group, "", written)
     return None
 
 
-def permission_for(call: str) -> str:
+def get_iam_permission(call: str) -> str:
     """Return the IAM permission for an API call. The two have the same name, except for load balancers."""
     return call.replace("elbv2:", "elasticloadbalancing:")

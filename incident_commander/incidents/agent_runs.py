@@ -11,7 +11,7 @@ from incident_commander.core.fixes.ballot import AgentName
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.panel import Vote
 
-from .collecting.observe import inputs_read
+from .collecting.observe import count_agent_inputs
 from .stage_context import StageContext
 from .workers import Timed
 
@@ -28,7 +28,9 @@ class AgentResult(Protocol):
 A = TypeVar("A", bound=AgentResult)
 
 
-async def ask(context: StageContext, agent: AgentName, case: Case, asked: Awaitable[Timed[A]]) -> A | None:
+async def run_and_record_agent(
+    context: StageContext, agent: AgentName, case: Case, asked: Awaitable[Timed[A]]
+) -> A | None:
     """Await an agent and record its run. If the agent fails, record the error and return None.
 
     A failing agent does not stop the response. The stage continues without the agent's findings, or the round continues
@@ -74,7 +76,7 @@ def _run(
         stage=context.stage,
         started_at=started_at,
         duration_ms=round(duration_ms, 3),
-        inputs=inputs_read(case.observations),
+        inputs=count_agent_inputs(case.observations),
         confidence=confidence,
         ballot=ballot,
         error=error,

@@ -1,8 +1,8 @@
 """Determines how an incident ended."""
 
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.incident import IncidentStatus
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
@@ -10,18 +10,18 @@ RESPONSE_FAILED = "The automatic response stopped because of an internal error:"
 """The prefix of the status reason when an incident is escalated because the response itself failed."""
 
 
-def how_it_ended(record: IncidentRecord) -> tuple[IncidentStatus, str]:
+def determine_final_status(record: IncidentRecord) -> tuple[IncidentStatus, str]:
     """Return the final status of an incident whose alerts have all cleared, and the reason.
 
     The status is `resolved` if the agents' last action passed its checks, and `closed` otherwise.
     """
-    tried = attempts(record)
-    expiries = (coded_reason(each.kind, each.payload).code for each in record.of_kind("alert.expired"))
+    tried = list_attempts(record)
+    expiries = (read_coded_reason(each.kind, each.payload).code for each in record.of_kind("alert.expired"))
     if not tried and "never_resolved" in expiries:
         return "closed", "No alert is firing, but one only expired: its sender did not report that the problem is over."
     if not tried:
         return "closed", "All alerts cleared before any action was taken."
-    done = text.action_text(tried[-1].action)
+    done = text.describe_action(tried[-1].action)
     if tried[-1].proven:
         return "resolved", f"The fix worked: {done}. Its checks passed, and all alerts have cleared."
     return "closed", f"All alerts have cleared, but it is not confirmed that this action was the reason: {done}."

@@ -8,8 +8,8 @@ from incident_commander.alerts import Intake
 from incident_commander.alerts.expiry import expire_alerts
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database, StoredAlert, Unit
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.oncall.decisions.due_pages import page
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.oncall.decisions.due_pages import compute_paging_plan
 from incident_commander.oncall.decisions.histories import Histories
 from incident_commander.oncall.routes.routing import Routing
 
@@ -98,8 +98,10 @@ class Expiry:
         if incident.ended_at is not None:
             return None
         history = await histories.of(unit, incident_id)
-        silences, in_trial_mode = histories.silences(now), await active_trial_mode(unit, now) is not None
-        paging = page(incident, history, known, self._routing, silences, now, in_trial_mode=in_trial_mode)
+        silences, in_trial_mode = histories.silences(now), await load_active_trial_mode(unit, now) is not None
+        paging = compute_paging_plan(
+            incident, history, known, self._routing, silences, now, in_trial_mode=in_trial_mode
+        )
         if paging.is_unanswered or (known is not None and known.channels and not incident.taken_by):
             return now + LOOK_AGAIN_AFTER
         if not (acknowledgements := history.responsibility.acknowledgements):

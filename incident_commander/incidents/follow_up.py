@@ -13,14 +13,14 @@ from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.ballot import Round
 from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.reason_codes import ReasonCode
-from incident_commander.core.record import IncidentRecord, reopens
+from incident_commander.core.record import IncidentRecord, reopens_incident
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.repositories.backlog import Waiting
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.telemetry.source import SourceGroup
 
-from .last_check import last_check, late_check_at
+from .last_check import read_last_check, read_late_check_time
 from .workflows.queue import InvestigationQueue, Rank
 
 AFTER = tuple(timedelta(minutes=minutes) for minutes in (1, 2, 5, 10))
@@ -72,7 +72,7 @@ class Due(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Investigation:
+class LatestInvestigation:
     """The newest investigation of an incident.
 
     Attributes:
@@ -293,11 +293,13 @@ class FollowUp:
         elif not due.scheduled or self._what_changed is None:
             await self._begin(incident_id, newest, due.reason, due.code)
         elif change := await self._what_changed(incident_id):
-            await self._begin(incident_id, newest, f"{full_stop(due.reason)} {change}")
+            await self._begin(incident_id, newest, f"{add_full_stop(due.reason)} {change}")
         else:
             self._changed.add(incident_id)  # the next look finds when it is due again
 
-    async def _begin(self, incident_id: IncidentId, newest: Investigation, reason: str, code: ReasonCode = "") -> None:
+    async def _begin(
+        self, incident_id: IncidentId, newest: LatestInvestigation, reason: str, code: ReasonCode = ""
+    ) -> None:
         round = newest.newest_round + 1
         async with self._database.write() as unit:
             await unit.ledger.append_once(
@@ -320,7 +322,7 @@ class FollowUp:
             self._started[incident_id] = round
 
 
-async def _newest(unit: Unit, incident_id: IncidentId) -> Investigation:
+async def _newest(unit: Unit, incident_id: IncidentId) -> LatestInvestigation:
     opened = [
         Round.model_validate(event.payload)
         for event in await unit.ledger.newest_of(incident_id, ("round.opened",), _LAST_ROUNDS)
@@ -335,7 +337,7 @@ async def _newest(unit: Unit, incident_id: IncidentId) -> Investigation:
     began, told, learned = event("stage.started", "detect"), event("stage.finished", "communicate"), None
     if told is not None and told.payload["next"] == "go_on":
         learned = event("stage.finished", "learn")
-    return Investigation(
+    return LatestInvestigation(
         round=first,
         newest_round=max((each.round for each in opened), default=1),
         began_at=began.recorded_at if began else None,
@@ -345,7 +347,7 @@ async def _newest(unit: Unit, incident_id: IncidentId) -> Investigation:
 
 
 async def _why_again(
-    unit: Unit, incident: Incident, last: Investigation, now: datetime, longest: timedelta
+    unit: Unit, incident: Incident, last: LatestInvestigation, now: datetime, longest: timedelta
 ) -> Due | None:
     """Return the reason and time for an incident's next investigation, or None if no investigation is needed."""
     since = last.began_at or now
@@ -372,14 +374,14 @@ async def _scheduled_checks(
 ) -> list[Due]:
     """Return the next regular check of an incident that was last investigated at `since`, and any for late records."""
     opened_at = await _opened_last(unit, incident)
-    checked = await last_check(unit, incident.id)
+    checked = await read_last_check(unit, incident.id)
     scheduled = next_at(opened_at, checked.at if checked and since < checked.at <= now else since)
     checks = []
     if scheduled - opened_at <= longest:
         state = "The incident is still open" if incident.held_open else "Alerts are still firing"
-        lasted = text.duration((scheduled - opened_at).total_seconds())
+        lasted = text.format_duration((scheduled - opened_at).total_seconds())
         checks.append(Due(f"{state} after {lasted}.", scheduled, scheduled=True))
-    late_at = await late_check_at(unit, incident.id)
+    late_at = await read_late_check_time(unit, incident.id)
     # An investigation that failed before it noted its check must not be repeated in a loop.
     if late_at is not None and late_at > since:
         checks.append(Due("AWS has had time to deliver its late records.", late_at, scheduled=True))
@@ -389,7 +391,7 @@ async def _scheduled_checks(
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:
     """Return when an incident was opened or last reopened."""
     turns = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), _LAST_ROUNDS)
-    return next((turn.recorded_at for turn in turns if reopens(turn)), incident.opened_at)
+    return next((turn.recorded_at for turn in turns if reopens_incident(turn)), incident.opened_at)
 
 
 def _reason_in(event: Event, since: datetime) -> Due | None:

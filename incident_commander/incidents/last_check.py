@@ -15,7 +15,7 @@ from incident_commander.core.store import Database, Unit
 from incident_commander.oncall.silences import is_silenced
 
 
-class Conditions(Value):
+class DecisionInputs(Value):
     """The non-telemetry inputs to a decision that can change without a ledger event.
 
     Attributes:
@@ -32,14 +32,14 @@ class LastCheck(Value):
     """When telemetry was last read for an incident, and the conditions of its last investigation."""
 
     at: UtcDatetime
-    conditions: Conditions
+    conditions: DecisionInputs
 
 
-async def conditions_of(
+async def read_incident_conditions(
     unit: Unit, incident: Incident, environment: Environment, configuration: str, now: datetime
-) -> Conditions:
+) -> DecisionInputs:
     """Return an incident's conditions at the given time."""
-    return Conditions(
+    return DecisionInputs(
         severity=incident.severity,
         silenced=await is_silenced(unit, incident.id, now),
         notices=environment.policy.notices(now),
@@ -47,21 +47,21 @@ async def conditions_of(
     )
 
 
-async def last_check(unit: Unit, incident_id: IncidentId) -> LastCheck | None:
+async def read_last_check(unit: Unit, incident_id: IncidentId) -> LastCheck | None:
     """Return an incident's last check, or None if the incident is undiagnosed or from an earlier version."""
     stored = await unit.values.get_masked(_name(incident_id))
     return LastCheck.model_validate(stored) if stored else None
 
 
-async def late_check_at(unit: Unit, incident_id: IncidentId) -> datetime | None:
+async def read_late_check_time(unit: Unit, incident_id: IncidentId) -> datetime | None:
     """Return when records that an incident's diagnosis lacks can have arrived, or None if it waits for none."""
     diagnoses = await unit.ledger.newest_of(incident_id, ("diagnosis.made",), 1)
     late_records = Diagnosis.model_validate(diagnoses[0].payload).late_records if diagnoses else None
-    checked = await last_check(unit, incident_id) if late_records else None
+    checked = await read_last_check(unit, incident_id) if late_records else None
     return late_records.next_check(checked.at) if late_records and checked else None
 
 
-async def note_investigation(unit: Unit, incident_id: IncidentId, at: datetime, conditions: Conditions) -> None:
+async def note_investigation(unit: Unit, incident_id: IncidentId, at: datetime, conditions: DecisionInputs) -> None:
     """Store the time and the conditions of an investigation."""
     await unit.values.put(_name(incident_id), LastCheck(at=at, conditions=conditions).model_dump(mode="json"))
 
@@ -69,7 +69,7 @@ async def note_investigation(unit: Unit, incident_id: IncidentId, at: datetime, 
 async def note_check(database: Database, incident_id: IncidentId, at: datetime) -> None:
     """Record that an incident was checked, leaving the conditions of its last investigation unchanged."""
     async with database.write() as unit:
-        if last := await last_check(unit, incident_id):
+        if last := await read_last_check(unit, incident_id):
             await note_investigation(unit, incident_id, at, last.conditions)
 
 

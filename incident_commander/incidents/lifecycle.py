@@ -21,17 +21,17 @@ from incident_commander.core.ports import Environments
 from incident_commander.core.practice import WAS_RESET
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.upkeep.outage import despite_outages
-from incident_commander.core.texts.wording import duration
+from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.texts.wording import format_duration
 
 from .ending import RESPONSE_FAILED
 from .follow_up import is_due
-from .last_check import late_check_at
-from .risks.stages import RiskStages, why_settled
+from .last_check import read_late_check_time
+from .risks.stages import RiskStages, explain_settled_risk
 from .stage_context import Next, StageContext, load_record, open_context
-from .stages import MOST_ROUNDS, Stages
+from .stages import MAX_VOTING_ROUNDS, Stages
 from .workflows.engine import Engine
-from .workflows.instruments import in_stage, investigating
+from .workflows.instruments import measure_stage, open_investigation_span
 from .workflows.queue import InvestigationQueue
 
 log = logging.getLogger(__name__)
@@ -50,7 +50,7 @@ _ANALYSIS: tuple[Stage, ...] = ("diagnose", "predict", "propose", "deliberate")
 Stages after the vote never wait, because the ballots could expire in the meantime.
 """
 
-LONGEST_TURN_SECONDS = 120.0
+MAX_TURN_SECONDS = 120.0
 """How long an investigation may occupy a slot in the queue.
 
 After this time it continues without a slot, so that a stuck investigation cannot block the others.
@@ -140,7 +140,7 @@ class Lifecycle:
         try:
             if await self.engine.start(self._respond_workflow, _workflow_id(incident_id, round), incident_id, round):
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(over.wait(), LONGEST_TURN_SECONDS)
+                    await asyncio.wait_for(over.wait(), MAX_TURN_SECONDS)
         finally:
             del self._turns[incident_id, round]
 
@@ -190,7 +190,7 @@ class Lifecycle:
     def _respond_durably(self) -> Callable[[str, int], Coroutine[None, None, None]]:
         async def respond(incident_id: str, round: int) -> None:
             try:
-                with self.engine.supervised(), investigating(self.tracer, incident_id, round):
+                with self.engine.supervised(), open_investigation_span(self.tracer, incident_id, round):
                     await self.investigate(IncidentId(incident_id), round)
             finally:
                 self._end_turn(IncidentId(incident_id), round)
@@ -251,7 +251,7 @@ class Lifecycle:
     async def _decide(self, incident_id: IncidentId, first_round: int) -> bool:
         """Run rounds of voting. Return True once a certified plan may run, or False if there is nothing to do."""
         stages = self._stages_of(incident_id)
-        for round in range(first_round, first_round + MOST_ROUNDS):
+        for round in range(first_round, first_round + MAX_VOTING_ROUNDS):
             following = await self._step(incident_id, "deliberate", stages.deliberate, round)
             if following == "go_on":
                 following = await self._step(incident_id, "authorise", stages.authorise, round)
@@ -262,7 +262,7 @@ class Lifecycle:
                 following = await self._step(incident_id, "authorise", work, round, part="/answered")
             if following != "again":
                 return following == "go_on"
-        raise AssertionError(f"the last of {MOST_ROUNDS} rounds asked for another")
+        raise AssertionError(f"the last of {MAX_VOTING_ROUNDS} rounds asked for another")
 
     async def _await_answer(self, incident_id: IncidentId, round: int) -> ApprovalAnswer:
         """Wait durably until a person approves or denies this round's plan, or approval is no longer needed."""
@@ -312,9 +312,9 @@ class Lifecycle:
         """Return why the approval is no longer needed, or an empty string if it is still needed."""
         record = await load_record(self._database, incident_id)
         if record.request is None or record.request.expires_at <= datetime.now(UTC):
-            return f"Nobody answered within {duration(self._stages.approval_wait.total_seconds())}."
+            return f"Nobody answered within {format_duration(self._stages.approval_wait.total_seconds())}."
         if not record.incident.traits.followed_up:
-            return await why_settled(self._database, record.incident)
+            return await explain_settled_risk(self._database, record.incident)
         if order := record.waiting_order(datetime.now(UTC)):
             return f"{order.by} ordered a different action."
         if record.incident.status != "awaiting_approval":
@@ -322,7 +322,7 @@ class Lifecycle:
         async with self._database.read() as unit:
             if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
                 return "All alerts have cleared."
-            late_at = await late_check_at(unit, incident_id)
+            late_at = await read_late_check_time(unit, incident_id)
         asked_at = record.of_kind("approval.requested")[-1].recorded_at
         may_have_late_records = late_at is not None and late_at <= self._database.now()
         if not may_have_late_records and not is_due(asked_at, datetime.now(UTC) - _LISTEN, datetime.now(UTC)):
@@ -366,7 +366,7 @@ class Lifecycle:
             elif _is_cancelled(record, stage):
                 following = "stop"
             else:
-                with in_stage(self.tracer, incident_id, stage):
+                with measure_stage(self.tracer, incident_id, stage):
                     following = await work(context)
             if following == "ask":
                 await context.flush()
@@ -381,7 +381,7 @@ class Lifecycle:
         """Run a step and record its result. A database outage does not count against the step's attempts."""
 
         async def step() -> T:
-            return await despite_outages(work)
+            return await retry_during_outage(work)
 
         return await DBOS.run_step_async(options, step)
 

@@ -34,11 +34,13 @@ Read = Callable[[IncidentId, datetime, Purpose], Awaitable[SharedReading | None]
 """A function that returns another worker's reading of an incident, or None if the caller must read the telemetry."""
 
 
-async def no_reading(incident_id: IncidentId, now: datetime, purpose: Purpose) -> None:
+async def skip_remote_reading(incident_id: IncidentId, now: datetime, purpose: Purpose) -> None:
     """The `Read` function of an installation whose leader reads all telemetry itself."""
 
 
-async def examine(analysts: Workers, agent: Callable[[Case], T], case: Case, reading: SharedReading | None) -> Timed[T]:
+async def obtain_agent_answer(
+    analysts: Workers, agent: Callable[[Case], T], case: Case, reading: SharedReading | None
+) -> Timed[T]:
     """Return an agent's answer. The answer in `reading` is reused unless an input, such as a hint, has changed."""
     if reading is None:
         return await analysts.examine(agent, case)

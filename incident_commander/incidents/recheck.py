@@ -12,14 +12,14 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.agents import diagnosis, panel, prediction, resolution
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.cures import identity
-from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.agents.cures import build_defect_key
+from incident_commander.fixes.agents.supported import select_supported_plans
 
 from .collecting.observe import has_telemetry
 from .collecting.snapshots import renew_snapshot
-from .fixing.authorisation import refusal
-from .last_check import Conditions, conditions_of, last_check, note_check
-from .readings import SharedReading, examine
+from .fixing.authorisation import find_plan_refusal
+from .last_check import DecisionInputs, note_check, read_incident_conditions, read_last_check
+from .readings import SharedReading, obtain_agent_answer
 from .stage_context import load_record
 from .stages import Stages
 
@@ -34,7 +34,7 @@ _INSTALLATION_CHANGES: dict[EventKind, str] = {
     "memory.corrected": "The memory of an earlier incident was corrected.",
     "memory.forgotten": "An earlier incident was removed from memory.",
 }
-_NEWEST_CHANGES = 100
+_MAX_CHANGES = 100
 
 _log = logging.getLogger(__name__)
 
@@ -57,9 +57,11 @@ class Recheck:
         if last.diagnosis is None or _has_failed(last):
             return "The last investigation was incomplete."
         async with database.read() as unit:
-            before = await last_check(unit, incident_id)
-            conditions = await conditions_of(unit, record.incident, environment, self.stages.configuration, now)
-            events = await unit.ledger.newest_of(INSTALLATION, tuple(_INSTALLATION_CHANGES), _NEWEST_CHANGES)
+            before = await read_last_check(unit, incident_id)
+            conditions = await read_incident_conditions(
+                unit, record.incident, environment, self.stages.configuration, now
+            )
+            events = await unit.ledger.newest_of(INSTALLATION, tuple(_INSTALLATION_CHANGES), _MAX_CHANGES)
         if before is None:
             return "The last investigation was run by an earlier version."
         if change := _in_conditions(before.conditions, conditions) or _in_installation(events, last):
@@ -90,7 +92,7 @@ class Recheck:
         silenced: bool,
     ) -> str:
         stages, last = self.stages, record.newest_investigation
-        found = (await examine(stages.analysts, diagnosis.examine, case, reading)).value.diagnosis
+        found = (await obtain_agent_answer(stages.analysts, diagnosis.examine, case, reading)).value.diagnosis
         if change := _in_diagnosis(then, found):
             return change
         if stages.same_cause is not None and await stages.same_cause.other(record.incident, found):
@@ -99,16 +101,16 @@ class Recheck:
             return ""
         if change := await self._in_predictions(last, found, case, reading):
             return change
-        proposal = (await stages.analysts.examine(resolution.propose, case, found, stages.catalogue)).value
-        plans = candidates(proposal.plans, case.observations, environment)
-        justified = {_step(plan) for plan in plans if diagnosis.justifies(found, plan)}
-        if justified != {_step(plan) for plan in last.plans if diagnosis.justifies(then, plan)}:
+        proposal = (await stages.analysts.examine(resolution.propose_plans, case, found, stages.catalogue)).value
+        plans = select_supported_plans(proposal.plans, case.observations, environment)
+        justified = {_step(plan) for plan in plans if diagnosis.justifies_plan(found, plan)}
+        if justified != {_step(plan) for plan in last.plans if diagnosis.justifies_plan(then, plan)}:
             return "The possible fixes have changed."
         if not justified or silenced:
             return ""
         if last.order is not None:
             return "The ordered action did not resolve the incident."
-        if (chosen := last.chosen) is None or refusal(chosen, then, record):
+        if (chosen := last.chosen) is None or find_plan_refusal(chosen, then, record):
             return await self._in_opinions(record, case, plans)
         decided, before = await stages.gate.decide(record.incident, chosen, environment), last.authorisation
         if decided.decision != "deny":
@@ -124,10 +126,12 @@ class Recheck:
     ) -> str:
         known = {(each.service, each.metric) for each in last.predictions}
         involved = {*last.incident.services, *(found.blast_radius if found.cause else ())}
-        for each in (await examine(self.stages.analysts, prediction.examine, case, reading)).value.predictions:
+        for each in (
+            await obtain_agent_answer(self.stages.analysts, prediction.examine, case, reading)
+        ).value.predictions:
             is_new = each.service in involved and (each.service, each.metric) not in known
             if is_new and each.probability >= LIKELY_PREDICTION:
-                return f"There is a new prediction for the {text.metric_text(each.metric)} of {each.service}."
+                return f"There is a new prediction for the {text.format_metric_name(each.metric)} of {each.service}."
         return ""
 
     async def _in_opinions(self, record: IncidentRecord, case: Case, plans: tuple[Plan, ...]) -> str:
@@ -140,7 +144,7 @@ class Recheck:
         ballots = (signed.ballot for signed in record.newest_investigation.all_ballots)
         before = {each.voter: each.judgement.choice for each in ballots if each.round == first}
         steps = {plan.digest: _step(plan) for plan in (*record.plans, *plans)}
-        for vote in (await self.stages.analysts.examine(panel.votes, case, plans)).value:
+        for vote in (await self.stages.analysts.examine(panel.collect_votes, case, plans)).value:
             then, now = before.get(vote.voter), vote.judgement.choice if vote.judgement else None
             if (then and steps.get(then)) != (now and steps.get(now)):
                 return f"The {vote.voter} agent has changed its vote."
@@ -153,7 +157,7 @@ def _has_failed(investigation: IncidentRecord) -> bool:
     return len(started) > len(finished) or any(errors)
 
 
-def _in_conditions(before: Conditions, now: Conditions) -> str:
+def _in_conditions(before: DecisionInputs, now: DecisionInputs) -> str:
     changes = {
         "The severity has changed.": before.severity != now.severity,
         "The silence has ended.": before.silenced and not now.silenced,
@@ -179,7 +183,7 @@ def _in_diagnosis(then: Diagnosis, now: Diagnosis) -> str:
         return "More is known about the change that caused the incident."
     if _conclusion(then) != _conclusion(now):
         return "The diagnosis has changed."
-    if now.cause and then.cause and identity(now.cause.defect) != identity(then.cause.defect):
+    if now.cause and then.cause and build_defect_key(now.cause.defect) != build_defect_key(then.cause.defect):
         return "The defect in the cluster has changed."
     if {each.change for each in now.hypotheses if each.change} - {each.change for each in then.hypotheses}:
         return "A different change is now suspected."

@@ -11,7 +11,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.titles import format_diagnosis_title
 
 Merge = Callable[[IncidentId, IncidentId, str], Awaitable[object]]
 """A function that merges the second incident into the first, with a reason."""
@@ -36,7 +36,7 @@ class SameCause:
         async with self._one_at_a_time:
             if (other := await self.other(incident, found)) is None:
                 return False
-            await self._merge(other, incident.id, f"both have the same cause: {diagnosis_title(found)}")
+            await self._merge(other, incident.id, f"both have the same cause: {format_diagnosis_title(found)}")
         return True
 
     async def other(self, incident: Incident, found: Diagnosis) -> IncidentId | None:

@@ -13,7 +13,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, JsonObject, Value
 from incident_commander.core.diagnosis.findings import Verdict
 from incident_commander.core.event import Event, EventKind, NewEvent
-from incident_commander.core.fixes.approval_options import model_option
+from incident_commander.core.fixes.approval_options import find_model_option
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import Incident, IncidentStatus, Stage
@@ -238,7 +238,7 @@ async def _keeps_status(unit: Unit, incident: Incident, wanted: IncidentStatus, 
     if incident.traits.staffed and incident.ended_at is not None:
         return True
     gives_up_waiting = incident.status == "awaiting_approval" and wanted == "escalated" and code != "response_failed"
-    return gives_up_waiting and model_option(await record_in(unit, incident.id)) is not None
+    return gives_up_waiting and find_model_option(await record_in(unit, incident.id)) is not None
 
 
 def is_end(status: IncidentStatus, incident: Incident) -> bool:

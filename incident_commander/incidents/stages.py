@@ -5,12 +5,12 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
-from incident_commander.alerts.grouping.upkeep import tie_suspect
-from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.alerts.grouping.upkeep import store_suspect_keys
+from incident_commander.alerts.naming.aws_resources import rename_incident_services
 from incident_commander.core.base import Digest
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
-from incident_commander.core.fixes.approval_options import joined_proposal
+from incident_commander.core.fixes.approval_options import find_matching_proposal
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule, Round, Tally
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Plan
@@ -23,47 +23,58 @@ from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
 from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
-from incident_commander.core.texts.titles import NO_CAUSE_FOUND, hypothesis_title
+from incident_commander.core.texts.titles import NO_CAUSE_FOUND, format_hypothesis_title
 from incident_commander.fixes.agents import communication, detection, diagnosis, prediction, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.cures import needs_same_fix
-from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, following, open_poll
-from incident_commander.fixes.consensus.tally import tally
-from incident_commander.fixes.policy.authority import missing_approval
+from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.oncall.silences import is_silenced
 from incident_commander.platforms.hosts.actions.fixes import is_file_changed_again
 
-from .agent_runs import ask, note_votes
-from .collecting.observe import NO_TELEMETRY, has_telemetry, observe, wave_began
+from .agent_runs import note_votes, run_and_record_agent
+from .collecting.observe import NO_TELEMETRY, collect_telemetry, find_wave_start, has_telemetry
 from .collecting.snapshots import extend_snapshot, renew_snapshot, take_snapshot
-from .ending import RESPONSE_FAILED, how_it_ended
-from .fixing.actions import act, roll_back
-from .fixing.approvals import bound, edited, given_before
-from .fixing.authorisation import no_cure, not_approved, policy_refusal, refusal
-from .fixing.trust import Trust
-from .fixing.verification import alerts_clear, register_checks, watch_checks, why_still_open, why_unproven
-from .last_check import conditions_of, note_check, note_investigation
-from .learning.examples import keep_rows
-from .learning.memory import recall, remembered_of
+from .ending import RESPONSE_FAILED, determine_final_status
+from .fixing.actions import roll_back_action, run_plan_action
+from .fixing.approvals import apply_plan_edits, bind_answer_to_plan, find_earlier_approval
+from .fixing.authorisation import (
+    explain_denial_or_expiry,
+    explain_policy_refusal,
+    explain_unfixable_defect,
+    find_plan_refusal,
+)
+from .fixing.trust import TrustStore
+from .fixing.verification import (
+    explain_failed_checks,
+    explain_still_open,
+    register_checks,
+    wait_for_alerts_to_clear,
+    watch_checks,
+)
+from .last_check import note_check, note_investigation, read_incident_conditions
+from .learning.examples import store_candidate_causes
+from .learning.memory import recall_similar_incidents, summarise_for_memory
 from .learning.service import Learning
-from .model.advisor import AiAdvisor, drafted
+from .model.advisor import AiAdvisor, add_model_draft
 from .model.models_in_use import ModelsInUse
-from .people.hints import with_hints
-from .people.orders import order_refusal
-from .readings import Read, SharedReading, examine, no_reading
-from .risks.checks import risk_case
+from .people.hints import apply_hints
+from .people.orders import explain_order_refusal
+from .readings import Read, SharedReading, obtain_agent_answer, skip_remote_reading
+from .risks.checks import build_risk_case
 from .same_cause import SameCause
 from .stage_context import Next, StageContext
-from .voting.ballots import Question, Voters
-from .voting.faults import Faults
+from .voting.ballots import VoteQuestion, Voters
+from .voting.faults import InjectedFaults
 from .voting.quarantine import Quarantine
 from .workers import Workers
 
-MOST_ROUNDS = 8
+MAX_VOTING_ROUNDS = 8
 """The number of rounds of voting after which the incident is escalated to a person."""
 
 
@@ -88,11 +99,11 @@ class Stages:
     analysts: Workers
     catalogue: Catalogue
     voters: Voters
-    faults: Faults
+    faults: InjectedFaults
     quarantine: Quarantine
     rule: QuorumRule
     gate: Gate
-    trust: Trust
+    trust: TrustStore
     memory: MemoryPort
     notifier: Notifier
     expire: Callable[[], Awaitable[None]]
@@ -102,7 +113,7 @@ class Stages:
     assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
     configuration: str = ""
     learning: Learning | None = None
-    read_elsewhere: Read = no_reading
+    read_elsewhere: Read = skip_remote_reading
     summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None
 
     @property
@@ -121,7 +132,9 @@ class Stages:
         if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
         case = await self._case(context)
-        done = await ask(context, "detection", case, examine(self.analysts, detection.examine, case, context.reading))
+        done = await run_and_record_agent(
+            context, "detection", case, obtain_agent_answer(self.analysts, detection.examine, case, context.reading)
+        )
         if done is not None:
             await context.note(
                 "anomalies.detected",
@@ -159,9 +172,11 @@ class Stages:
             await self._wait_for_model(context, case, found)
             return "go_on"
         async with self.database.write() as unit:
-            conditions = await conditions_of(unit, context.incident, context.environment, self.configuration, case.now)
+            conditions = await read_incident_conditions(
+                unit, context.incident, context.environment, self.configuration, case.now
+            )
             await note_investigation(unit, context.incident.id, case.now, conditions)
-            await tie_suspect(unit, context.incident.id, case.alerts, found)
+            await store_suspect_keys(unit, context.incident.id, case.alerts, found)
         if context.record.waiting_order(case.now):
             return "go_on"
         if self.same_cause is not None and found.cause is not None:
@@ -177,7 +192,7 @@ class Stages:
         """Send the "diagnosed" update, then predict what will break next if nobody acts, when, and at what cost."""
         await self._publish(context, "diagnosed")
         case = await self._case(context)
-        done = await ask(context, "prediction", case, self.analysts.examine(prediction.examine, case))
+        done = await run_and_record_agent(context, "prediction", case, self.analysts.examine(prediction.examine, case))
         await context.note(
             "predictions.made",
             "prediction",
@@ -191,13 +206,13 @@ class Stages:
         """Propose plans, each with its rollback and the checks that would verify it."""
         case = await self._case(context)
         found = context.findings.diagnosis or Diagnosis(verdict="inconclusive")
-        done = await ask(
-            context, "resolution", case, self.analysts.examine(resolution.propose, case, found, self.catalogue)
+        done = await run_and_record_agent(
+            context, "resolution", case, self.analysts.examine(resolution.propose_plans, case, found, self.catalogue)
         )
-        proposed = done.plans if done else (resolution.tell_a_person(),)
+        proposed = done.plans if done else (resolution.build_escalation_plan(),)
         seen, environment = case.observations, context.environment
         listed = tuple(plan_as_listed(each, case.incident, seen.topology, environment) for each in proposed)
-        plans = candidates(listed, seen, environment)
+        plans = select_supported_plans(listed, seen, environment)
         await context.note("plans.proposed", "resolution", {"plans": list(plans)})
         evidence = context.findings.detection_evidence
         await self._ask_ai(context, lambda advisor: advisor.on_remedies(case, found, evidence))
@@ -211,13 +226,13 @@ class Stages:
             return "go_on"
         if await self._skips_vote(context):
             return await self._without_vote(context, NO_TELEMETRY, "no_telemetry")
-        if (reason := no_cure(context.findings)) and not await self.faults.live():
+        if (reason := explain_unfixable_defect(context.findings)) and not await self.faults.live():
             return await self._without_vote(context, reason)
         case = await self._case(context)
         opened = context.record.rounds[context.round - 1]
         plans = context.record.candidates(opened)
         poll = open_poll(context.incident.id, context.round, plans, case.now)
-        question = Question(
+        question = VoteQuestion(
             case,
             plans,
             poll,
@@ -232,7 +247,7 @@ class Stages:
         for submission in cast.submissions:
             await context.note("ballot.cast", submission.sender, submission.ballot)
         quarantined = await self.quarantine.uncounted(context.record)
-        outcome = tally(poll, cast.submissions, self.rule, self.voters.public_keys(), case.now, quarantined)
+        outcome = tally_ballots(poll, cast.submissions, self.rule, self.voters.public_keys(), case.now, quarantined)
         for rejection in outcome.rejected:
             await context.note("ballot.rejected", "consensus", rejection)
         await self.quarantine.note(context, outcome)
@@ -246,13 +261,13 @@ class Stages:
         return await self._undecided(context, outcome, opened)
 
     async def _undecided(self, context: StageContext, outcome: Tally, opened: Round) -> Next:
-        if following(outcome, opened) == "again":
+        if decide_step_after_round(outcome, opened) == "again":
             return await _open_round(context, "disagreement", outcome.reason, opened.candidates)
         return await _escalate(context, outcome.reason)
 
     async def authorise(self, context: StageContext) -> Next:
         """Decide whether the certified plan may run: it must be an action, still be needed and be allowed by policy."""
-        plan, proof = _decided(context)
+        plan, proof = _get_decided_plan(context)
         if await self._is_over(context):
             return "stop"
         if isinstance(proof, Order):
@@ -260,7 +275,7 @@ class Stages:
                 context.incident, plan, context.environment, ordered=True, proposed=proof.proposal is not None
             )
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
-            return await _escalate(context, why) if (why := order_refusal(decided, proof)) else "go_on"
+            return await _escalate(context, why) if (why := explain_order_refusal(decided, proof)) else "go_on"
         if refused := self._refusal(context, plan):
             return await _escalate(context, refused)
         if held_back := await self._held_back(context):
@@ -268,14 +283,14 @@ class Stages:
         now = await context.environment.clock.now()
         decided = await self.gate.decide(context.incident, plan, context.environment)
         await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
-        refused = policy_refusal(decided, plan)
+        refused = explain_policy_refusal(decided, plan)
         if refused:
             return await _escalate(context, refused)
-        if not missing_approval(decided, given_before(context.record, plan, now), plan, now):
+        if not explain_missing_approval(decided, find_earlier_approval(context.record, plan, now), plan, now):
             return "go_on"
         approver = context.environment.approver
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
-        joins = joined_proposal(context.record, plan)
+        joins = find_matching_proposal(context.record, plan)
         request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=decided.reason, joins=joins)
         await context.note("approval.requested", "policy", request)
         await context.set_status("awaiting_approval", decided.reason)
@@ -288,8 +303,8 @@ class Stages:
 
     async def answered(self, context: StageContext, answer: ApprovalAnswer) -> Next:
         """Record a person's answer and act on it. Vote again if the arguments changed or the votes expired."""
-        (plan, certificate), now = _certified(context), await context.environment.clock.now()
-        answer = bound(answer, plan, now, self.catalogue)
+        (plan, certificate), now = _get_certified_plan(context), await context.environment.clock.now()
+        answer = bind_answer_to_plan(answer, plan, now, self.catalogue)
         await context.note("approval.answered", answer.by, answer)
         if answer.answer != "approved":
             if answer.answer == "expired" and await self._is_over(context):
@@ -297,9 +312,9 @@ class Stages:
             if order := context.record.waiting_order(now):
                 await context.set_status("open", f"{order.by} ordered an action.")
                 return "stop"
-            return await _escalate(context, not_approved(answer))
+            return await _escalate(context, explain_denial_or_expiry(answer))
         await context.set_status("open", f"Approved by {answer.by}.")
-        wanted = edited(plan, answer, self.catalogue)
+        wanted = apply_plan_edits(plan, answer, self.catalogue)
         if wanted != plan:
             await context.note(
                 "plan.edited",
@@ -311,13 +326,13 @@ class Stages:
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:
-            reason = f"The approval came {text.duration(age.total_seconds())} after the vote, so the vote has expired."
+            reason = f"The approval came {text.format_duration(age.total_seconds())} after the vote, so the vote has expired."
             return await _open_round(context, "stale", reason, None)
         return "go_on"
 
     async def execute(self, context: StageContext) -> Next:
         """Register the checks, then run the action once, through the gate."""
-        plan, certificate = _decided(context)
+        plan, certificate = _get_decided_plan(context)
         if plan.action is None or context.environment.executor is None:
             return await _escalate(context, "The action cannot run, because no cluster or AWS account is connected.")
         key = f"{context.incident.id}/{certificate.round}/{plan.digest[:16]}"
@@ -331,8 +346,8 @@ class Stages:
         )
         await self._publish(context, "acting")
         await context.flush()
-        approval = given_before(context.record, plan, await context.environment.clock.now())
-        acted = await act(context, self.gate, plan, certificate, key, approval)
+        approval = find_earlier_approval(context.record, plan, await context.environment.clock.now())
+        acted = await run_plan_action(context, self.gate, plan, certificate, key, approval)
         if acted.done:
             return "go_on"
         if acted.disputed and context.environment.traits.followed_up:  # the next investigation asks for approval
@@ -345,25 +360,25 @@ class Stages:
         receipt = context.findings.receipt
         if receipt is None:
             raise LookupError(f"incident {context.incident.id!r} has no receipt to verify")
-        unproven = why_unproven(await watch_checks(context, receipt))
+        unproven = explain_failed_checks(await watch_checks(context, receipt))
         if unproven:
-            (plan, certificate), key = _decided(context), f"{receipt.idempotency_key}/undo"
+            (plan, certificate), key = _get_decided_plan(context), f"{receipt.idempotency_key}/undo"
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
             lost = ""
             if not isinstance(certificate, Order) and context.incident.risk is None:
                 lost = await self.trust.failed(
                     context.incident, plan, (f"The action failed in {context.incident.id}. {unproven}")
                 )
-            undone = await roll_back(context, self.gate, plan, certificate, key, unproven)
+            undone = await roll_back_action(context, self.gate, plan, certificate, key, unproven)
             told = " ".join(part for part in (unproven, undone.said, lost) if part)
             await context.set_status("escalated", told)
         elif context.incident.risk is not None:
             await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")
-        elif await alerts_clear(context, self.expire):
+        elif await wait_for_alerts_to_clear(context, self.expire):
             reason = "The fix worked. Its checks passed, and all alerts have cleared."
             await context.set_status("resolved", reason, when_clear=True)
         else:
-            await context.set_status("escalated", why_still_open(await context.alerts()))
+            await context.set_status("escalated", explain_still_open(await context.alerts()))
         return "go_on"
 
     async def communicate(self, context: StageContext) -> Next:
@@ -396,11 +411,11 @@ class Stages:
         if self.assess is not None:
             await self.assess(context.record)
         await context.flush()
-        markdown = communication.postmortem(context.incident, context.record.events)
+        markdown = communication.write_postmortem(context.incident, context.record.events)
         await context.note("postmortem.written", "communication", {"markdown": markdown})
         if context.incident.sources == (TEST_SOURCE,):
             return "go_on"
-        remembered = remembered_of(context.record, await context.alerts())
+        remembered = summarise_for_memory(context.record, await context.alerts())
         await self.memory.remember(remembered)
         if self.advisor is not None and self.advisor.remembers:
             await self._ask_ai(context, lambda advisor: advisor.on_end(context.incident, remembered.outcome))
@@ -436,7 +451,7 @@ class Stages:
             await models.run(context.record, case, found, context.environment)
 
     def _refusal(self, context: StageContext, plan: Plan) -> str:
-        return refusal(plan, context.findings.diagnosis, context.record)
+        return find_plan_refusal(plan, context.findings.diagnosis, context.record)
 
     async def _skips_vote(self, context: StageContext) -> bool:
         """Return whether the incident has no telemetry, so that the agents could only abstain.
@@ -464,7 +479,7 @@ class Stages:
         await self.expire()
         if context.incident.held_open or await context.firing():
             return False
-        status, reason = how_it_ended(context.record)
+        status, reason = determine_final_status(context.record)
         await context.set_status(status, reason, when_clear=True)
         return True
 
@@ -505,14 +520,14 @@ class Stages:
         """
         incident = record.incident
         if incident.risk is not None:
-            return await risk_case(incident, incident.risk, environment, now)
+            return await build_risk_case(incident, incident.risk, environment, now)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         if reading is None:
-            observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
+            observations, impact = await collect_telemetry(environment, find_wave_start(incident, alerts), now, alerts)
         else:
             now, observations, impact = reading.at, reading.observations, reading.impact
-        incident, alerts = with_resource_names(incident, alerts, observations.topology)
+        incident, alerts = rename_incident_services(incident, alerts, observations.topology)
         notices = environment.policy.notices(now)
         case = Case(incident, alerts, observations, impact, now, notices, recalled=record.newest_investigation.recalled)
         if self.learning is not None and incident.traits.learns:
@@ -524,20 +539,22 @@ class Stages:
             made is not None and max(firing, default=now) <= made.occurred_at and not record.latest("action.received")
         )
         earlier = record.diagnosis if is_same and incident.traits.followed_up else None
-        return with_hints(replace(case, plugins=environment.plugins, earlier=earlier), record.hints)
+        return apply_hints(replace(case, plugins=environment.plugins, earlier=earlier), record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
-        done = await ask(context, "diagnosis", case, examine(self.analysts, diagnosis.examine, case, context.reading))
+        done = await run_and_record_agent(
+            context, "diagnosis", case, obtain_agent_answer(self.analysts, diagnosis.examine, case, context.reading)
+        )
         if done is not None and context.environment.traits.learns:
             async with self.database.write() as unit:
-                await keep_rows(unit, context.incident.id, done.diagnosis, done.rows)
+                await store_candidate_causes(unit, context.incident.id, done.diagnosis, done.rows)
         return done.diagnosis if done else None
 
     async def _recalled(self, context: StageContext, case: Case) -> Recalled:
         """Return the similar incidents from memory. They are read once, and later stages reuse the result."""
         recalled = context.findings.recalled
         if recalled == NOTHING_RECALLED:
-            recalled = await recall(self.memory, context.record, case.alerts)
+            recalled = await recall_similar_incidents(self.memory, context.record, case.alerts)
             if recalled != NOTHING_RECALLED:
                 await context.note("memory.recalled", "memory", recalled)
         return recalled
@@ -552,7 +569,7 @@ class Stages:
             return
         update = communication.draft_update(moment, context.record.incident, context.record.events)
         if moment in ("fixed", "escalated", "closed"):
-            update = drafted(
+            update = add_model_draft(
                 update, await self._ask_ai(context, lambda advisor: advisor.on_words(context.incident, update))
             )
         if not context.quiet:
@@ -568,9 +585,9 @@ async def _open_round(
     reason: str,
     candidates: tuple[Digest, ...] | None,
 ) -> Next:
-    """Open another round of voting, or escalate to a person after MOST_ROUNDS rounds."""
+    """Open another round of voting, or escalate to a person after MAX_VOTING_ROUNDS rounds."""
     rounds = context.round - context.record.investigations[-1] + 1
-    if rounds >= MOST_ROUNDS:
+    if rounds >= MAX_VOTING_ROUNDS:
         return await _escalate(context, f"The agents reached no decision in {rounds} rounds of voting. {reason}")
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
@@ -581,19 +598,19 @@ def _change_of_cause(then: Hypothesis | None, now: Hypothesis | None) -> str:
     if now is None or then is None:
         return ""
     if (now.service, now.fault) != (then.service, then.fault):
-        return f"The suspected cause has changed: {hypothesis_title(now)}."
+        return f"The suspected cause has changed: {format_hypothesis_title(now)}."
     if now.defect is not None and not needs_same_fix(now.defect, then.defect):
         return f"The defect has changed: {now.defect.what}"
     return ""
 
 
-def _decided(context: StageContext) -> tuple[Plan, Certificate | Order]:
+def _get_decided_plan(context: StageContext) -> tuple[Plan, Certificate | Order]:
     """Return the plan to run, and the certificate or order for it."""
     order = context.record.order
-    return (order.plan, order) if order else _certified(context)
+    return (order.plan, order) if order else _get_certified_plan(context)
 
 
-def _certified(context: StageContext) -> tuple[Plan, Certificate]:
+def _get_certified_plan(context: StageContext) -> tuple[Plan, Certificate]:
     """Return the plan that was certified in the newest round, together with its certificate."""
     outcome, plan = context.record.tally, context.record.chosen
     if outcome is None or outcome.certificate is None or plan is None:

@@ -138,10 +138,10 @@ class Workers:
                 initializer=_initialise,
                 initargs=(self._patient,),
             )
-        return await asyncio.wrap_future(self._pool.submit(_timed, partial(function, *args, **kwargs)))
+        return await asyncio.wrap_future(self._pool.submit(_time_call, partial(function, *args, **kwargs)))
 
 
-def _timed(function: Callable[[], T]) -> Timed[T]:
+def _time_call(function: Callable[[], T]) -> Timed[T]:
     started_at, start = datetime.now(UTC), time.perf_counter()
     value = function()
     return Timed(value, started_at, (time.perf_counter() - start) * 1000)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Self
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.core.aws.sdk import Limits as Patience
+from incident_commander.core.aws.sdk import AwsCallLimits as Patience
 from incident_commander.core.base import JsonObject
 from incident_commander.core.llm.requests import Asked, Passage
 from incident_commander.core.settings import Settings
@@ -17,14 +17,14 @@ from incident_commander.core.store import Database
 
 from .chat import MeteredChat
 from .converse import Converse, Guardrail
-from .costs.budget import Budget, Limits
+from .costs.budget import Budget, BudgetLimits
 from .costs.prices import load_prices
 from .costs.usage_ledger import UsageLedger
-from .endpoints.endpoint import Endpoint, endpoint_of
+from .endpoints.endpoint import ModelEndpoint, build_model_endpoint
 from .endpoints.provider import EndpointProvider
 from .guarding import Guarding
 from .investigation.conversation import load_strands
-from .investigation.investigator import MOST_SECONDS, MOST_TOKENS, Investigator
+from .investigation.investigator import MAX_INVESTIGATION_SECONDS, MAX_INVESTIGATION_TOKENS, Investigator
 from .investigation.team_knowledge import TeamKnowledge
 from .model_tasks import ModelTasks
 from .models import load_models
@@ -32,8 +32,8 @@ from .ports import Guard, Retriever
 from .reasoner import Reasoner
 from .retrieval.embedding import Embedding
 from .retrieval.knowledge import AskOrganisation, KnowledgeBase
-from .retrieval.library import runbooks
-from .retrieval.remembering import AgentCore, BedrockAgent, Remembering, outcomes
+from .retrieval.library import load_runbook_passages
+from .retrieval.remembering import AgentCore, BedrockAgent, Remembering, load_outcome_passages
 from .router import Latencies
 
 PATIENCE = Patience(connect_seconds=3, read_seconds=95, reads=1, writes=1, threads=64)
@@ -70,9 +70,9 @@ class AiSettings:
     agent: BedrockAgent | None = None
     runbooks: Path | None = None
     team: TeamKnowledge = field(default_factory=TeamKnowledge)
-    investigation_tokens: int = MOST_TOKENS
-    investigation_seconds: float = MOST_SECONDS
-    endpoint: Endpoint | None = None
+    investigation_tokens: int = MAX_INVESTIGATION_TOKENS
+    investigation_seconds: float = MAX_INVESTIGATION_SECONDS
+    endpoint: ModelEndpoint | None = None
     day_tokens: int | None = None
     parameters: JsonObject = field(default_factory=dict)
 
@@ -81,7 +81,7 @@ class AiSettings:
         """Return the configuration in the settings. Raises BadSettings if it is incomplete or invalid."""
         memory, agent, alias = settings.agentcore_memory_id, settings.diagnosis_agent_id, settings.diagnosis_agent_alias
         return cls(
-            endpoint=endpoint_of(settings),
+            endpoint=build_model_endpoint(settings),
             day_tokens=settings.ai_budget_day_tokens,
             region=settings.ai_region,
             guardrail=settings.ai_guardrail,
@@ -107,7 +107,9 @@ class AiServices:
         self._aws = Aws(settings.region or None, PATIENCE) if settings.endpoint is None else None
         self._ledger = UsageLedger(database)
         self._latencies = Latencies()
-        limits = Limits(incident_usd=settings.incident_usd, day_usd=settings.day_usd, day_tokens=settings.day_tokens)
+        limits = BudgetLimits(
+            incident_usd=settings.incident_usd, day_usd=settings.day_usd, day_tokens=settings.day_tokens
+        )
         budget = Budget(limits, self._ledger)
         self._reasoner = Reasoner(self._ledger, budget, self._latencies)
         prices = load_prices()
@@ -167,8 +169,8 @@ class _Documents:
 
     def __init__(self, database: Database, folder: Path | None) -> None:
         self._database = database
-        self._runbooks = cache(lambda: () if folder is None else runbooks(folder))
+        self._runbooks = cache(lambda: () if folder is None else load_runbook_passages(folder))
 
     async def __call__(self, asked: Asked) -> Sequence[Passage]:
         written = await asyncio.to_thread(self._runbooks)
-        return written if asked.practice else (*written, *await outcomes(self._database))
+        return written if asked.practice else (*written, *await load_outcome_passages(self._database))

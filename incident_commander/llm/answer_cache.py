@@ -7,11 +7,11 @@ from cachetools import TTLCache
 T = TypeVar("T")
 
 SECONDS = 900.0
-MOST = 256
+MAX_CACHED_ANSWERS = 256
 
 
 class AnswerCache(TTLCache[str, T]):
     """A cache of answers by question, which evicts the least recently used answer first."""
 
     def __init__(self) -> None:
-        super().__init__(MOST, SECONDS)
+        super().__init__(MAX_CACHED_ANSWERS, SECONDS)

@@ -11,18 +11,18 @@ from typing import Literal, TypeVar
 
 from pydantic import JsonValue, TypeAdapter, ValidationError
 
-from incident_commander.core.base import Value, utc_now
-from incident_commander.core.files.text import plain_text
-from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.base import Value, get_utc_now
+from incident_commander.core.files.text import decode_and_clean_text
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.llm.usage import FREE, ReasoningTask, Usage
 from incident_commander.core.provenance import Provenance
 
-from .chat import Chat, Turn, TurnRequest
+from .chat import Chat, ChatTurn, TurnRequest
 from .reasoner import LOCAL
 
 T = TypeVar("T")
 
-MOST_BYTES = 256 * 2**20
+MAX_FILE_BYTES = 256 * 2**20
 """The maximum size of an answers file, which is enough for about 100,000 answers."""
 NOT_RECORDED = "the request is not in the file of recorded answers"
 CONTEXT_LIMIT = "context"
@@ -33,7 +33,7 @@ _UNKNOWN_LIMIT = 32_000
 
 With this default, a replay can continue and report that the answer to its request is missing.
 """
-_TURN, _LIMIT = TypeAdapter(Turn), TypeAdapter(int)
+_TURN, _LIMIT = TypeAdapter(ChatTurn), TypeAdapter(int)
 _RECORDED = Provenance(kind="recorded", source="local")
 
 
@@ -47,7 +47,7 @@ class _Header(Value):
     model_answers: Literal[1]
 
 
-class Entry(Value):
+class RecordedAnswer(Value):
     """One recorded answer.
 
     `request` is the hash of the request. `repeat` is the number of identical requests that came earlier in the run.
@@ -63,7 +63,7 @@ class Entry(Value):
         return bool(self.usage and self.usage[-1].service is None and self.usage[-1].fell_back)
 
 
-class Answers:
+class RecordedAnswers:
     """The previously recorded answers and the new answers of one run.
 
     Args:
@@ -99,9 +99,9 @@ class Answers:
         task: ReasoningTask,
         request: object,
         form: TypeAdapter[T],
-        ask: Callable[[], Awaitable[Answered[T]]] | None,
+        ask: Callable[[], Awaitable[MeteredAnswer[T]]] | None,
         otherwise: T,
-    ) -> Answered[T]:
+    ) -> MeteredAnswer[T]:
         """Return the recorded answer to a request, or get a new answer if none is recorded.
 
         If the recorded answer is a failure and the service can be called, the request is sent again.
@@ -114,23 +114,29 @@ class Answers:
         Raises:
             AnswersFileError: The answer cannot be written, or the recorded answer does not match `form`.
         """
-        digest = request_digest(task, request)
+        digest = compute_request_digest(task, request)
         repeat = self._repeats[digest]
         self._repeats[digest] += 1
         entry = self._entries.get((digest, repeat))
         if entry is not None and (ask is None or not entry.has_failed):
             self.replayed += 1
             try:
-                return Answered(form.validate_python(entry.value), _RECORDED, tuple(map(_as_recorded, entry.usage)))
+                return MeteredAnswer(
+                    form.validate_python(entry.value), _RECORDED, tuple(map(_as_recorded, entry.usage))
+                )
             except ValidationError as error:
                 raise AnswersFileError(f"The answer to request {digest} is not valid. Record the run again.") from error
         if ask is None:
             self.missing += 1
-            return Answered(otherwise, _RECORDED, (unanswered(task, NOT_RECORDED),))
+            return MeteredAnswer(otherwise, _RECORDED, (build_unanswered_usage(task, NOT_RECORDED),))
         answered = await ask()
         if self._record is not None:
             value = form.dump_python(answered.value, mode="json")
-            _write(self._record, (Entry(request=digest, repeat=repeat, value=value, usage=answered.used),), "append")
+            _write(
+                self._record,
+                (RecordedAnswer(request=digest, repeat=repeat, value=value, usage=answered.used),),
+                "append",
+            )
         return answered
 
     async def limit(self, name: str, read: Callable[[], Awaitable[int]] | None) -> int:
@@ -139,9 +145,9 @@ class Answers:
         If no value is recorded, return the current value.
         """
 
-        async def ask() -> Answered[int]:
+        async def ask() -> MeteredAnswer[int]:
             assert read is not None
-            return Answered(await read(), LOCAL)
+            return MeteredAnswer(await read(), LOCAL)
 
         return (await self.answer("investigate", name, _LIMIT, ask if read else None, _UNKNOWN_LIMIT)).value
 
@@ -150,34 +156,34 @@ class Answers:
 class RecordedChat:
     """A `Chat` that replays answers from a file. If `model` is given, its answers are recorded."""
 
-    answers: Answers
+    answers: RecordedAnswers
     model: Chat | None = None
 
     async def context_tokens(self) -> int:
         return await self.answers.limit(CONTEXT_LIMIT, self.model.context_tokens if self.model else None)
 
-    async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:
+    async def turn(self, asked: Asked, request: TurnRequest) -> MeteredAnswer[ChatTurn]:
         """Return the recorded turn for this request, or ask the model if no turn is recorded."""
         model = self.model
         # Strands adds its own fields to a message, such as a random ID. No model is sent those.
         messages = [(each["role"], each["content"]) for each in request.messages]
         sent = (request.system, messages, request.tools, request.max_tokens, request.must_use)
         ask = None if model is None else lambda: model.turn(asked, request)
-        return await self.answers.answer(request.task, sent, _TURN, ask, Turn())
+        return await self.answers.answer(request.task, sent, _TURN, ask, ChatTurn())
 
 
-def request_digest(task: ReasoningTask, request: object) -> str:
+def compute_request_digest(task: ReasoningTask, request: object) -> str:
     """Return the hash under which the answer to a request is stored."""
     return hashlib.sha256(json.dumps((task, request), sort_keys=True).encode()).hexdigest()
 
 
-def unanswered(task: ReasoningTask, reason: str) -> Usage:
+def build_unanswered_usage(task: ReasoningTask, reason: str) -> Usage:
     """Return the usage record of a request that no service answered."""
     return Usage(
         task=task,
         agent="diagnosis",
         provenance=LOCAL,
-        at=utc_now(),
+        at=get_utc_now(),
         latency_ms=0,
         cost=FREE,
         requests=0,
@@ -189,11 +195,11 @@ def _as_recorded(usage: Usage) -> Usage:
     return usage.model_copy(update={"provenance": usage.provenance.model_copy(update={"kind": "recorded"})})
 
 
-def _read(file: Path) -> list[Entry]:
+def _read(file: Path) -> list[RecordedAnswer]:
     try:
-        if file.stat().st_size > MOST_BYTES or not file.is_file():
-            raise AnswersFileError(f"{file} is not a file of at most {MOST_BYTES:,} bytes. Give one from --record.")
-        text = plain_text(file.read_bytes())
+        if file.stat().st_size > MAX_FILE_BYTES or not file.is_file():
+            raise AnswersFileError(f"{file} is not a file of at most {MAX_FILE_BYTES:,} bytes. Give one from --record.")
+        text = decode_and_clean_text(file.read_bytes())
     except OSError as error:
         raise AnswersFileError(f"{file} cannot be read: {error.strerror}. Give a file from --record.") from error
     lines = [(number, line) for number, line in enumerate(text.split("\n"), 1) if line.strip()]
@@ -204,7 +210,7 @@ def _read(file: Path) -> list[Entry]:
     entries = []
     for number, line in lines[1:]:
         try:
-            entries.append(Entry.model_validate(json.loads(line)))
+            entries.append(RecordedAnswer.model_validate(json.loads(line)))
         except (ValueError, RecursionError) as error:
             if number != lines[-1][0]:  # A run that was killed may have left its last line incomplete.
                 raise AnswersFileError(f"Line {number} of {file} is not a valid answer. Remove that line.") from error

@@ -12,13 +12,13 @@ from typing import Any, Protocol
 from pydantic import Field, JsonValue
 
 from incident_commander.core.base import JsonObject, Value
-from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
 
 from .answer_cache import AnswerCache
 from .costs.budget import Budget
-from .costs.funds import Call, Funds, TokenPrice
+from .costs.funds import CallSize, Funds, TokenPrice
 from .models import ModelTask
-from .reasoner import Candidate, Reasoner, RetryPolicy
+from .reasoner import CandidateCall, Reasoner, RetryPolicy
 
 ANSWER = "answer"
 """The name of the tool that a model must call to give a structured answer."""
@@ -41,7 +41,7 @@ class ToolUse(Value):
     input: JsonValue = None
 
 
-class Turn(Value):
+class ChatTurn(Value):
     """A model's answer in one turn, with texts, tool calls or both. It is empty if no model answered.
 
     Attributes:
@@ -84,8 +84,8 @@ class TurnRequest:
     def input_tokens(self) -> int:
         """Estimate the input tokens. The estimate errs on the high side, also for numbers and IDs."""
         if self.counted_tokens:
-            return self.counted_tokens + estimated_tokens(self.messages[-1])
-        return TEMPLATE_TOKENS + estimated_tokens([self.system, self.tools, self.messages])
+            return self.counted_tokens + estimate_json_tokens(self.messages[-1])
+        return TEMPLATE_TOKENS + estimate_json_tokens([self.system, self.tools, self.messages])
 
     def telling(self, notice: str) -> "TurnRequest":
         """Return the request with a notice to the model at its end. The notice must contain no untrusted text."""
@@ -108,12 +108,12 @@ class Chat(Protocol):
         """Return the maximum number of tokens for a request and its answer together."""
         ...
 
-    async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:
+    async def turn(self, asked: Asked, request: TurnRequest) -> MeteredAnswer[ChatTurn]:
         """Return the model's next turn. If the model fails, the turn is empty and `fell_back` gives the reason."""
         ...
 
 
-class Provider(Protocol):
+class ModelProvider(Protocol):
     """A service that runs models, such as Bedrock or another endpoint."""
 
     async def context_tokens(self) -> int:
@@ -124,7 +124,7 @@ class Provider(Protocol):
         """Return the price of the model that is preferred for a task."""
         ...
 
-    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[Candidate[Turn]]:
+    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[CandidateCall[ChatTurn]]:
         """Return the calls to try, in order. `left_usd` is the remaining budget, or None if there is no limit."""
         ...
 
@@ -135,7 +135,7 @@ class MeteredChat:
     In an investigation, it retries brief errors. A person who asked a question is told of an error at once.
     """
 
-    def __init__(self, reasoner: Reasoner, budget: Budget, provider: Provider) -> None:
+    def __init__(self, reasoner: Reasoner, budget: Budget, provider: ModelProvider) -> None:
         self._reasoner = reasoner
         self._budget = budget
         self._provider = provider
@@ -144,15 +144,15 @@ class MeteredChat:
     async def context_tokens(self) -> int:
         return await self._provider.context_tokens()
 
-    async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:
+    async def turn(self, asked: Asked, request: TurnRequest) -> MeteredAnswer[ChatTurn]:
         """Return the model's next turn, or an empty turn if no model answers."""
 
-        async def nobody() -> Turn:
-            return Turn()
+        async def nobody() -> ChatTurn:
+            return ChatTurn()
 
         retry_policy = RetryPolicy(until=None if request.task == "answer" else time.monotonic() + request.seconds)
         messages: Sequence[Any] = request.messages
-        conversation = digest(asked.incident_id, request.system, request.tools, messages[0]["content"][0])
+        conversation = compute_cache_key(asked.incident_id, request.system, request.tools, messages[0]["content"][0])
         if any("toolResult" in block for block in messages[-1]["content"]):
             request = replace(request, counted_tokens=self._counted.get(f"{conversation} {len(messages) - 2}") or 0)
         left_usd = await self._budget.left(asked.incident_id)
@@ -167,19 +167,19 @@ class MeteredChat:
 def _within(funds: Funds, request: TurnRequest) -> TurnRequest:
     """Limit a request's output to what can be paid for, and ask for the answer if no further turn can."""
 
-    def call_of(each: TurnRequest) -> Call:
-        return Call(each.input_tokens(), each.max_tokens, each.counted_tokens)
+    def call_of(each: TurnRequest) -> CallSize:
+        return CallSize(each.input_tokens(), each.max_tokens, each.counted_tokens)
 
     if not request.must_use and funds.is_last(call_of(request)):
         request = request.as_last("budget")
     return replace(request, max_tokens=funds.output_tokens(call_of(request), is_last=bool(request.must_use)))
 
 
-def estimated_tokens(value: object) -> int:
+def estimate_json_tokens(value: object) -> int:
     """Return a high estimate of the tokens in a JSON value."""
     return len(_TOKEN.findall(json.dumps(value, ensure_ascii=False, separators=(",", ":"))))
 
 
-def digest(*parts: object) -> str:
+def compute_cache_key(*parts: object) -> str:
     """Return a cache key for JSON values."""
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()

@@ -9,21 +9,21 @@ from typing import Any, TypeVar
 from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 
 from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
-from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.llm.usage import AiService, Cost
 
 from .answer_cache import AnswerCache
-from .chat import ANSWER, CUT_REASONS, ToolUse, Turn, TurnRequest, digest
+from .chat import ANSWER, CUT_REASONS, ChatTurn, ToolUse, TurnRequest, compute_cache_key
 from .costs.funds import TokenPrice
 from .costs.prices import Prices
-from .endpoints.dialect import Dialect, verbatim
-from .endpoints.reasoning_blocks import decoded
+from .endpoints.dialect import Dialect, build_verbatim_messages
+from .endpoints.reasoning_blocks import decode_redacted_thinking
 from .masking import Masks
 from .models import Model, Models, ModelTask
 from .prompts import Prompt
-from .reasoner import Candidate, Counted, Reply, Unusable
-from .router import Choice, Latencies, ordered
-from .schemas import inlined
+from .reasoner import CandidateCall, Counted, Reply, UnusableAnswer
+from .router import Latencies, ModelChoice, rank_model_choices
+from .schemas import inline_schema_references
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
@@ -75,7 +75,7 @@ class Converse:
 
     async def in_form(
         self, task: ModelTask, prompt: Prompt, form: type[A], read: Callable[[A], T], left_usd: Decimal | None
-    ) -> tuple[Candidate[T], ...]:
+    ) -> tuple[CandidateCall[T], ...]:
         """Return the candidate calls that ask for a structured answer.
 
         Args:
@@ -85,7 +85,7 @@ class Converse:
         tool: JsonObject = {
             "name": ANSWER,
             "description": "Give your answer. Call it exactly once.",
-            "inputSchema": {"json": inlined(form.model_json_schema())},
+            "inputSchema": {"json": inline_schema_references(form.model_json_schema())},
         }
         request = replace(self._request(task, prompt), tools=[tool], must_use=ANSWER)
         return await self._candidates(request, lambda said, *_: read(_in_form(said, form, prompt)), left_usd)
@@ -97,15 +97,15 @@ class Converse:
     async def price(self, task: ModelTask) -> TokenPrice:
         """Return the price of the model that is preferred for a task."""
         id = self._preferred(task).id_in(await self._region())
-        return lambda inputs, outputs, cached: self._prices.of_tokens(id, inputs, outputs, utc_now(), cached=cached)
+        return lambda inputs, outputs, cached: self._prices.of_tokens(id, inputs, outputs, get_utc_now(), cached=cached)
 
-    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> tuple[Candidate[Turn], ...]:
+    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> tuple[CandidateCall[ChatTurn], ...]:
         """Return the candidate calls for one turn. They count as usage of `Strands`, which runs the conversation."""
         return await self._candidates(request, partial(_turn, request), left_usd, "Strands")
 
     async def in_words(
         self, task: ModelTask, prompt: Prompt, read: Callable[[str], T], left_usd: Decimal | None
-    ) -> tuple[Candidate[T], ...]:
+    ) -> tuple[CandidateCall[T], ...]:
         """Return the candidate calls that ask for a text answer. See `in_form` for the arguments."""
         request = self._request(task, prompt)
         return await self._candidates(request, lambda said, *_: read(_in_words(said, prompt)), left_usd)
@@ -120,10 +120,10 @@ class Converse:
 
     async def _candidates(
         self, request: TurnRequest, read: _Read[T], left_usd: Decimal | None, service: AiService | None = None
-    ) -> tuple[Candidate[T], ...]:
+    ) -> tuple[CandidateCall[T], ...]:
         rules, region = self._models.tasks[request.task], await self._region()
-        found: dict[str, Candidate[T]] = {}
-        choices: dict[str, Choice] = {}
+        found: dict[str, CandidateCall[T]] = {}
+        choices: dict[str, ModelChoice] = {}
         for model in (self._models.models[name] for name in rules.models):
             id = model.id_in(region)
             # A conversation sets its own limit, and the built-in models, which list their regions, do not think.
@@ -131,8 +131,10 @@ class Converse:
             parameters = self._parameters if service and id == self._preferred("investigate").id_in(region) else {}
             found[id] = self._candidate(id, service or model.service, request, read, limit, parameters)
             usd = self._most(id, request, request.max_tokens).usd
-            choices[id] = Choice(id, usd, self._latencies.typical_ms(request.task, id))
-        return tuple(found[each.model] for each in ordered(choices.values(), rules.prefer, rules.goal_ms, left_usd))
+            choices[id] = ModelChoice(id, usd, self._latencies.typical_ms(request.task, id))
+        return tuple(
+            found[each.model] for each in rank_model_choices(choices.values(), rules.prefer, rules.goal_ms, left_usd)
+        )
 
     async def _region(self) -> str:
         """Return the region, which determines the inference profile. If it is empty, the call fails and says why."""
@@ -145,7 +147,7 @@ class Converse:
         """Return the cost of a request if nothing can be read from the prompt cache."""
         tokens = request.input_tokens()
         written = tokens if Dialect(has_tool_choice=False).caches(request) else 0
-        return self._prices.of_tokens(id, tokens, output_tokens, utc_now(), cached=(0, written))
+        return self._prices.of_tokens(id, tokens, output_tokens, get_utc_now(), cached=(0, written))
 
     def _candidate(
         self,
@@ -155,8 +157,10 @@ class Converse:
         read: _Read[T],
         thinking_limit: int,
         parameters: JsonObject,
-    ) -> Candidate[T]:
-        key = digest(id, request.system, request.messages, request.tools, request.must_use, request.max_tokens)
+    ) -> CandidateCall[T]:
+        key = compute_cache_key(
+            id, request.system, request.messages, request.tools, request.must_use, request.max_tokens
+        )
         seconds = self._models.tasks[request.task].seconds
         tried: list[Dialect] = []
 
@@ -167,7 +171,7 @@ class Converse:
                     body = self._body(id, request, tried[-1], thinking_limit, parameters)
                     said = await self._aws.read(_Response, VIA, "Converse", body)
                 except (Rejected, Denied) as error:  # A model without a prompt cache denies access.
-                    tried.append(_adapted(tried[-1], error, request))
+                    tried.append(_adapt_dialect(tried[-1], error, request))
                 else:
                     self._dialects[id] = replace(tried[-1], has_thinking=True)
                     return reply(said, tried[-1])
@@ -181,10 +185,10 @@ class Converse:
             usage = said.usage
             cached = usage.cache_read_input_tokens, usage.cache_write_input_tokens
             tokens = usage.input_tokens + sum(cached), usage.output_tokens
-            cost = self._prices.of_tokens(id, *tokens, utc_now(), cached=cached)
+            cost = self._prices.of_tokens(id, *tokens, get_utc_now(), cached=cached)
             return Reply(read_and_keep, cost, *tokens, said.request_id, intervened=said.stop_reason == INTERVENED)
 
-        return Candidate(
+        return CandidateCall(
             service=service,
             via=VIA,
             aws=self._aws,
@@ -205,7 +209,7 @@ class Converse:
         body: dict[str, Any] = {
             "modelId": id,
             "system": [{"text": request.system}],
-            "messages": [*map(decoded, dialect.messages(request, id))],
+            "messages": [*map(decode_redacted_thinking, dialect.messages(request, id))],
             "inferenceConfig": usual
             if dialect.has_temperature
             else {"maxTokens": dialect.output_tokens(thinking_limit)},
@@ -221,7 +225,7 @@ class Converse:
         return body
 
 
-def _adapted(dialect: Dialect, error: AwsError, request: TurnRequest) -> Dialect:
+def _adapt_dialect(dialect: Dialect, error: AwsError, request: TurnRequest) -> Dialect:
     """Return the dialect to try after a refusal. Raises the refusal if there is none."""
     other = dialect.with_shorter_output(str(error), request) or dialect.after_refusal(str(error), may_drop_tools=False)
     if other is None:
@@ -272,18 +276,18 @@ _STOPPED = {
 }
 
 
-def _ended(said: _Response, *well: str) -> None:
+def _require_complete_answer(said: _Response, *well: str) -> None:
     """Raise Unusable if an answer is incomplete."""
     if said.stop_reason not in well:
-        raise Unusable(_STOPPED.get(said.stop_reason, f"it stopped with {said.stop_reason!r}"))
+        raise UnusableAnswer(_STOPPED.get(said.stop_reason, f"it stopped with {said.stop_reason!r}"))
 
 
 def _in_form(said: _Response, form: type[A], prompt: Prompt) -> A:
-    _ended(said, "tool_use", "end_turn")
+    _require_complete_answer(said, "tool_use", "end_turn")
     used = [block.tool_use for block in said.output.message.content if block.tool_use is not None]
     if len(used) != 1 or used[0].name != ANSWER:
         called = ", ".join(repr(each.name) for each in used) or "nothing"
-        raise Unusable(f"it must call {ANSWER!r} once, but called {called}")
+        raise UnusableAnswer(f"it must call {ANSWER!r} once, but called {called}")
     return filled_in(form, used[0].input, prompt.masks)
 
 
@@ -297,47 +301,49 @@ def filled_in(form: type[A], said: JsonValue, masks: Masks) -> A:
         answer = form.model_validate(said, strict=False)
     except ValidationError as error:
         first = error.errors()[0]
-        raise Unusable(f"{_where(first['loc'])} is {_short(first['input'])}: {first['msg']}") from error
+        raise UnusableAnswer(f"{_where(first['loc'])} is {_short(first['input'])}: {first['msg']}") from error
     # Placeholders may be anywhere in the JSON; they are replaced only after the answer is known to be valid.
-    undone = with_texts(TypeAdapter(JsonValue).validate_python(answer.model_dump(mode="json")), masks.unmask)
+    undone = replace_json_strings(TypeAdapter(JsonValue).validate_python(answer.model_dump(mode="json")), masks.unmask)
     try:
         return form.model_validate(undone)
     except ValidationError as error:
         # The message may be sent to a model, so it must not contain the value, which is unmasked here.
         first = error.errors()[0]
-        raise Unusable(f"{_where(first['loc'])}, after unmasking: {first['msg']}") from error
+        raise UnusableAnswer(f"{_where(first['loc'])}, after unmasking: {first['msg']}") from error
 
 
-def _turn(request: TurnRequest, said: _Response, dialect: Dialect, id: str) -> Turn:
+def _turn(request: TurnRequest, said: _Response, dialect: Dialect, id: str) -> ChatTurn:
     if said.stop_reason in CUT_REASONS:
-        return Turn(is_cut=True)
-    _ended(said, "tool_use", "end_turn", "stop_sequence")
+        return ChatTurn(is_cut=True)
+    _require_complete_answer(said, "tool_use", "end_turn", "stop_sequence")
     content = said.output.message.content
     texts = tuple(block.text for block in content if block.text and block.text.strip())
     uses = tuple(ToolUse(name=use.name, input=use.input) for block in content if (use := block.tool_use))
     if not texts and not uses:
-        raise Unusable("it said nothing")
+        raise UnusableAnswer("it said nothing")
     kept = (block for block in content if block.text in texts or block.tool_use or block.reasoning_content)
     blocks = [block.model_dump(by_alias=True, exclude_none=True) for block in kept]
-    return Turn(texts=texts, uses=uses, verbatim=verbatim(dialect.messages(request, id)[-1], blocks, id))
+    return ChatTurn(
+        texts=texts, uses=uses, verbatim=build_verbatim_messages(dialect.messages(request, id)[-1], blocks, id)
+    )
 
 
 def _in_words(said: _Response, prompt: Prompt) -> str:
-    _ended(said, "end_turn", "stop_sequence")
+    _require_complete_answer(said, "end_turn", "stop_sequence")
     text = "".join(block.text or "" for block in said.output.message.content).strip()
     if not text:
-        raise Unusable("it said nothing")
+        raise UnusableAnswer("it said nothing")
     return prompt.masks.unmask(text)
 
 
-def with_texts(part: JsonValue, change: Callable[[str], str]) -> JsonValue:
+def replace_json_strings(part: JsonValue, change: Callable[[str], str]) -> JsonValue:
     """Apply a function to every string in a JSON value."""
     if isinstance(part, str):
         return change(part)
     if isinstance(part, list):
-        return [with_texts(each, change) for each in part]
+        return [replace_json_strings(each, change) for each in part]
     if isinstance(part, dict):
-        return {change(name): with_texts(each, change) for name, each in part.items()}
+        return {change(name): replace_json_strings(each, change) for name, each in part.items()}
     return part
 
 

@@ -9,15 +9,15 @@ from typing import Literal, NamedTuple
 from pydantic import Field
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
-from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.llm.requests import Asked, Guarded, MeteredAnswer
 from incident_commander.core.llm.usage import Cost
 
 from .answer_cache import AnswerCache
 from .converse import Guardrail
 from .costs.prices import Prices
-from .figures import figures
+from .figures import extract_figures
 from .masking import Masks
-from .reasoner import Candidate, Counted, Reasoner, Reply, Unusable
+from .reasoner import CandidateCall, Counted, Reasoner, Reply, UnusableAnswer
 
 SECONDS = 10.0
 QUESTION = "What happened in this incident, and why?"
@@ -57,7 +57,7 @@ class Guarding:
 
     async def check(
         self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
-    ) -> Answered[Guarded]:
+    ) -> MeteredAnswer[Guarded]:
         """Check a text, and return the findings.
 
         Without Bedrock Guardrails, grounding is not rated. Instead, the numbers in the text are compared with the
@@ -68,7 +68,7 @@ class Guarding:
         async def local() -> Guarded:
             return ours
 
-        candidates: tuple[Candidate[Guarded], ...] = ()
+        candidates: tuple[CandidateCall[Guarded], ...] = ()
         if self._aws is not None and self._guardrail is not None:
             candidates = (self._guardrails(self._aws, self._guardrail, ours, source, grounds, question or QUESTION),)
         return await self._reasoner.ask("guard", asked, candidates, local)
@@ -81,7 +81,7 @@ class Guarding:
         source: Literal["input", "output"],
         grounds: str,
         question: str,
-    ) -> Candidate[Guarded]:
+    ) -> CandidateCall[Guarded]:
         content: list[dict[str, object]] = []
         if grounds:
             content.append({"text": {"text": Masks().mask(grounds), "qualifiers": ["grounding_source"]}})
@@ -99,7 +99,7 @@ class Guarding:
 
         def reply(applied: _Applied) -> Reply[Guarded]:
             def read() -> Guarded:
-                guarded = _guarded(ours, applied, asked_to_rate=bool(grounds))
+                guarded = _combine_guard_results(ours, applied, asked_to_rate=bool(grounds))
                 self._cache[key] = applied
                 return guarded
 
@@ -118,7 +118,7 @@ class Guarding:
             applied = self._cache.get(key)
             return None if applied is None else reply(applied)
 
-        return Candidate(
+        return CandidateCall(
             "Guardrails",
             "bedrock-runtime",
             aws,
@@ -144,7 +144,7 @@ def checked_here(text: str, grounds: str) -> Guarded:
     findings = [f"masked: {kind.lower().replace('_', ' ')}" for kind in kinds]
     if any(pattern.search(text) for pattern in _INJECTIONS):
         findings.append("it speaks to a model as if to instruct it")
-    without = figures(text) - figures(grounds) if grounds else frozenset[str]()
+    without = extract_figures(text) - extract_figures(grounds) if grounds else frozenset[str]()
     if without:
         findings.append(f"figures that are not in what it is to rest on: {', '.join(sorted(without)[:5])}")
     return Guarded(text=masked, masked=dict(masks.undone), findings=tuple(findings))
@@ -193,17 +193,17 @@ class _Applied(AwsResponse):
     assessments: tuple[_Assessment, ...] = ()
 
 
-def _guarded(ours: Guarded, applied: _Applied, *, asked_to_rate: bool) -> Guarded:
+def _combine_guard_results(ours: Guarded, applied: _Applied, *, asked_to_rate: bool) -> Guarded:
     """Combine the result of the built-in patterns with the response of Bedrock Guardrails."""
     findings = [finding for assessment in applied.assessments for finding in _findings(assessment)]
     actions = {finding.action for finding in findings}
     grounding = _lowest_grounding_score(applied)
     if asked_to_rate and grounding is None and "BLOCKED" not in actions:
-        raise Unusable("its guardrail does not rate grounding; switch its contextual grounding check on")
+        raise UnusableAnswer("its guardrail does not rate grounding; switch its contextual grounding check on")
     intervened = applied.action == INTERVENED
     only_masked = intervened and actions == {"ANONYMIZED"}
     if only_masked and not applied.outputs:
-        raise Unusable("it masked something, but returned no text")
+        raise UnusableAnswer("it masked something, but returned no text")
     return Guarded(
         text=applied.outputs[0].text if only_masked else ours.text,
         masked=ours.masked,

@@ -5,9 +5,9 @@ Logs and alerts are already masked. This covers the rest, such as people's quest
 
 from collections.abc import Mapping
 
-from incident_commander.core.privacy.redaction import PLACEHOLDER, redact, restore
+from incident_commander.core.privacy.redaction import PLACEHOLDER, redact_text, restore_redacted_values
 
-_SHORTEST_HIDDEN = 8
+_MIN_HIDDEN_VALUE_LENGTH = 8
 """The minimum length of a value that `hide` searches for. Shorter values could match ordinary words and numbers."""
 
 
@@ -31,13 +31,13 @@ class Masks:
     def mask(self, text: str) -> str:
         """Replace the secrets and personal data in a text with placeholders such as `[EMAIL_1]`."""
         self.reserve(text)
-        return redact(text, self._placeholder)
+        return redact_text(text, self._placeholder)
 
     def hide(self, text: str) -> str:
         """Mask a text, and also replace any value that was masked earlier, wherever it appears."""
         text = self.mask(text)
         for value, placeholder in self._placeholders.items():
-            if len(value) >= _SHORTEST_HIDDEN:
+            if len(value) >= _MIN_HIDDEN_VALUE_LENGTH:
                 text = text.replace(value, placeholder)
         return text
 
@@ -46,7 +46,7 @@ class Masks:
 
         Other placeholders are left unchanged.
         """
-        return restore(text, self.undone)
+        return restore_redacted_values(text, self.undone)
 
     def _placeholder(self, kind: str, value: str) -> str:
         if value not in self._placeholders:

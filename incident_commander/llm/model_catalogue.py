@@ -6,13 +6,13 @@ from typing import Literal, Self
 
 from pydantic import Field
 
-from incident_commander.core.aws.sdk import Aws, AwsError, AwsResponse, Camel, Denied, Limits
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError, AwsResponse, Camel, Denied
 from incident_commander.core.base import Value
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
 from .models import Model, load_models
-from .permissions import SEEING, profile_and_model
+from .permissions import SEEING, split_profile_and_model
 from .services import load_services
 
 Standing = Literal["ok", "degraded", "down"]
@@ -47,7 +47,7 @@ class ModelCatalogue:
         """Return the availability of the model with the given ID or ARN."""
         if ":application-inference-profile/" in id:
             return ModelStanding(id=id, detail="this is a custom inference profile, so its models are not checked")
-        profile, model = profile_and_model(id.rpartition("/")[2])
+        profile, model = split_profile_and_model(id.rpartition("/")[2])
         if model not in self._models:
             return self._not_offered(id, model, f"Bedrock lists no {model} in {self.region}")
         if profile and profile not in self._profiles:
@@ -62,12 +62,12 @@ class ModelCatalogue:
         return ModelStanding(id=id)
 
     def _not_offered(self, id: str, model: str, detail: str) -> ModelStanding:
-        others = sorted(each for each in self._profiles if profile_and_model(each)[1] == model)
+        others = sorted(each for each in self._profiles if split_profile_and_model(each)[1] == model)
         remedy = f"call it as {' or '.join(others)}" if others else f"choose a model that {self.region} offers"
         return ModelStanding(id=id, state="degraded", detail=detail, remedy=f"{remedy}: {_SET_ID}")
 
 
-async def look(aws: Aws) -> ModelCatalogue:
+async def fetch_model_catalogue(aws: Aws) -> ModelCatalogue:
     """Fetch the current model catalogue. This makes two requests, which are free of charge.
 
     Raises:
@@ -107,12 +107,12 @@ class EndOfLifeCheck:
         """Create the check for the Bedrock models in the settings. Raises ModelsError if IC_MODEL_IDS is invalid."""
         models = load_models().with_ids(settings.model_ids).models.values()
         own = tuple(service.model for service in load_services() if service.model)
-        return cls(Aws(settings.ai_region or None, Limits(reads=2)), tuple(models), own)
+        return cls(Aws(settings.ai_region or None, AwsCallLimits(reads=2)), tuple(models), own)
 
     async def look(self) -> None:
         """Run the check, and store its result or its error in `state`."""
         try:
-            self.state = self._state_in(await look(self._aws))
+            self.state = self._state_in(await fetch_model_catalogue(self._aws))
         except AwsError as error:
             allow = f"; allow {' and '.join(SEEING.actions)}, as `doctor --iam` prints it"
             detail = f"the models' end of life is not known: {error}{allow if isinstance(error, Denied) else ''}"
@@ -122,7 +122,7 @@ class EndOfLifeCheck:
         asked = (*(model.id_in(catalogue.region) for model in self._models), *self._ids)
         problems = [each for id in asked if (each := catalogue.standing(id, datetime.now(UTC))).state != "ok"]
         if not problems:
-            return CatalogueState(state="ok", detail=f"{counted(len(asked), 'model')}, none at its end of life")
+            return CatalogueState(state="ok", detail=f"{format_count(len(asked), 'model')}, none at its end of life")
         # "degraded" even if a model is retired, because the next model or local analysis replaces it.
         told = "; ".join(f"{each.id}: {each.detail}" for each in problems)
         remedies = "; ".join(dict.fromkeys(each.remedy for each in problems))

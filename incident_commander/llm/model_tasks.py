@@ -13,9 +13,9 @@ from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.llm.requests import (
     Analysis,
-    Answered,
     Asked,
     Draft,
+    MeteredAnswer,
     PatternCategory,
     PatternOpinion,
     SeverityOpinion,
@@ -25,10 +25,10 @@ from incident_commander.core.llm.requests import (
 
 from .converse import Converse
 from .costs.budget import Budget
-from .figures import figures
+from .figures import extract_figures
 from .models import ModelTask
-from .prompts import Prompt, prompt
-from .reasoner import Reasoner, Unusable
+from .prompts import Prompt, build_prompt
+from .reasoner import Reasoner, UnusableAnswer
 
 T = TypeVar("T")
 F = TypeVar("F", bound=BaseModel)
@@ -68,9 +68,9 @@ LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
     "unknown": None,
 }
 """The category of each kind of fault, for the local fallback."""
-MOST_OBSERVATIONS = 60
-MOST_SUSPICIONS = 3
-MOST_OF_A_DRAFT = 4_000
+MAX_OBSERVATIONS = 60
+MAX_SUSPICIONS = 3
+MAX_DRAFT_LENGTH = 4_000
 """The maximum length of a draft in characters. A draft within the token limit is shorter than this."""
 
 
@@ -86,16 +86,16 @@ class ModelTasks:
         self._budget = budget
         self._converse = converse
 
-    async def classify(self, asked: Asked, situation: Situation) -> Answered[SeverityOpinion]:
+    async def classify(self, asked: Asked, situation: Situation) -> MeteredAnswer[SeverityOpinion]:
         """Return the severity of an incident. The local fallback uses the severity of the alerts."""
         local = SeverityOpinion(severity=situation.severity)
         return await self._ask_in_form("classify", asked, situation, _SeverityForm, _severity, local)
 
-    async def match(self, asked: Asked, situation: Situation) -> Answered[PatternOpinion]:
+    async def match(self, asked: Asked, situation: Situation) -> MeteredAnswer[PatternOpinion]:
         """Return the category of an incident. The local fallback uses the top-ranked fault from local analysis."""
         return await self._ask_in_form("match", asked, situation, _PatternForm, _pattern, _local_pattern(situation))
 
-    async def analyse(self, asked: Asked, situation: Situation) -> Answered[Analysis]:
+    async def analyse(self, asked: Asked, situation: Situation) -> MeteredAnswer[Analysis]:
         """Return the likely causes.
 
         The fallback is the result of local analysis. Models are not shown that result, so they cannot simply repeat it.
@@ -103,7 +103,7 @@ class ModelTasks:
         read, local = partial(_analysis, situation=situation), Analysis(suspicions=situation.suspicions)
         return await self._ask_in_form("analyse", asked, situation, _AnalysisForm, read, local)
 
-    async def draft(self, asked: Asked, wanted: str, facts: Mapping[str, str], ours: str) -> Answered[Draft]:
+    async def draft(self, asked: Asked, wanted: str, facts: Mapping[str, str], ours: str) -> MeteredAnswer[Draft]:
         """Draft a text for people. A draft with a number that is not in the facts is rejected.
 
         Args:
@@ -120,7 +120,7 @@ class ModelTasks:
         told = {"what is asked for": wanted, **facts}
         candidates = await self._converse.in_words(
             "draft",
-            prompt("draft", told),
+            build_prompt("draft", told),
             lambda text: _draft(text, told),
             await self._budget.left(asked.incident_id),
         )
@@ -128,7 +128,7 @@ class ModelTasks:
 
     async def _ask_in_form(
         self, task: ModelTask, asked: Asked, situation: Situation, form: type[F], read: Callable[[F], T], fallback: T
-    ) -> Answered[T]:
+    ) -> MeteredAnswer[T]:
         """Have a model fill in a form about an incident, and convert the form with `read`."""
 
         async def local() -> T:
@@ -141,13 +141,13 @@ class ModelTasks:
         return await self._reasoner.ask(task, asked, candidates, local)
 
 
-class Form(BaseModel):
+class ModelTaskForm(BaseModel):
     """What a model fills in, with nothing beside."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
-class SuspicionForm(Form):
+class SuspicionForm(ModelTaskForm):
     """One cause."""
 
     service: str = Field(description="one of the list of services")
@@ -155,17 +155,17 @@ class SuspicionForm(Form):
     reason: str = Field(min_length=1, max_length=2000)
 
 
-class _SeverityForm(Form):
+class _SeverityForm(ModelTaskForm):
     severity: Literal["CRITICAL", "HIGH", "MEDIUM", "LOW"]
 
 
-class _PatternForm(Form):
+class _PatternForm(ModelTaskForm):
     category: PatternCategory
     reasoning: str = Field(min_length=1, max_length=2000)
 
 
-class _AnalysisForm(Form):
-    suspicions: tuple[SuspicionForm, ...] = Field(max_length=MOST_SUSPICIONS)
+class _AnalysisForm(ModelTaskForm):
+    suspicions: tuple[SuspicionForm, ...] = Field(max_length=MAX_SUSPICIONS)
     next_question: str = Field(max_length=500)
 
 
@@ -174,8 +174,8 @@ _SEVERITIES: Mapping[str, Severity] = {"CRITICAL": "critical", "HIGH": "high", "
 
 def about(task: ModelTask, situation: Situation) -> Prompt:
     """Return a prompt about an incident: its title, its services and the observations."""
-    seen = situation.observations[:MOST_OBSERVATIONS]
-    return prompt(
+    seen = situation.observations[:MAX_OBSERVATIONS]
+    return build_prompt(
         task,
         {
             "incident": f"{situation.title}\nthe worst severity that an alert says: {situation.severity}",
@@ -208,16 +208,16 @@ def _analysis(form: _AnalysisForm, situation: Situation) -> Analysis:
     suspicions = []
     for each in form.suspicions:
         if each.service not in known:
-            raise Unusable(f"it suspects {each.service!r}, which is none of the services")
+            raise UnusableAnswer(f"it suspects {each.service!r}, which is none of the services")
         suspicions.append(Suspicion(service=known[each.service], fault=each.fault, reason=each.reason))
     return Analysis(suspicions=tuple(suspicions), next_question=form.next_question)
 
 
 def _draft(text: str, told: Mapping[str, str]) -> Draft:
-    if len(text) > MOST_OF_A_DRAFT:
-        raise Unusable(f"its draft has {len(text)} characters, too many for a paragraph")
-    made_up = figures(text) - figures("\n".join([*told, *told.values()]))
+    if len(text) > MAX_DRAFT_LENGTH:
+        raise UnusableAnswer(f"its draft has {len(text)} characters, too many for a paragraph")
+    made_up = extract_figures(text) - extract_figures("\n".join([*told, *told.values()]))
     if made_up:
-        raise Unusable(f"its draft has numbers that are not in the facts: {', '.join(sorted(made_up)[:5])}")
+        raise UnusableAnswer(f"its draft has numbers that are not in the facts: {', '.join(sorted(made_up)[:5])}")
     # The text is sent to chat channels and terminals, so control characters are removed.
     return Draft(text="".join(each if each.isprintable() or each in "\n\t" else " " for each in text))

@@ -3,47 +3,47 @@
 import re
 from collections.abc import Mapping
 
-from incident_commander.core.aws.permission import Statement, Where, merged
+from incident_commander.core.aws.permission import IamStatement, Where, merge_iam_statements
 
 from .models import Models
-from .services import Call, Service
+from .services import AiServiceSpec, RequiredOperation
 
 _PROFILE = re.compile(r"^[a-z-]{2,8}\.(?P<model>[a-z]+\..+)$")
 """Matches the ID of an inference profile, which is a region prefix followed by a model ID."""
-SEEING = Statement(sid="SeeModels", actions=("bedrock:ListFoundationModels", "bedrock:ListInferenceProfiles"))
+SEEING = IamStatement(sid="SeeModels", actions=("bedrock:ListFoundationModels", "bedrock:ListInferenceProfiles"))
 """The IAM statement for the model checks at startup and in `doctor`.
 
 Its actions cannot be restricted to particular resources.
 """
 
 
-def statements_of(
-    services: tuple[Service, ...], settings: Mapping[str, object], models: Models, where: Where
-) -> tuple[Statement, ...]:
+def build_ai_iam_statements(
+    services: tuple[AiServiceSpec, ...], settings: Mapping[str, object], models: Models, where: Where
+) -> tuple[IamStatement, ...]:
     """Return the IAM statements that the enabled services need, one for each purpose.
 
     The result is empty if all services are disabled.
 
     Args:
-        settings: The values of the settings, by name. `Service` describes which settings enable a service.
+        settings: The values of the settings, by name. `AiServiceSpec` describes which settings enable a service.
         models: The built-in models. Model IDs that the operator configured are read from `settings`.
     """
     found = [
-        statement_for(service, call, services, settings, models, where)
+        build_call_statement(service, call, services, settings, models, where)
         for service in services
         for call in service.calls_with(settings)
     ]
-    return merged((*found, SEEING)) if found else ()
+    return merge_iam_statements((*found, SEEING)) if found else ()
 
 
-def statement_for(
-    service: Service,
-    call: Call,
-    services: tuple[Service, ...],
+def build_call_statement(
+    service: AiServiceSpec,
+    call: RequiredOperation,
+    services: tuple[AiServiceSpec, ...],
     settings: Mapping[str, object],
     models: Models,
     where: Where,
-) -> Statement:
+) -> IamStatement:
     """Return the permissions for one call of a service."""
     asked = next(each for each in services if each.name == (service.asks or service.name))
     ids = _ids(asked, settings, models, where.region)
@@ -54,10 +54,10 @@ def statement_for(
             resources += [arn for id in ids for arn in _arns(pattern, id, where)]
         else:
             resources.append(where.fill(pattern, named))
-    return Statement(sid=call.purpose, actions=(call.action,), resources=tuple(resources))
+    return IamStatement(sid=call.purpose, actions=(call.action,), resources=tuple(resources))
 
 
-def profile_and_model(id: str) -> tuple[str, str]:
+def split_profile_and_model(id: str) -> tuple[str, str]:
     """Return the inference profile and the model that a model ID or an ARN refers to.
 
     The profile is an empty string if there is none.
@@ -66,7 +66,7 @@ def profile_and_model(id: str) -> tuple[str, str]:
     return ("", id) if known is None else (id, known["model"])
 
 
-def _ids(service: Service, settings: Mapping[str, object], models: Models, region: str) -> list[tuple[str, str]]:
+def _ids(service: AiServiceSpec, settings: Mapping[str, object], models: Models, region: str) -> list[tuple[str, str]]:
     """Return a pair for each of a service's models: the ID used to call the model, and its base model ID."""
     if service.model:
         return [(service.model, service.model)]
@@ -83,10 +83,10 @@ def _arns(pattern: str, ids: tuple[str, str], where: Where) -> tuple[str, ...]:
     asked, shipped = ids
     if asked.startswith("arn:"):
         # The ARN of the account's own profile does not name its model, so the shipped model is assumed.
-        _, model = profile_and_model(asked.rpartition("/")[2])
+        _, model = split_profile_and_model(asked.rpartition("/")[2])
         known = model if ":inference-profile/" in asked or ":foundation-model/" in asked else shipped
         return (asked,) if "{profile}" in pattern else (where.fill(pattern, {"model": known}),)
-    profile, model = profile_and_model(asked)
+    profile, model = split_profile_and_model(asked)
     if "{profile}" in pattern:
         return (where.fill(pattern, {"profile": profile}),) if profile else ()
     return (where.fill(pattern, {"model": model}),)

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Literal, Protocol
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.llm.requests import Answered, Asked, Guarded, Passage
+from incident_commander.core.llm.requests import Asked, Guarded, MeteredAnswer, Passage
 
 
 class Telemetry(Protocol):
@@ -27,7 +27,7 @@ class Telemetry(Protocol):
 
 
 class Retriever(Protocol):
-    async def retrieve(self, asked: Asked, query: str, limit: int) -> Answered[tuple[Passage, ...]]:
+    async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
         """Return the passages that are relevant to a query, starting with the most relevant."""
         ...
 
@@ -35,7 +35,7 @@ class Retriever(Protocol):
 class Guard(Protocol):
     async def check(
         self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
-    ) -> Answered[Guarded]:
+    ) -> MeteredAnswer[Guarded]:
         """Check a text for prompt injection, secrets and personal data, and optionally for its grounding.
 
         Args:

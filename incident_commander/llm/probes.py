@@ -8,23 +8,23 @@ from functools import partial
 from pydantic import Field
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.usage import UNPRICED, Cost
 
 from .converse import Tokens
 from .costs.prices import Prices
 from .models import Models
 from .retrieval.remembering import AgentCore
-from .services import Call, Service
+from .services import AiServiceSpec, RequiredOperation
 
 QUESTION = "Say OK."
-MOST_TOKENS = 5
+MAX_PROBE_TOKENS = 5
 NOBODY = "incident-commander-doctor"
 """The name of the memory that test requests read. Nothing is ever stored under this name."""
 
 
 @dataclass(frozen=True, slots=True)
-class Probe:
+class ModelProbe:
     """One test request.
 
     Attributes:
@@ -33,8 +33,8 @@ class Probe:
         ask: A function that sends the request and returns its cost. It raises AwsError on failure.
     """
 
-    service: Service
-    call: Call
+    service: AiServiceSpec
+    call: RequiredOperation
     subject: str
     ask: Callable[[], Awaitable[Cost]]
     also: tuple[str, ...] = ()
@@ -45,7 +45,7 @@ class Probes:
     """Creates the test requests for the enabled services.
 
     Attributes:
-        settings: The values of the settings, by name. `Service` describes which settings enable a service.
+        settings: The values of the settings, by name. `AiServiceSpec` describes which settings enable a service.
         models: The models, including any IDs that the operator configured.
     """
 
@@ -55,7 +55,7 @@ class Probes:
     prices: Prices
     region: str
 
-    def of(self, service: Service) -> tuple[Probe, ...]:
+    def of(self, service: AiServiceSpec) -> tuple[ModelProbe, ...]:
         """Return the test requests for a service.
 
         The result is empty if the service is disabled, or if it uses another service's models.
@@ -64,10 +64,10 @@ class Probes:
         if service.asks is not None or not calls:
             return ()
         if service.model:
-            return (Probe(service, calls[0], service.model, lambda: self._embed(service.model)),)
+            return (ModelProbe(service, calls[0], service.model, lambda: self._embed(service.model)),)
         if calls[0].operation == "Converse":
             ids = (each.id_in(self.region) for each in self.models.models.values() if each.service == service.name)
-            return tuple(Probe(service, calls[0], id, partial(self._say, id)) for id in ids)
+            return tuple(ModelProbe(service, calls[0], id, partial(self._say, id)) for id in ids)
         asked = {
             "Retrieve": ("knowledge_base_id", self._retrieve),
             "ApplyGuardrail": ("ai_guardrail", self._guard),
@@ -77,7 +77,9 @@ class Probes:
         }
         untried = [each for each in calls if each.operation not in asked]
         return tuple(
-            Probe(service, call, self._set(setting), ask, tuple(it.operation for it in untried if it.via == call.via))
+            ModelProbe(
+                service, call, self._set(setting), ask, tuple(it.operation for it in untried if it.via == call.via)
+            )
             for call in calls
             if call.operation in asked
             for setting, ask in (asked[call.operation],)
@@ -88,15 +90,15 @@ class Probes:
 
     async def _say(self, id: str) -> Cost:
         messages = [{"role": "user", "content": [{"text": QUESTION}]}]
-        request = {"modelId": id, "messages": messages, "inferenceConfig": {"maxTokens": MOST_TOKENS}}
+        request = {"modelId": id, "messages": messages, "inferenceConfig": {"maxTokens": MAX_PROBE_TOKENS}}
         tokens = (await self.aws.read(_Said, "bedrock-runtime", "Converse", request)).usage
-        return self.prices.of_tokens(id, tokens.input_tokens, tokens.output_tokens, utc_now())
+        return self.prices.of_tokens(id, tokens.input_tokens, tokens.output_tokens, get_utc_now())
 
     async def _embed(self, model: str) -> Cost:
         body = json.dumps({"inputText": QUESTION, "dimensions": 256, "normalize": True})
         request = {"modelId": model, "body": body, "contentType": "application/json", "accept": "application/json"}
         answer = await self.aws.read(_Embedded, "bedrock-runtime", "InvokeModel", request)
-        return self.prices.of_tokens(model, _Counted.model_validate_json(answer.body).tokens, 0, utc_now())
+        return self.prices.of_tokens(model, _Counted.model_validate_json(answer.body).tokens, 0, get_utc_now())
 
     async def _retrieve(self) -> Cost:
         request = {

@@ -16,9 +16,9 @@ from .masking import Masks
 from .models import ModelTask
 
 PROMPTS_FILE = Path(__file__).with_name("prompts.toml")
-MOST_OF_A_BLOCK = 12_000
+MAX_BLOCK_LENGTH = 12_000
 """The maximum length of one block in characters. Longer blocks are truncated and end with a notice."""
-MOST_OF_A_PROMPT = 40_000
+MAX_PROMPT_LENGTH = 40_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class Prompt:
         return len(self.system.encode()) + len(self.text.encode())
 
 
-def prompt(task: ModelTask, blocks: Mapping[str, str]) -> Prompt:
+def build_prompt(task: ModelTask, blocks: Mapping[str, str]) -> Prompt:
     """Build the prompt for a task from the given data.
 
     Args:
@@ -47,33 +47,33 @@ def prompt(task: ModelTask, blocks: Mapping[str, str]) -> Prompt:
     """
     masks = Masks()
     parts: list[str] = []
-    left = MOST_OF_A_PROMPT
+    left = MAX_PROMPT_LENGTH
     for name, text in blocks.items():
         if text:
-            shown = _bounded(text, min(left, MOST_OF_A_BLOCK), masks)
+            shown = _mask_and_shorten_text(text, min(left, MAX_BLOCK_LENGTH), masks)
             left = max(0, left - len(shown))
-            parts.append(marked(name, shown))
-    return Prompt(instructions(task), "\n\n".join(parts), masks)
+            parts.append(wrap_untrusted_text(name, shown))
+    return Prompt(load_system_prompt(task), "\n\n".join(parts), masks)
 
 
-def instructions(task: ModelTask) -> str:
+def load_system_prompt(task: ModelTask) -> str:
     """Return the system prompt of a task."""
     words = _words()
     return f"{words['preamble'].strip()}\n\n{words[task].strip()}"
 
 
-def request_text(name: str) -> str:
+def load_request_text(name: str) -> str:
     """Return a request that follows the data of a later question in a conversation."""
     return _words()[name].strip()
 
 
-def marked(name: str, shown: str) -> str:
+def wrap_untrusted_text(name: str, shown: str) -> str:
     """Wrap masked, untrusted text in a delimited block that the text cannot escape."""
     named = _inert(name).replace('"', "'")
     return f'<data name="{named}">\n{_inert(shown)}\n</data>'
 
 
-def _bounded(text: str, most: int, masks: Masks) -> str:
+def _mask_and_shorten_text(text: str, most: int, masks: Masks) -> str:
     """Mask a text, and then shorten it to `most` characters.
 
     Masking is applied to the first `2 * most` characters, so that a secret that crosses the truncation point is still

@@ -9,14 +9,20 @@ from typing import Annotated, Generic, Protocol, Self, TypeVar
 
 from pydantic import Field
 
-from incident_commander.core.aws.sdk import Aws, AwsError, BadAnswer, Place, Rejected
-from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.aws.sdk import Aws, AwsError, BadAnswer, Rejected, ServiceEndpoint
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.llm.usage import FREE, UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
 
 from .costs.budget import Budget, OverBudget
-from .endpoints.retries import MAX_RETRIES, MAX_TRIAL_RETRIES, is_brief_aws_error, retry_after_seconds, wait_seconds
+from .endpoints.retries import (
+    MAX_RETRIES,
+    MAX_TRIAL_RETRIES,
+    is_brief_aws_error,
+    parse_retry_after_seconds,
+    wait_seconds,
+)
 from .router import Latencies
 
 T = TypeVar("T")
@@ -29,11 +35,11 @@ The upper limit is far higher than any real count.
 LOCAL = Provenance(kind="live", source="local")
 
 
-class Unusable(Exception):
+class UnusableAnswer(Exception):
     """A service answered, but the answer is not valid; the message says why."""
 
 
-class CallFailed(Exception):
+class EndpointCallFailed(Exception):
     """A service outside AWS gave no answer; the message says why, and what to do.
 
     Attributes:
@@ -72,7 +78,7 @@ class Reply(Generic[T]):
 
 
 @dataclass(frozen=True, slots=True)
-class Candidate(Generic[T]):
+class CandidateCall(Generic[T]):
     """One possible call to an AI service.
 
     Attributes:
@@ -105,7 +111,7 @@ class Candidate(Generic[T]):
         return f"{self.service} ({self.model})" if self.model else self.service
 
 
-class Recorder(Protocol):
+class UsageRecorder(Protocol):
     """Stores the usage of each call."""
 
     async def record(self, usage: Usage) -> None: ...
@@ -142,7 +148,7 @@ class Reasoner:
     """
 
     def __init__(
-        self, recorder: Recorder, budget: Budget, latencies: Latencies, breaker: Callable[[], Breaker] = Breaker
+        self, recorder: UsageRecorder, budget: Budget, latencies: Latencies, breaker: Callable[[], Breaker] = Breaker
     ) -> None:
         self._recorder = recorder
         self._budget = budget
@@ -167,10 +173,10 @@ class Reasoner:
         self,
         task: ReasoningTask,
         asked: Asked,
-        candidates: Iterable[Candidate[T]],
+        candidates: Iterable[CandidateCall[T]],
         local: Callable[[], Awaitable[T]],
         retry_policy: RetryPolicy | None = None,
-    ) -> Answered[T]:
+    ) -> MeteredAnswer[T]:
         """Return the first valid answer, trying the candidates in their order and then the local fallback.
 
         A failing service never causes an exception. Instead, the result's usage records contain each failed call and
@@ -187,7 +193,7 @@ class Reasoner:
             if isinstance(answer, _Failed):
                 why.append(f"{candidate.name}: {answer.reason}")
             else:
-                return Answered(answer.value, used[-1].provenance, tuple(used))
+                return MeteredAnswer(answer.value, used[-1].provenance, tuple(used))
         begun = time.perf_counter()
         value = await local()
         usage = Usage(
@@ -202,21 +208,23 @@ class Reasoner:
             fell_back="; ".join(why),
         )
         await self._recorder.record(usage)
-        return Answered(value, LOCAL, (*used, usage))
+        return MeteredAnswer(value, LOCAL, (*used, usage))
 
-    async def _try(self, question: _Question, candidate: Candidate[T], used: list[Usage]) -> "_Succeeded[T] | _Failed":
+    async def _try(
+        self, question: _Question, candidate: CandidateCall[T], used: list[Usage]
+    ) -> "_Succeeded[T] | _Failed":
         kept = candidate.kept()
         if kept is not None and not self._is_disconnected:
             return await self._call(question, candidate, used, kept)
         breaker = self._breakers.setdefault(candidate.name, self._breaker())
         until = question.retry_policy.until if question.retry_policy else None
         max_retries = MAX_TRIAL_RETRIES if breaker.open else MAX_RETRIES
-        outcome = await self._attempt(question, _hurried(candidate, until), used, breaker)
+        outcome = await self._attempt(question, _shorten_timeout(candidate, until), used, breaker)
         retries = 0
         while retries < max_retries and (wait := _wait_seconds(outcome, retries, until)) is not None:
             await asyncio.sleep(wait)
             retries += 1
-            outcome = await self._attempt(question, _hurried(candidate, until), used, None)
+            outcome = await self._attempt(question, _shorten_timeout(candidate, until), used, None)
         if not isinstance(outcome, _Failed) or outcome.down is False:
             breaker.worked()
         elif outcome.down and not _is_excused(outcome, question, retries):
@@ -224,7 +232,7 @@ class Reasoner:
         return outcome
 
     async def _attempt(
-        self, question: _Question, candidate: Candidate[T], used: list[Usage], breaker: Breaker | None
+        self, question: _Question, candidate: CandidateCall[T], used: list[Usage], breaker: Breaker | None
     ) -> "_Succeeded[T] | _Failed":
         """Make one call if the budget and the circuit breaker allow it. The budget is reserved only during the call."""
         if self._is_disconnected:
@@ -238,7 +246,7 @@ class Reasoner:
             return _Failed(str(refused), down=None)
 
     async def _call(
-        self, question: _Question, candidate: Candidate[T], used: list[Usage], kept: Reply[T] | None
+        self, question: _Question, candidate: CandidateCall[T], used: list[Usage], kept: Reply[T] | None
     ) -> "_Succeeded[T] | _Failed":
         place = await _place(candidate)
         at, begun = datetime.now(UTC), time.perf_counter()
@@ -252,9 +260,9 @@ class Reasoner:
         except TimeoutError:
             late = f"gave no answer within {candidate.seconds:.3g} s"
             outcome = _Failed(late, down=None if candidate.hurried else True)
-        except (AwsError, CallFailed) as error:
+        except (AwsError, EndpointCallFailed) as error:
             sent, outcome = error.sent, _failure(error)
-        except Unusable as error:
+        except UnusableAnswer as error:
             outcome = _Failed(str(error))
         reason = outcome.reason if isinstance(outcome, _Failed) else ""
         usage = Usage(
@@ -294,7 +302,7 @@ class _Failed:
 
     Attributes:
         down: Whether the next call is likely to fail too, or None if this call does not show that.
-        retry_after: See `CallFailed`.
+        retry_after: See `EndpointCallFailed`.
     """
 
     reason: str
@@ -302,10 +310,10 @@ class _Failed:
     retry_after: float | None = None
 
 
-def _failure(error: AwsError | CallFailed) -> _Failed:
-    if isinstance(error, CallFailed):
+def _failure(error: AwsError | EndpointCallFailed) -> _Failed:
+    if isinstance(error, EndpointCallFailed):
         return _Failed(str(error), error.is_down, error.retry_after)
-    retry_after = retry_after_seconds(error.headers) if is_brief_aws_error(error) else None
+    retry_after = parse_retry_after_seconds(error.headers) if is_brief_aws_error(error) else None
     return _Failed(str(error), not isinstance(error, (Rejected, BadAnswer)), retry_after)
 
 
@@ -321,21 +329,21 @@ def _is_excused(failure: _Failed, question: _Question, retries: int) -> bool:
     return question.retry_policy is not None and failure.retry_after is not None and not retries
 
 
-def _hurried(candidate: Candidate[T], until: float | None) -> Candidate[T]:
+def _shorten_timeout(candidate: CandidateCall[T], until: float | None) -> CandidateCall[T]:
     """Shorten a call's timeout to the time that is left."""
     if until is None or (seconds_left := max(until - time.monotonic(), 0)) >= candidate.seconds:
         return candidate
     return replace(candidate, seconds=seconds_left, hurried=True)
 
 
-async def _place(candidate: Candidate[T]) -> Place:
+async def _place(candidate: CandidateCall[T]) -> ServiceEndpoint:
     """Return the endpoint and region of a candidate.
 
     If they are not known, the call itself will fail and give the reason.
     """
     if candidate.aws is None:
-        return Place(source=candidate.via, region="")
+        return ServiceEndpoint(source=candidate.via, region="")
     try:
         return await candidate.aws.place(candidate.via)
     except AwsError:
-        return Place(source=f"AWS {candidate.via}", region="")
+        return ServiceEndpoint(source=f"AWS {candidate.via}", region="")

@@ -11,7 +11,7 @@ from incident_commander.core.llm.usage import Usage
 
 REMEMBERED = 20
 """How many latencies are stored for each model and task."""
-ENOUGH = 3
+MIN_LATENCY_SAMPLES = 3
 """The minimum number of measurements that is needed to compute a model's typical latency."""
 
 
@@ -34,11 +34,11 @@ class Latencies:
     def typical_ms(self, task: str, model: str) -> float | None:
         """Return the median latency, or None if there are too few measurements."""
         taken = self._taken[task, model]
-        return median(taken) if len(taken) >= ENOUGH else None
+        return median(taken) if len(taken) >= MIN_LATENCY_SAMPLES else None
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class ModelChoice:
     """A model that can be asked.
 
     Attributes:
@@ -51,9 +51,9 @@ class Choice:
     typical_ms: float | None
 
 
-def ordered(
-    choices: Iterable[Choice], prefer: Literal["fitness", "price"], goal_ms: float, left_usd: Decimal | None
-) -> tuple[Choice, ...]:
+def rank_model_choices(
+    choices: Iterable[ModelChoice], prefer: Literal["fitness", "price"], goal_ms: float, left_usd: Decimal | None
+) -> tuple[ModelChoice, ...]:
     """Return the models in the order in which to ask them.
 
     Models within the budget and the latency goal come first, either in the given order of suitability or by price. When
@@ -66,7 +66,7 @@ def ordered(
         left_usd: The remaining budget, or None if there is no limit.
     """
 
-    def rank(choice: Choice) -> tuple[bool, bool, float, Decimal]:
+    def rank(choice: ModelChoice) -> tuple[bool, bool, float, Decimal]:
         unpaid = left_usd is not None and choice.most_usd is not None and choice.most_usd > left_usd
         slow = choice.typical_ms is not None and choice.typical_ms > goal_ms
         price = Decimal(0)

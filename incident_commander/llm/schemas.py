@@ -6,7 +6,7 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.utilities.json_schema import inline_references
 
 
-def inlined(schema: JsonObject) -> JsonObject:
+def inline_schema_references(schema: JsonObject) -> JsonObject:
     """Return a JSON schema without references, which some models ignore, and without titles, which cost tokens."""
     return TypeAdapter(JsonObject).validate_python(_remove_titles(inline_references(schema)))
 

@@ -12,7 +12,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.llm.usage import AiService, EndpointService
 
-from .endpoints.endpoint import Endpoint
+from .endpoints.endpoint import ModelEndpoint
 
 SERVICES_FILE = Path(__file__).with_name("services.toml")
 _UNSET = frozenset({"", "off", "None"})
@@ -23,7 +23,7 @@ class ServicesError(ValueError):
     """The services file is not valid; the message names the file and the key."""
 
 
-class Call(Value):
+class RequiredOperation(Value):
     """An operation that a service needs.
 
     Attributes:
@@ -45,7 +45,7 @@ class Call(Value):
         return frozenset(re.findall(r"\{(\w+)\}", " ".join(self.resources))) - _PLACES
 
 
-class Service(Value):
+class AiServiceSpec(Value):
     """One of the AWS AI services.
 
     Attributes:
@@ -62,7 +62,7 @@ class Service(Value):
     have: str = Field(min_length=1)
     model: str = ""
     asks: AiService | None = None
-    calls: tuple[Call, ...] = Field(min_length=1)
+    calls: tuple[RequiredOperation, ...] = Field(min_length=1)
 
     @model_validator(mode="after")
     def _named_by_what_it_needs(self) -> Self:
@@ -80,14 +80,14 @@ class Service(Value):
         ways = [(way, tuple(name for name in way if not is_set(settings, name))) for way in self.needs]
         return min(ways, key=lambda each: (len(each[1]), -len(each[0])))[1]
 
-    def calls_with(self, settings: Mapping[str, object]) -> tuple[Call, ...]:
+    def calls_with(self, settings: Mapping[str, object]) -> tuple[RequiredOperation, ...]:
         """Return the calls that the service makes with these settings. The result is empty for a disabled service."""
         if self.missing(settings):
             return ()
         return tuple(call for call in self.calls if all(is_set(settings, name) for name in call.settings))
 
 
-class ServiceState(Value):
+class AiServiceState(Value):
     """Whether a service is enabled.
 
     Attributes:
@@ -102,7 +102,7 @@ class ServiceState(Value):
     have: str
 
 
-def configured(settings: Mapping[str, object]) -> tuple[ServiceState, ...]:
+def list_ai_service_states(settings: Mapping[str, object]) -> tuple[AiServiceState, ...]:
     """Return the state of all eight services, showing which are enabled. No network calls are made.
 
     Args:
@@ -113,15 +113,15 @@ def configured(settings: Mapping[str, object]) -> tuple[ServiceState, ...]:
         missing = service.missing(settings)
         variables = tuple(f"IC_{name.upper()}" for name in missing)
         states.append(
-            ServiceState(name=service.name, use=service.use, on=not missing, missing=variables, have=service.have)
+            AiServiceState(name=service.name, use=service.use, on=not missing, missing=variables, have=service.have)
         )
     return tuple(states)
 
 
-def endpoint_state(endpoint: Endpoint) -> ServiceState:
+def build_endpoint_state(endpoint: ModelEndpoint) -> AiServiceState:
     """Return the state of a configured endpoint, which is listed with the AWS services."""
     use = f"the model {endpoint.model} at {endpoint.host} investigates incidents and answers questions"
-    return ServiceState(name=endpoint.service, use=use, on=True, missing=(), have="")
+    return AiServiceState(name=endpoint.service, use=use, on=True, missing=(), have="")
 
 
 def is_set(settings: Mapping[str, object], name: str) -> bool:
@@ -132,7 +132,7 @@ def is_set(settings: Mapping[str, object], name: str) -> bool:
 
 
 class _File(Value):
-    services: tuple[Service, ...]
+    services: tuple[AiServiceSpec, ...]
 
     @model_validator(mode="after")
     def _all_of_them(self) -> Self:
@@ -142,7 +142,7 @@ class _File(Value):
         return self
 
 
-def load_services(path: Path = SERVICES_FILE) -> tuple[Service, ...]:
+def load_services(path: Path = SERVICES_FILE) -> tuple[AiServiceSpec, ...]:
     """Load the services from a file, preserving their order.
 
     Raises:

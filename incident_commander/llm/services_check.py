@@ -8,23 +8,23 @@ from typing import Literal
 
 from pydantic import ValidationError
 
-from incident_commander.core.aws.permission import Statement, Where
+from incident_commander.core.aws.permission import IamStatement, Where
 from incident_commander.core.aws.sdk import Aws, AwsError, Denied, NoCredentials, Throttled
-from incident_commander.core.aws.sdk.bedrock_refusals import bedrock_remedy
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.aws.sdk.bedrock_refusals import find_bedrock_advice
+from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.llm.usage import AiService, Cost
 
 from .costs.prices import Prices
-from .model_catalogue import ModelCatalogue, ModelStanding, look
+from .model_catalogue import ModelCatalogue, ModelStanding, fetch_model_catalogue
 from .models import Models
-from .permissions import SEEING, statement_for
-from .probes import Probe, Probes
-from .services import Service, configured, load_services
+from .permissions import SEEING, build_call_statement
+from .probes import ModelProbe, Probes
+from .services import AiServiceSpec, list_ai_service_states, load_services
 
 INVESTIGATOR = "strands-agents"
 
 
-class Check(Value):
+class ServiceTestResult(Value):
     """The result of one test, or the reason why it was not run.
 
     Attributes:
@@ -43,7 +43,7 @@ class Check(Value):
     latency_ms: float | None = None
     cost: Cost | None = None
     remedy: str = ""
-    statement: Statement | None = None
+    statement: IamStatement | None = None
 
 
 class ServicesCheck(Value):
@@ -57,7 +57,7 @@ class ServicesCheck(Value):
     identity: str = ""
     region: str = ""
     trouble: str = ""
-    checks: tuple[Check, ...]
+    checks: tuple[ServiceTestResult, ...]
 
     @property
     def well(self) -> bool:
@@ -65,7 +65,7 @@ class ServicesCheck(Value):
         return not any(check.state == "down" for check in self.checks)
 
 
-async def checkup(
+async def probe_ai_services(
     aws: Aws,
     settings: Mapping[str, object],
     shipped: Models,
@@ -76,14 +76,16 @@ async def checkup(
 
     Args:
         aws: A client that does not repeat failed calls.
-        settings: The values of the settings, by name. `Service` describes which settings enable a service.
+        settings: The values of the settings, by name. `AiServiceSpec` describes which settings enable a service.
         shipped: The built-in models. Model IDs that the operator configured are read from `settings`.
         installed: A function that returns the installed version of a library, or raises PackageNotFoundError.
     """
     services = load_services()
     off = [
-        Check(service=each.name, state="off", detail=f"{each.use}; set {', '.join(each.missing)}", remedy=each.have)
-        for each in configured(settings)
+        ServiceTestResult(
+            service=each.name, state="off", detail=f"{each.use}; set {', '.join(each.missing)}", remedy=each.have
+        )
+        for each in list_ai_service_states(settings)
         if not each.on
     ]
     if len(off) == len(services):
@@ -98,7 +100,7 @@ async def checkup(
         trouble = str(error)
         if isinstance(error, NoCredentials):
             down = [
-                Check(service=each.name, state="down", detail="not asked: there are no credentials")
+                ServiceTestResult(service=each.name, state="down", detail="not asked: there are no credentials")
                 for each in services
                 if not each.missing(settings)
             ]
@@ -126,13 +128,13 @@ async def checkup(
 @dataclass(frozen=True, slots=True)
 class _Asking:
     aws: Aws
-    services: tuple[Service, ...]
+    services: tuple[AiServiceSpec, ...]
     settings: Mapping[str, object]
     shipped: Models
     where: Where
     catalogue: ModelCatalogue | None
 
-    async def check(self, probe: Probe) -> Check:
+    async def check(self, probe: ModelProbe) -> ServiceTestResult:
         """Send the request and return the result."""
         standing = self._standing(probe)
         # Create the client first, so that only the call and its connection are measured.
@@ -144,10 +146,10 @@ class _Asking:
             return self._failed(probe, error, standing)
         except ValidationError as error:
             said = f"its answer is not valid: {error.errors()[0]['msg']}"
-            return Check(service=probe.service.name, subject=probe.subject, state="down", detail=said)
+            return ServiceTestResult(service=probe.service.name, subject=probe.subject, state="down", detail=said)
         took = 1000 * (time.perf_counter() - began)
         left = f"; {', '.join(probe.also)} not tried, because it would store something" if probe.also else ""
-        return Check(
+        return ServiceTestResult(
             service=probe.service.name,
             subject=probe.subject,
             state=standing.state,
@@ -158,20 +160,22 @@ class _Asking:
             remedy=standing.remedy,
         )
 
-    def _standing(self, probe: Probe) -> ModelStanding:
+    def _standing(self, probe: ModelProbe) -> ModelStanding:
         if self.catalogue is None or probe.call.operation not in ("Converse", "InvokeModel"):
             return ModelStanding(id=probe.subject)
-        return self.catalogue.standing(probe.subject, utc_now())
+        return self.catalogue.standing(probe.subject, get_utc_now())
 
-    def _failed(self, probe: Probe, error: AwsError, standing: ModelStanding) -> Check:
+    def _failed(self, probe: ModelProbe, error: AwsError, standing: ModelStanding) -> ServiceTestResult:
         step = next((step for word, step in _STEPS.items() if word in str(error)), standing.remedy)
-        step = bedrock_remedy(error.call, str(error)) or step
-        statement: Statement | None = None
+        step = find_bedrock_advice(error.call, str(error)) or step
+        statement: IamStatement | None = None
         if isinstance(error, Denied) and not step:
-            whole = statement_for(probe.service, probe.call, self.services, self.settings, self.shipped, self.where)
+            whole = build_call_statement(
+                probe.service, probe.call, self.services, self.settings, self.shipped, self.where
+            )
             other = error.permission not in (probe.call.action, error.call)
-            statement = Statement(sid=whole.sid, actions=(error.permission,)) if other else whole
-        return Check(
+            statement = IamStatement(sid=whole.sid, actions=(error.permission,)) if other else whole
+        return ServiceTestResult(
             service=probe.service.name,
             subject=probe.subject,
             state="degraded" if isinstance(error, Throttled) else "down",
@@ -195,12 +199,12 @@ Other error messages are shown unchanged.
 
 async def _read_catalogue(aws: Aws) -> tuple[ModelCatalogue | None, AwsError | None]:
     try:
-        return await look(aws), None
+        return await fetch_model_catalogue(aws), None
     except AwsError as error:
         return None, error
 
 
-def _without_end_of_life(check: Check, error: AwsError) -> Check:
+def _without_end_of_life(check: ServiceTestResult, error: AwsError) -> ServiceTestResult:
     """Return the check for a model that answers, but whose end-of-life date could not be read."""
     told = f"{check.detail}; its end of life is not known: {error}"
     if isinstance(error, Denied):
@@ -208,22 +212,28 @@ def _without_end_of_life(check: Check, error: AwsError) -> Check:
     return check.model_copy(update={"state": "degraded", "detail": told, "remedy": "try again, or follow the message"})
 
 
-def _investigator(service: Service, done: list[Check], installed: Callable[[str], str]) -> Check:
+def _investigator(
+    service: AiServiceSpec, done: list[ServiceTestResult], installed: Callable[[str], str]
+) -> ServiceTestResult:
     """Check the library that runs investigations, and report its version and the state of the models it uses."""
     try:
         found = installed(INVESTIGATOR)
     except PackageNotFoundError:
         remedy = "run scripts/setup, which installs it"
-        return Check(service=service.name, state="down", detail=f"{INVESTIGATOR} is not installed", remedy=remedy)
+        return ServiceTestResult(
+            service=service.name, state="down", detail=f"{INVESTIGATOR} is not installed", remedy=remedy
+        )
     asked = [check for check in done if check.service == service.asks]
     states = {check.state for check in asked}
     state: Literal["ok", "degraded", "down"] = "ok" if states <= {"ok"} else "degraded"
     if states and not states & {"ok", "degraded"}:
         state = "down"
     models = "; ".join(f"{check.subject}: {check.state}" for check in asked)
-    return Check(service=service.name, subject=f"{INVESTIGATOR} {found}", state=state, detail=f"it uses {models}")
+    return ServiceTestResult(
+        service=service.name, subject=f"{INVESTIGATOR} {found}", state=state, detail=f"it uses {models}"
+    )
 
 
-def _in_order(services: tuple[Service, ...], checks: list[Check]) -> tuple[Check, ...]:
+def _in_order(services: tuple[AiServiceSpec, ...], checks: list[ServiceTestResult]) -> tuple[ServiceTestResult, ...]:
     names = [service.name for service in services]
     return tuple(sorted(checks, key=lambda check: names.index(check.service)))

@@ -4,16 +4,16 @@ from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.base import Digest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.approval_options import is_about
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.fixes.plan import TRUST_RULE, Action, Authorisation, Plan, is_same_step
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
-from incident_commander.core.texts.stored_reasons import current_question
-from incident_commander.core.texts.wording import one_line
+from incident_commander.core.texts.stored_reasons import read_next_question
+from incident_commander.core.texts.wording import format_as_one_line
 
-LONGEST_SENTENCE = 500
+MAX_SENTENCE_LENGTH = 500
 _MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
 _CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
@@ -23,19 +23,21 @@ _NOT_SET_UP = (TRUST_RULE, "no-policy")
 """The rules that keep the agents from acting without saying anything against the action itself."""
 
 
-def advice(record: IncidentRecord) -> str:
+def suggest_next_step(record: IncidentRecord) -> str:
     """Return the next step. An action that failed, was denied or is not allowed is reported as such."""
     failed = _failed_action(record)
-    failure = f"This fix did not pass its checks: {text.action_text(failed)}." if failed else ""
-    if (plan := _suggested(record)) is not None:
-        return text.paragraph(failure, _recommendation(record, plan))
+    failure = f"This fix did not pass its checks: {text.describe_action(failed)}." if failed else ""
+    if (plan := _find_suggested_plan(record)) is not None:
+        return text.join_sentences(failure, _recommendation(record, plan))
     diagnosis = record.diagnosis
     cause = diagnosis.cause if diagnosis else None
     # The usual advice for a cause is often the very action that has failed.
     was_cause_treated = failed and cause and cause.defect is None and cause.service == failed.target
     step = _FIND_ANOTHER_FIX if was_cause_treated else _next_look(diagnosis, record.model_opinion)
     is_only_declared = record.incident.sources == (DECLARED_SOURCE,)
-    return text.paragraph(failure, _CHECK_THE_DECLARATION if is_only_declared and step == CHECK_THE_ALERT else step)
+    return text.join_sentences(
+        failure, _CHECK_THE_DECLARATION if is_only_declared and step == CHECK_THE_ALERT else step
+    )
 
 
 def has_just_failed(record: IncidentRecord) -> bool:
@@ -46,11 +48,11 @@ def has_just_failed(record: IncidentRecord) -> bool:
 
 def _failed_action(record: IncidentRecord) -> Action | None:
     """Return the newest action that was applied, if it failed its checks."""
-    tried = attempts(record)
+    tried = list_attempts(record)
     return tried[-1].action if tried and tried[-1].unmet else None
 
 
-def _suggested(record: IncidentRecord) -> Plan | None:
+def _find_suggested_plan(record: IncidentRecord) -> Plan | None:
     """Return the plan that the agents agreed on, if it was not run and is about the current cause."""
     agreed, receipt, cause = record.chosen, record.receipt, record.diagnosis.cause if record.diagnosis else None
     if agreed is None or agreed.action is None or cause is None:
@@ -58,7 +60,7 @@ def _suggested(record: IncidentRecord) -> Plan | None:
     last = record.latest("diagnosis.made", "quorum.reached", "order.accepted")
     is_for_earlier_cause = last is not None and last.kind == "diagnosis.made" and agreed.action.target != cause.service
     was_run = receipt is not None and receipt.action == agreed.action
-    has_failed = any(each.unmet and is_same_step(each.action, agreed.action) for each in attempts(record))
+    has_failed = any(each.unmet and is_same_step(each.action, agreed.action) for each in list_attempts(record))
     return None if is_for_earlier_cause or was_run or has_failed else agreed
 
 
@@ -67,11 +69,11 @@ def _recommendation(record: IncidentRecord, plan: Plan) -> str:
     fix = text.plan_text(plan)
     answers = [each for each in record.approvals if each.answer == "denied" and is_about(record, each, plan)]
     if answers:
-        return f"{one_line(answers[-1].by, 60)} denied this fix: {fix}. {_FIND_ANOTHER_FIX}"
+        return f"{format_as_one_line(answers[-1].by, 60)} denied this fix: {fix}. {_FIND_ANOTHER_FIX}"
     decided = _authorisation(record, plan)
     if decided is None or decided.decision != "deny" or decided.rule in _NOT_SET_UP:
         return f"Recommended action: {fix}"
-    return f"This fix was not allowed to run: {fix}. {text.as_sentence(one_line(decided.reason, LONGEST_SENTENCE))}"
+    return f"This fix was not allowed to run: {fix}. {text.format_clause_as_sentence(format_as_one_line(decided.reason, MAX_SENTENCE_LENGTH))}"
 
 
 def _authorisation(record: IncidentRecord, plan: Plan) -> Authorisation | None:
@@ -84,9 +86,9 @@ def _authorisation(record: IncidentRecord, plan: Plan) -> Authorisation | None:
 def _next_look(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> str:
     """Return what the recipient can check next."""
     if diagnosis and diagnosis.defect:
-        return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
+        return format_as_one_line(diagnosis.defect.fix, MAX_SENTENCE_LENGTH)
     only_model_has_cause = opinion and opinion.leads and opinion.faults and opinion.found is None
     if only_model_has_cause:
         return _CHECK_THE_MODEL
-    question = current_question(diagnosis) if diagnosis else ""
-    return one_line(question, _MAX_STEP_CHARACTERS) if question else CHECK_THE_ALERT
+    question = read_next_question(diagnosis) if diagnosis else ""
+    return format_as_one_line(question, _MAX_STEP_CHARACTERS) if question else CHECK_THE_ALERT

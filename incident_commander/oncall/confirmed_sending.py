@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.base import Value, get_utc_now
 
 from .channels import Channel, Message
 from .channels.answers import Accepted
@@ -52,7 +52,7 @@ async def send_and_confirm(channel: Channel, message: Message, health: PhoneHeal
     Args:
         health: Receives the result. It is None if there is no database.
     """
-    sent_at = health.database.now() if health else utc_now()
+    sent_at = health.database.now() if health else get_utc_now()
     result = await channel.send(message)
     if channel.twilio is None:
         return Tested(channel=channel.name, failure=result)

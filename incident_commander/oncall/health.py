@@ -7,21 +7,21 @@ from incident_commander.core.health import ON_CALL_PATH, SETUP_PATH, HealthRow
 from incident_commander.core.oncall.notification import Notification
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.messages import format_as_sentence
 
 from .phone_health import NO_FAILURES, PhoneFailures, describe_failures
-from .reachability import has_fallback, lost_routes
+from .reachability import find_lost_routes, has_fallback
 from .routes.doubtful_numbers import describe_doubtful_numbers
 from .routes.routing import RouteCriteria, Routing
-from .routes.unconnected import unconnected_warning
+from .routes.unconnected import check_unconnected_addresses
 
 NAME = "notifications"
-_MOST_EXPLAINED = 2
+_MAX_EXPLAINED_CHANNELS = 2
 LATE = timedelta(seconds=30)
 """If a page has waited this long, notifications are reported as degraded even if no channel has failed."""
 
 
-def notification_rows(
+def build_notification_health_rows(
     routing: Routing,
     waiting: Mapping[int, Notification],
     undecided_since: datetime | None = None,
@@ -42,17 +42,17 @@ def notification_rows(
             HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),
             *_address_rows(routing),
         )
-    since, now = oldest_page_at(waiting.values(), undecided_since), datetime.now(UTC)
+    since, now = find_oldest_page_time(waiting.values(), undecided_since), datetime.now(UTC)
     age = now - since if since else timedelta()
     problems = [
         each for each in (stalled, *_failing(tuple(waiting.values()), phones), *describe_failures(phones)) if each
     ]
-    details = problems or [f"notifications go to {text.counted(len(routing.channels), 'channel')}"]
+    details = problems or [f"notifications go to {text.format_count(len(routing.channels), 'channel')}"]
     if since is not None:
-        details = [*details, f"the oldest undelivered page is {text.duration(max(0, age.total_seconds()))} old"]
-    detail = as_sentence("; ".join(details))
+        details = [*details, f"the oldest undelivered page is {text.format_duration(max(0, age.total_seconds()))} old"]
+    detail = format_as_sentence("; ".join(details))
     row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail=detail)
-    if lost := lost_routes(routing, _failing_channels(waiting.values(), phones), now):
+    if lost := find_lost_routes(routing, _failing_channels(waiting.values(), phones), now):
         detail = f"{lost.description} {detail}" if problems else lost.description
         row = HealthRow(name=NAME, state="down", detail=detail, link=ON_CALL_PATH)
     rows = [row] if routing.file is None or routing.on_call is None else [row, _on_call(routing)]
@@ -61,7 +61,7 @@ def notification_rows(
     return (*rows, *_address_rows(routing))
 
 
-def trial_mode_rows(trial: TrialMode | None) -> tuple[HealthRow, ...]:
+def build_trial_mode_rows(trial: TrialMode | None) -> tuple[HealthRow, ...]:
     """Return a row that says that paging is off, or no row if trial mode is off."""
     if trial is None:
         return ()
@@ -69,7 +69,7 @@ def trial_mode_rows(trial: TrialMode | None) -> tuple[HealthRow, ...]:
     return (HealthRow(name="trial mode", state="degraded", detail=detail, link=ON_CALL_PATH),)
 
 
-def delivery_problem(
+def find_delivery_problem(
     routing: Routing,
     waiting: Mapping[int, Notification],
     undecided_since: datetime | None,
@@ -78,18 +78,18 @@ def delivery_problem(
 ) -> str:
     """Return why a new page might reach nobody, or an empty string if its route or the fallback would deliver it.
 
-    The arguments are those of `notification_rows`.
+    The arguments are those of `build_notification_health_rows`.
     """
-    row, now = notification_rows(routing, waiting, undecided_since, stalled, phones)[0], datetime.now(UTC)
+    row, now = build_notification_health_rows(routing, waiting, undecided_since, stalled, phones)[0], datetime.now(UTC)
     if row.state == "ok":
         return ""
     untried = (each for each in waiting.values() if not all(delivery.failure for delivery in each.deliveries))
-    since, failing = oldest_page_at(untried, undecided_since), _failing_channels(waiting.values(), phones)
+    since, failing = find_oldest_page_time(untried, undecided_since), _failing_channels(waiting.values(), phones)
     is_stuck = bool(stalled) or (since is not None and now - since > LATE)
     return "" if not is_stuck and has_fallback(routing, failing, now) else row.detail
 
 
-def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | None) -> datetime | None:
+def find_oldest_page_time(waiting: Iterable[Notification], undecided_since: datetime | None) -> datetime | None:
     """Return when the oldest undelivered urgent message began to wait, even if it is not queued yet, or None if there
     is none.
     """
@@ -98,7 +98,7 @@ def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | 
 
 
 def _address_rows(routing: Routing) -> list[HealthRow]:
-    warnings = unconnected_warning(routing.directory), describe_doubtful_numbers(routing.directory)
+    warnings = check_unconnected_addresses(routing.directory), describe_doubtful_numbers(routing.directory)
     detail = " ".join(filter(None, warnings))
     return [HealthRow(name="phone and email", state="degraded", detail=detail, link=ON_CALL_PATH)] if detail else []
 
@@ -116,17 +116,17 @@ def _failing(waiting: Sequence[Notification], phones: PhoneFailures) -> list[str
             if delivery.failure and not (known and delivery.failure.endswith(known.reason)):
                 failures.setdefault(delivery.channel, []).append(delivery.failure)
     named = [
-        f"{channel} has not accepted {text.counted(len(reasons), 'message')} and is being retried: {reasons[-1]}"
-        for channel, reasons in list(failures.items())[:_MOST_EXPLAINED]
+        f"{channel} has not accepted {text.format_count(len(reasons), 'message')} and is being retried: {reasons[-1]}"
+        for channel, reasons in list(failures.items())[:_MAX_EXPLAINED_CHANNELS]
     ]
-    others = list(failures)[_MOST_EXPLAINED:]
+    others = list(failures)[_MAX_EXPLAINED_CHANNELS:]
     return [*named, f"also failing: {', '.join(others)}"] if others else named
 
 
 def _on_call(routing: Routing) -> HealthRow:
     told = routing.recipients(RouteCriteria("critical"), datetime.now(UTC))
     turns = [" and ".join(turn) for turn in told.then]
-    waits = [text.duration(wait.total_seconds()) for wait in told.waits]
+    waits = [text.format_duration(wait.total_seconds()) for wait in told.waits]
     if len(set(waits)) == 1:
         after = f"; then {', '.join(turns)}, one every {waits[0]}"
     else:

@@ -12,16 +12,16 @@ from pydantic import SecretStr
 
 from incident_commander.alerts import Intake
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import Fingerprint, utc_now
+from incident_commander.core.base import Fingerprint, get_utc_now
 from incident_commander.core.health import HealthRow
-from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store.upkeep.outage import summarise_database_error
 
 TIMEOUT_SECONDS = 10.0
 
 log = logging.getLogger(__name__)
 
 
-class Heartbeat:
+class LeaderHeartbeat:
     """The heartbeat that the leader sends.
 
     Args:
@@ -43,7 +43,7 @@ class Heartbeat:
         if problem := await self._path_problem():
             problem = f"no heartbeat is being sent:  {problem}"
         elif not (problem := await self._call()):
-            detail = f"{self._host} was last called at {utc_now():%H:%M:%S} UTC"
+            detail = f"{self._host} was last called at {get_utc_now():%H:%M:%S} UTC"
             self._rows["heartbeat"] = HealthRow(name="heartbeat", state="ok", detail=detail)
             return
         log.warning("reason=<%s> | no heartbeat was delivered", problem)
@@ -55,7 +55,7 @@ class Heartbeat:
                 return "a test alert could not be stored"
             return await self._paging_problem()
         except Exception as error:  # noqa: BLE001 - whatever fails here would fail for a real alert too
-            return f"a test alert could not be stored: {brief(error)}"
+            return f"a test alert could not be stored: {summarise_database_error(error)}"
 
     async def _call(self) -> str:
         try:
@@ -68,7 +68,7 @@ class Heartbeat:
 
 def _probe() -> Alert:
     """Create a test alert that is stored like a real one. It is already resolved, so it opens no incident."""
-    now = utc_now()
+    now = get_utc_now()
     return Alert(
         fingerprint=Fingerprint("heartbeat-probe"),
         name="HeartbeatProbe",

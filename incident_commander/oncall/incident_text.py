@@ -9,39 +9,43 @@ from incident_commander.alerts.grouping.titles import is_about
 from incident_commander.core.alert import SEVERITIES, URGENT, Alert, Severity
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.event import PAGER, Event
-from incident_commander.core.fixes.approval_options import Option, shown_options
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.approval_options import ApprovalOption, list_shown_options
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.oncall.notification import Phase
 from incident_commander.core.oncall.responders import ResponderRequest
-from incident_commander.core.record import IncidentRecord, impact_now, reopens
+from incident_commander.core.record import IncidentRecord, find_latest_impact, reopens_incident
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import (
-    evidence_statement,
-    finding_statement,
+    describe_cause_or_lead,
+    describe_failing_service,
+    format_evidence_sentence,
     has_finding,
-    place_text,
 )
-from incident_commander.core.texts.fault_texts import fault_text
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
-from incident_commander.core.texts.proposal_texts import options_text, unseen_text
-from incident_commander.core.texts.wording import minutes, one_line
+from incident_commander.core.texts.fault_texts import get_fault_text
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import (
+    describe_built_in_result,
+    format_opinion_and_agreement,
+    format_quoted_opinion,
+)
+from incident_commander.core.texts.proposal_texts import describe_fix_options, describe_hidden_details
+from incident_commander.core.texts.wording import format_as_one_line, format_rough_duration
 
-from .advice import LONGEST_SENTENCE, advice, has_just_failed
+from .advice import MAX_SENTENCE_LENGTH, has_just_failed, suggest_next_step
 from .channels.message import COMMAND, MAX_NOTE_CHARACTERS, NO_COMMAND
-from .decisions.history import Condition, Episode
-from .decisions.updates import ENDED, Change, phase_in
+from .decisions.history import Condition, FiringEpisode
+from .decisions.updates import ENDED, Change, determine_notified_phase
 
-MOST_SERVICES = 6
-MOST_APPROVERS = 3
+MAX_SERVICES = 6
+MAX_APPROVERS = 3
 MAX_LISTED_ALERTS = 100
 MAX_ALERT_NAME_CHARACTERS = 120
 _ALERTS_PER_LINE = 5
-LONGEST_LINK = 1000
-LONGEST_COMMAND = 1000
+MAX_LINK_LENGTH = 1000
+MAX_COMMAND_LENGTH = 1000
 _WEB_ADDRESS = re.compile(r"https?://[^\s<>\"]+")
 _LINKS = (
     ("Runbook", ("runbook_url", "runbook")),
@@ -81,7 +85,7 @@ _WHY_PAGED: dict[Change, str] = {
 }
 
 
-def subject_of(
+def format_incident_subject(
     change: Change,
     record: IncidentRecord,
     severity: Severity,
@@ -98,36 +102,38 @@ def subject_of(
         is_merged: Whether the incident ended because all its alerts were moved to another one.
         approvers: The people who are asked for the approval, if the recipient cannot give it.
     """
-    state = "waiting for an approver" if approvers else _STATES[phase_of(record)]
-    if record.incident.taken_by and phase_of(record) == "needs_person":
+    state = "waiting for an approver" if approvers else _STATES[determine_incident_phase(record)]
+    if record.incident.taken_by and determine_incident_phase(record) == "needs_person":
         state = "acknowledged"
     state = "now part of another incident" if is_merged else _state_after(change, record, state)
     told = f"{severity.upper()}, {state}" if state else severity.upper()
-    return f"{told}: {one_line(_other_alert(record, paged_for) or record.incident.title, 160)}"
+    return f"{told}: {format_as_one_line(_other_alert(record, paged_for) or record.incident.title, 160)}"
 
 
 def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
     """Return the words with which a subject reports a change, given those for the incident's state."""
     if change in ("more_alerts", "new_alert", "holder_unreachable", "already_resolved"):
-        asks = state if phase_of(record) == "needs_approval" else ""
+        asks = state if determine_incident_phase(record) == "needs_approval" else ""
         return ", ".join(filter(None, (_CHANGES[change], asks)))
     if change in ("back", "worse"):
         return ", ".join(filter(None, (_CHANGES[change], state)))
     if change == "needs_person" and has_just_failed(record):
         return "the fix failed, needs you"
     if change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
-        return f"{text.words(change)} to {one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
-    if change in ("cause", "service") and phase_of(record) in ENDED:
+        return f"{text.format_identifier(change)} to {format_as_one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
+    if change in ("cause", "service") and determine_incident_phase(record) in ENDED:
         return state
     return _CHANGES.get(change, state)
 
 
-def why_paged(change: Change) -> str:
+def explain_unusual_page(change: Change) -> str:
     """Return a first line for somebody who would not usually be paged for an alert, or else an empty string."""
     return _WHY_PAGED.get(change, "")
 
 
-def name_other_alerts(incident: Incident, episodes: Sequence[Episode], paged_for: Condition | None) -> OtherAlerts:
+def name_other_alerts(
+    incident: Incident, episodes: Sequence[FiringEpisode], paged_for: Condition | None
+) -> OtherAlerts:
     """Return the names of the alerts, except for the one in the subject of the message."""
     firing: dict[str, None] = {}
     resolved: dict[str, None] = {}
@@ -138,7 +144,7 @@ def name_other_alerts(incident: Incident, episodes: Sequence[Episode], paged_for
             is_subject = (name, service) == (paged_for.name, paged_for.service)
         if not is_subject:
             names = resolved if episode.resolved_at else firing
-            names[one_line(f"{name} on {service}" if service else name, MAX_ALERT_NAME_CHARACTERS)] = None
+            names[format_as_one_line(f"{name} on {service}" if service else name, MAX_ALERT_NAME_CHARACTERS)] = None
     groups = {"Also firing": firing, "Already resolved": resolved}
     return {heading: list(names) for heading, names in groups.items() if names}
 
@@ -148,7 +154,7 @@ def summarise_other_alerts(others: OtherAlerts) -> str:
     summary = ""
     for heading, names in others.items():
         counts = range(min(len(names), MAX_LISTED_ALERTS), 0, -1)
-        longer = (f"{summary} {heading}: {some_of(names, count)}.".lstrip() for count in counts)
+        longer = (f"{summary} {heading}: {format_shortened_list(names, count)}.".lstrip() for count in counts)
         summary = next((option for option in longer if len(option) <= MAX_NOTE_CHARACTERS), summary)
     return summary
 
@@ -158,26 +164,28 @@ def _list_other_alerts(heading: str, names: Sequence[str]) -> Iterator[str]:
     last = (min(len(names), MAX_LISTED_ALERTS) - 1) // _ALERTS_PER_LINE * _ALERTS_PER_LINE
     for start in range(0, last + 1, _ALERTS_PER_LINE):
         own = names[start:] if start == last else names[start : start + _ALERTS_PER_LINE]
-        yield f"{heading}: {some_of(own, _ALERTS_PER_LINE)}"
+        yield f"{heading}: {format_shortened_list(own, _ALERTS_PER_LINE)}"
 
 
-def request_subject(request: ResponderRequest, incident: Incident) -> str:
+def format_request_subject(request: ResponderRequest, incident: Incident) -> str:
     """Return the subject of a page to a responder."""
-    return f"{incident.severity.upper()}, {one_line(request.by, 60)} asks for help: {one_line(incident.title, 160)}"
+    return f"{incident.severity.upper()}, {format_as_one_line(request.by, 60)} asks for help: {format_as_one_line(incident.title, 160)}"
 
 
-def request_line(request: ResponderRequest) -> str:
+def format_request_line(request: ResponderRequest) -> str:
     """Return the first line of a page to a responder, with the message of the person who added them."""
-    added = f"{one_line(request.by, 60)} added {one_line(request.name, 60)} as a responder"
+    added = f"{format_as_one_line(request.by, 60)} added {format_as_one_line(request.name, 60)} as a responder"
     return f"{added}: {request.message}" if request.message else f"{added}."
 
 
-def request_note(request: ResponderRequest) -> str:
+def format_request_note(request: ResponderRequest) -> str:
     """Return the message to a responder as a text or a call includes it, or an empty string if there is none."""
-    return request.message and one_line(f"{one_line(request.by, 60)} says: {request.message}", MAX_NOTE_CHARACTERS)
+    return request.message and format_as_one_line(
+        f"{format_as_one_line(request.by, 60)} says: {request.message}", MAX_NOTE_CHARACTERS
+    )
 
 
-def body_of(
+def format_incident_body(
     record: IncidentRecord,
     alerts: Sequence[Alert],
     page: str,
@@ -201,18 +209,18 @@ def body_of(
         for_responder: Whether the recipient was added as a responder, and is asked to answer.
         other_alerts: The names of the urgent alerts that the subject does not mention.
     """
-    cause = cause_lines(record, opinion)
+    cause = format_cause_lines(record, opinion)
     situation = (
-        assignment_line(record),
-        alert_text(record, _own_first(alerts, paged_for)),
+        describe_assignment(record),
+        find_alert_text(record, _own_first(alerts, paged_for)),
         _part_of(record, paged_for),
         _since(record, now),
         _silence(record),
-        _affected(record),
+        _describe_impact(record),
     )
     lines = (
         *(cause + situation if cause_first else situation + cause),
-        done_line(record),
+        describe_action_taken(record),
         _ending(record),
         _answer_line(record) if for_responder else needed_line(record),
         _approvers_line(approvers),
@@ -220,38 +228,38 @@ def body_of(
         _withheld_detail(record),
         *(line for heading, names in (other_alerts or {}).items() for line in _list_other_alerts(heading, names)),
         f"Incident: {page}",
-        *(f"{name}: {link}" for name, link in links_of(alerts, paged_for)),
+        *(f"{name}: {link}" for name, link in list_alert_links(alerts, paged_for)),
     )
     return "\n".join(line for line in lines if line)
 
 
-def line_of(
+def format_incident_line(
     record: IncidentRecord,
     alerts: Sequence[Alert],
     paged_for: Condition | None = None,
     opinion: ModelOpinion | None = None,
 ) -> str:
     """Return a one-line form of the message for use in a list. It has the alert's text and the cause."""
-    parts = alert_text(record, _own_first(alerts, paged_for)), *cause_lines(record, opinion)
+    parts = find_alert_text(record, _own_first(alerts, paged_for)), *format_cause_lines(record, opinion)
     return " ".join(part for part in parts if part)
 
 
-def phase_of(record: IncidentRecord) -> Phase:
+def determine_incident_phase(record: IncidentRecord) -> Phase:
     """Return an incident's phase, as reported in notifications."""
     last = record.latest("action.requested", "diagnosis.made", "incident.status_changed")
-    return phase_in(record.incident, is_acting=last is not None and last.kind == "action.requested")
+    return determine_notified_phase(record.incident, is_acting=last is not None and last.kind == "action.requested")
 
 
-def page_of(ops: str, incident_id: str) -> str:
+def build_incident_url(ops: str, incident_id: str) -> str:
     """Return the URL of an incident's page."""
     return f"{ops}/incidents/{quote(incident_id, safe='')}"
 
 
-def links_of(alerts: Sequence[Alert], paged_for: Condition | None = None) -> Iterator[tuple[str, str]]:
+def list_alert_links(alerts: Sequence[Alert], paged_for: Condition | None = None) -> Iterator[tuple[str, str]]:
     """Yield the runbook, dashboard, panel and query named by the alerts, in the order of `_own_first`."""
     alerts = _own_first(alerts, paged_for)
     for name, annotations in _LINKS:
-        link = next((link for alert in alerts if (link := _annotated(alert, annotations))), "")
+        link = next((link for alert in alerts if (link := _find_annotation_link(alert, annotations))), "")
         if link:
             yield name, link
     query = next((link for alert in alerts if (link := _web_address(alert.generator_url))), "")
@@ -281,71 +289,81 @@ def _other_alert(record: IncidentRecord, condition: Condition | None) -> str:
 
 def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
     return (
-        f"It is part of the incident: {one_line(record.incident.title, 160)}" if _other_alert(record, condition) else ""
+        f"It is part of the incident: {format_as_one_line(record.incident.title, 160)}"
+        if _other_alert(record, condition)
+        else ""
     )
 
 
-def alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
+def find_alert_text(record: IncidentRecord, alerts: Sequence[Alert]) -> str:
     """Return the first alert's own text, unless the title already contains it."""
     alike = (alert for alert in alerts if (alert.name, alert.service) == (alerts[0].name, alerts[0].service))
     texts = (alert.annotations.get(name, "") for alert in alike for name in ("summary", "description"))
-    said = next((one_line(written, 300) for written in texts if written.strip()), "")
+    said = next((format_as_one_line(written, 300) for written in texts if written.strip()), "")
     return "" if said.rstrip(".") in record.incident.title else said
 
 
 def _since(record: IncidentRecord, now: datetime) -> str:
-    began, is_over = record.began_at, phase_of(record) in ENDED
+    began, is_over = record.began_at, determine_incident_phase(record) in ENDED
     until = (record.incident.ended_at if is_over else None) or now
     day = "" if began.date() == now.date() else f"{began:%d %b} "
     first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
-    lasted = minutes(max(0.0, (until - began).total_seconds()))
+    lasted = format_rough_duration(max(0.0, (until - began).total_seconds()))
     alerted = f"{day}{began:%H:%M} UTC{first}"
     return f"Ended {lasted} after the alert at {alerted}" if is_over else f"For {lasted}, since {alerted}"
 
 
 def _silence(record: IncidentRecord) -> str:
     silent = record.incident.no_news_since
-    if silent is None or phase_of(record) in ENDED:
+    if silent is None or determine_incident_phase(record) in ENDED:
         return ""
     return f"The alert source has sent nothing since {silent:%H:%M} UTC, so this may be out of date."
 
 
-def _affected(record: IncidentRecord) -> str:
-    diagnosis, felt = record.diagnosis, impact_now(record.events)
+def _describe_impact(record: IncidentRecord) -> str:
+    diagnosis, felt = record.diagnosis, find_latest_impact(record.events)
     affected_services = dict.fromkeys((*record.incident.services, *(diagnosis.affected if diagnosis else ())))
-    told = some_of([one_line(service, 60) for service in affected_services], MOST_SERVICES)
+    told = format_shortened_list([format_as_one_line(service, 60) for service in affected_services], MAX_SERVICES)
     customers = ""
     if felt is not None and felt.provenance.available:
         customers = f"{felt.failed_share:.1%} of customer requests fail or are too slow"
     return f"Affected: {'; '.join(part for part in (told, customers) if part)}" if told or customers else ""
 
 
-def cause_lines(record: IncidentRecord, opinion: ModelOpinion | None) -> tuple[str, ...]:
+def format_cause_lines(record: IncidentRecord, opinion: ModelOpinion | None) -> tuple[str, ...]:
     """Return the lines with the incident's answer, the other opinion, and any missing data."""
     if opinion is not None and opinion.leads:
-        evidence = evidence_statement(record.diagnosis) if record.diagnosis and opinion.found else ""
-        checks = text.paragraph(checks_line(record, opinion), evidence)
-        lines = quoted_opinion(opinion), checks, missing_data(record.diagnosis)
+        evidence = format_evidence_sentence(record.diagnosis) if record.diagnosis and opinion.found else ""
+        checks = text.join_sentences(describe_checks_opinion(record, opinion), evidence)
+        lines = format_quoted_opinion(opinion), checks, describe_missing_data(record.diagnosis)
     else:
         found = cause_line(record)
-        lines = found, opinion_with_agreement(opinion) if opinion else "", found and missing_data(record.diagnosis)
+        lines = (
+            found,
+            format_opinion_and_agreement(opinion) if opinion else "",
+            found and describe_missing_data(record.diagnosis),
+        )
     return tuple(filter(None, lines))
 
 
-def checks_line(record: IncidentRecord, opinion: ModelOpinion) -> str:
+def describe_checks_opinion(record: IncidentRecord, opinion: ModelOpinion) -> str:
     """Say whether the built-in checks agree with a model, and state their cause or else the failing service."""
     place = record.diagnosis.place if record.diagnosis and not opinion.found else None
     if place is None:
-        return checks_text(opinion, in_full=True)
-    return f"The built-in checks found only that {place_text(place, ended=record.incident.ended_at is not None)}."
+        return describe_built_in_result(opinion, in_full=True)
+    return f"The built-in checks found only that {describe_failing_service(place, ended=record.incident.ended_at is not None)}."
 
 
 def cause_line(record: IncidentRecord) -> str:
     """Return the title of the diagnosis, followed by its quotations."""
-    return text.paragraph(cause_summary(record), evidence_statement(record.diagnosis)) if record.diagnosis else ""
+    return (
+        text.join_sentences(summarise_cause(record), format_evidence_sentence(record.diagnosis))
+        if record.diagnosis
+        else ""
+    )
 
 
-def cause_summary(record: IncidentRecord, *, under_heading: bool = False) -> str:
+def summarise_cause(record: IncidentRecord, *, under_heading: bool = False) -> str:
     """State the title of the diagnosis and how certain it is, without quotations.
 
     The result is empty if there is no diagnosis, or if the incident has ended and nothing was found.
@@ -356,19 +374,19 @@ def cause_summary(record: IncidentRecord, *, under_heading: bool = False) -> str
     diagnosis = record.diagnosis
     if diagnosis is None:
         return ""
-    found, is_over = finding_statement(diagnosis), phase_of(record) in ENDED
+    found, is_over = describe_cause_or_lead(diagnosis), determine_incident_phase(record) in ENDED
     if diagnosis.cause:
         return found if under_heading else f"Root cause: {found}"
     if diagnosis.place:
-        return text.paragraph(f"{place_text(diagnosis.place, ended=is_over)}.", found)
+        return text.join_sentences(f"{describe_failing_service(diagnosis.place, ended=is_over)}.", found)
     if is_over:
         return f"No cause was found. {found}" if has_finding(diagnosis) else ""
-    return text.paragraph("Not known yet." if under_heading else "The root cause is not known yet.", found)
+    return text.join_sentences("Not known yet." if under_heading else "The root cause is not known yet.", found)
 
 
-def done_line(record: IncidentRecord) -> str:
+def describe_action_taken(record: IncidentRecord) -> str:
     """Describe the action that was taken, and whether it worked."""
-    phase, plan, receipt = phase_of(record), record.chosen, record.receipt
+    phase, plan, receipt = determine_incident_phase(record), record.chosen, record.receipt
     if phase == "acting" and plan is not None:
         return f"Now running: {text.plan_text(plan)}"
     if receipt is None:
@@ -380,23 +398,31 @@ def done_line(record: IncidentRecord) -> str:
     }[receipt.ended]  # fmt: skip
     undone = "; it did not work and was rolled back" if record.latest("rollback.received") else ""
     acted, reopened = record.latest("action.received"), record.reopened
-    if not undone and receipt.applied and attempts(record)[-1].unmet:
+    if not undone and receipt.applied and list_attempts(record)[-1].unmet:
         undone = "; it did not pass its checks"
     before = " before it came back" if acted and reopened and acted.sequence < reopened.sequence else ""
-    return f"Done{before}: {text.action_text(receipt.action)}{outcome}{undone}"
+    return f"Done{before}: {text.describe_action(receipt.action)}{outcome}{undone}"
 
 
 def _ending(record: IncidentRecord) -> str:
     """Describe why an incident ended, for incidents that the agents did not fix."""
-    return f"Closed: {one_line(record.status_reason, 300)}" if phase_of(record) == "over" else ""
+    return (
+        f"Closed: {format_as_one_line(record.status_reason, 300)}" if determine_incident_phase(record) == "over" else ""
+    )
 
 
-def assignment_line(record: IncidentRecord) -> str:
+def describe_assignment(record: IncidentRecord) -> str:
     """Describe a handover that is not acknowledged yet, or an acknowledgement for one team or in another's name."""
     if (event := _last_assignment(record)) is None:
         return ""
-    actor, person = (one_line(str(name), 60) for name in (event.actor, event.payload.get("to") or event.payload["by"]))
-    reason = f" Reason: {text.full_stop(one_line(str(event.payload['reason'])))}" if event.payload.get("reason") else ""
+    actor, person = (
+        format_as_one_line(str(name), 60) for name in (event.actor, event.payload.get("to") or event.payload["by"])
+    )
+    reason = (
+        f" Reason: {text.add_full_stop(format_as_one_line(str(event.payload['reason'])))}"
+        if event.payload.get("reason")
+        else ""
+    )
     if event.kind == "incident.handed_over":
         return f"{actor} handed this incident over to {person}, who has not acknowledged it yet.{reason}"
     is_for_team = "scope" in event.payload and not record.incident.taken_by
@@ -409,15 +435,15 @@ def assignment_line(record: IncidentRecord) -> str:
     return ""
 
 
-def pending_handover(record: IncidentRecord) -> str:
+def find_pending_assignee(record: IncidentRecord) -> str:
     """Return the person to whom the incident was handed over, or an empty string unless they have yet to accept it."""
     event = _last_assignment(record)
-    return one_line(str(event.payload["to"]), 60) if event and event.kind == "incident.handed_over" else ""
+    return format_as_one_line(str(event.payload["to"]), 60) if event and event.kind == "incident.handed_over" else ""
 
 
 def _last_assignment(record: IncidentRecord) -> Event | None:
     """Return the last acknowledgement, release or handover by a person since the incident was last opened."""
-    since = max((each.sequence for each in record.events if reopens(each)), default=0)
+    since = max((each.sequence for each in record.events if reopens_incident(each)), default=0)
     events = record.of_kind("incident.taken", "incident.released", "incident.handed_over")
     own = [each for each in events if each.actor != PAGER and each.sequence > since]
     return own[-1] if own and record.incident.ended_at is None else None
@@ -425,28 +451,28 @@ def _last_assignment(record: IncidentRecord) -> Event | None:
 
 def needed_line(record: IncidentRecord) -> str:
     """Return the line that says who has acknowledged the incident and what the recipient has to do."""
-    taken_by = "" if phase_of(record) in ("fixed", "over") else record.incident.taken_by
-    return (f"Acknowledged by {one_line(taken_by, 60)}. " if taken_by else "") + next_step(record)
+    taken_by = "" if determine_incident_phase(record) in ("fixed", "over") else record.incident.taken_by
+    return (f"Acknowledged by {format_as_one_line(taken_by, 60)}. " if taken_by else "") + describe_next_step(record)
 
 
 def _answer_line(record: IncidentRecord) -> str:
-    holder = one_line(record.incident.taken_by, 60)
+    holder = format_as_one_line(record.incident.taken_by, 60)
     working = f"{holder} is working on the incident. " if holder else ""
     return f"{working}Acknowledge this page to join as a responder. You will not take over the incident."
 
 
 def _approvers_line(approvers: Sequence[str]) -> str:
-    names = some_of([one_line(name, 60) for name in approvers], MOST_APPROVERS)
+    names = format_shortened_list([format_as_one_line(name, 60) for name in approvers], MAX_APPROVERS)
     return f"This needs an approver, so the request was also sent to {names}." if approvers else ""
 
 
-def next_step(record: IncidentRecord) -> str:
+def describe_next_step(record: IncidentRecord) -> str:
     """Return the next step for the recipient of the message."""
-    phase, incident = phase_of(record), record.incident
+    phase, incident = determine_incident_phase(record), record.incident
     if phase in ("fixed", "over"):
         return "Nothing is needed from you."
-    if options := shown_options(record):
-        request, unseen = _ask_for_approval(options, incident.traits.simulated), unseen_text(options)
+    if options := list_shown_options(record):
+        request, unseen = _ask_for_approval(options, incident.traits.simulated), describe_hidden_details(options)
         return f"{request.removesuffix('.')}. {unseen}" if unseen else request
     if phase != "needs_person":
         has_begun = incident.stage is not None or record.diagnosis is not None
@@ -454,51 +480,51 @@ def next_step(record: IncidentRecord) -> str:
         if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
             return f"{state} Acknowledge the incident so that it is not escalated further."
         return f"{state} Nothing is needed from you yet." if has_begun else state
-    return advice(record)
+    return suggest_next_step(record)
 
 
-def _ask_for_approval(options: Sequence[Option], is_simulated: bool) -> str:
+def _ask_for_approval(options: Sequence[ApprovalOption], is_simulated: bool) -> str:
     expires_at = min(option.request.expires_at for option in options)
     until = f"{expires_at:%d %b %H:%M} UTC" + (", real time" if is_simulated else "")
     if len(options) > 1:
-        return f"Approve one of two fixes, or deny them, by {until}. {options_text(options)}"
-    return f"Approve or deny: {options_text(options)} (until {until})"
+        return f"Approve one of two fixes, or deny them, by {until}. {describe_fix_options(options)}"
+    return f"Approve or deny: {describe_fix_options(options)} (until {until})"
 
 
-def defect_to_fix(record: IncidentRecord) -> Defect | None:
+def find_defect_to_fix(record: IncidentRecord) -> Defect | None:
     """Return the defect that a person could fix, or None while an action is running or after the incident has ended."""
-    is_waiting = phase_of(record) not in ("acting", *ENDED) and record.incident.ended_at is None
+    is_waiting = determine_incident_phase(record) not in ("acting", *ENDED) and record.incident.ended_at is None
     return record.diagnosis.defect if record.diagnosis and is_waiting else None
 
 
-def manual_fix(record: IncidentRecord) -> str:
-    """Return the fix for `defect_to_fix`, or an empty string if the next step already includes that fix."""
-    fix = one_line(defect.fix, LONGEST_SENTENCE) if (defect := defect_to_fix(record)) else ""
-    return "" if fix in next_step(record) else fix
+def describe_manual_fix(record: IncidentRecord) -> str:
+    """Return the fix for `find_defect_to_fix`, or an empty string if the next step already includes that fix."""
+    fix = format_as_one_line(defect.fix, MAX_SENTENCE_LENGTH) if (defect := find_defect_to_fix(record)) else ""
+    return "" if fix in describe_next_step(record) else fix
 
 
 def fits_a_message(command: str) -> bool:
     """Return whether a command fits in a message as a single, complete line of code."""
-    return len(command) <= LONGEST_COMMAND and command.isprintable() and "`" not in command
+    return len(command) <= MAX_COMMAND_LENGTH and command.isprintable() and "`" not in command
 
 
 def _fix_lines(record: IncidentRecord) -> Iterator[str]:
-    if fix := manual_fix(record):
+    if fix := describe_manual_fix(record):
         yield f"Manual fix: {fix}"
-    if (defect := defect_to_fix(record)) and defect.command:
+    if (defect := find_defect_to_fix(record)) and defect.command:
         yield COMMAND + defect.command if fits_a_message(defect.command) else NO_COMMAND
 
 
 def _withheld_detail(record: IncidentRecord) -> str:
     cause = record.diagnosis.cause if record.diagnosis else None
-    return fault_text(cause.fault).withheld if cause else ""
+    return get_fault_text(cause.fault).withheld if cause else ""
 
 
-def _annotated(alert: Alert, names: Sequence[str]) -> str:
+def _find_annotation_link(alert: Alert, names: Sequence[str]) -> str:
     return next((link for name in names if (link := _web_address(alert.annotations.get(name, "")))), "")
 
 
 def _web_address(written: str) -> str:
     """Return the text if it consists of a single URL, or else an empty string."""
     written = written.strip()
-    return written if len(written) <= LONGEST_LINK and _WEB_ADDRESS.fullmatch(written) else ""
+    return written if len(written) <= MAX_LINK_LENGTH and _WEB_ADDRESS.fullmatch(written) else ""

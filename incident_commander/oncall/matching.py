@@ -7,10 +7,15 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Literal
 
-from incident_commander.alerts.naming.identity import identify, identity_reading, stage_in, usual_label
-from incident_commander.alerts.naming.stages import places_of
-from incident_commander.alerts.parsing.labels import short_host
-from incident_commander.alerts.words.severity import has_assumed_severity, severity_of
+from incident_commander.alerts.naming.identity import (
+    find_stage_in_name,
+    identify_from_labels,
+    load_identity_rules,
+    normalise_label_name,
+)
+from incident_commander.alerts.naming.stages import list_environment_names
+from incident_commander.alerts.parsing.labels import remove_host_domain
+from incident_commander.alerts.words.severity import has_assumed_severity, parse_severity_word
 from incident_commander.core.alert import (
     DISCOVERED_SERVICE,
     FORMER_PLACES,
@@ -21,17 +26,17 @@ from incident_commander.core.alert import (
     Alert,
     Severity,
 )
-from incident_commander.core.oncall.matchers import LabelMatcher, expression, parse_matchers
-from incident_commander.core.privacy.redaction import restore, restore_fields
+from incident_commander.core.oncall.matchers import LabelMatcher, compile_full_match, parse_matchers
+from incident_commander.core.privacy.redaction import restore_fields, restore_redacted_values
 from incident_commander.core.telemetry import PRODUCTION
 
-from .sent_fields import PREFIXES, for_each_team, sent_field
+from .sent_fields import PREFIXES, read_sent_field, split_annotations_by_team
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
 
 _REGULAR_EXPRESSION = re.compile(r"[|^$\\]|\.[*+]|\][+{]")
-_SHORTEST_ABBREVIATION = 3
+_MIN_ABBREVIATION_LENGTH = 3
 """The number of letters from which the start of a word, such as `sta` in `sta*`, stands for an environment."""
 
 
@@ -40,7 +45,7 @@ class RouteCriteria:
     """The properties of an alert that routes and silences are matched against.
 
     Attributes:
-        environments: Every name for the alert's environment, from `places_of`.
+        environments: Every name for the alert's environment, from `list_environment_names`.
         name: The name of the alert's rule.
         environment: The environment that is stored with the alert.
         assumes_severity: Whether the alert's severity is missing or unknown, so that `severity` is only the default.
@@ -57,9 +62,9 @@ class RouteCriteria:
 
     @classmethod
     def of(cls, alert: Alert) -> "RouteCriteria":
-        about, services = identify(alert.labels), (alert.service,) if alert.service else ()
+        about, services = identify_from_labels(alert.labels), (alert.service,) if alert.service else ()
         environment = alert.environment or about.environment or ""
-        places = places_of(environment, alert.namespace or about.namespace or "", about.scope)
+        places = list_environment_names(environment, alert.namespace or about.namespace or "", about.scope)
         is_assumed = has_assumed_severity(alert)
         return cls(
             alert.severity, services, places, alert.name, alert.labels, environment, is_assumed, alert.annotations
@@ -71,8 +76,8 @@ class RouteCriteria:
             return self
         return replace(
             self,
-            name=restore(self.name, originals),
-            services=tuple(restore(service, originals) for service in self.services),
+            name=restore_redacted_values(self.name, originals),
+            services=tuple(restore_redacted_values(service, originals) for service in self.services),
             labels=restore_fields(self.labels, originals),
             annotations=restore_fields(self.annotations, originals),
         )
@@ -93,7 +98,7 @@ class RouteCriteria:
     @property
     def for_each_team(self) -> tuple["RouteCriteria", ...]:
         """The criteria of an alert for several Opsgenie teams, as if it had been sent to each of them alone."""
-        return tuple(replace(self, annotations=each) for each in for_each_team(self.annotations))
+        return tuple(replace(self, annotations=each) for each in split_annotations_by_team(self.annotations))
 
     @property
     def environment_labels(self) -> tuple[str, ...]:
@@ -103,7 +108,7 @@ class RouteCriteria:
     @property
     def is_from_production(self) -> bool:
         """Whether the alert says that it comes from production."""
-        return bool(self.environments) and stage_in(self.environments[0]) == PRODUCTION
+        return bool(self.environments) and find_stage_in_name(self.environments[0]) == PRODUCTION
 
     @property
     def established_services(self) -> tuple[str, ...]:
@@ -135,7 +140,7 @@ class RouteCriteria:
             by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
             return (*names, *(self.values("node") if by_machine else ()))
         if label.startswith(PREFIXES):
-            return self._sent(label) or sent_field(label, self.name, self.labels, self.annotations)
+            return self._sent(label) or read_sent_field(label, self.name, self.labels, self.annotations)
         return (*self._sent(label), *filter(None, self._understood(_usual_name(label))))
 
     def exact_values(self, label: str) -> tuple[str, ...]:
@@ -150,7 +155,7 @@ class RouteCriteria:
         else:
             sent = [value for each, value in self.labels.items() if _usual_name(each) == name]
         if name == "severity":  # a person may have changed the severity since the alert was sent
-            sent = [word for word in sent if severity_of(word) in (None, self.severity)]
+            sent = [word for word in sent if parse_severity_word(word) in (None, self.severity)]
         return tuple(filter(None, sent))
 
     def stated_values(self, label: str) -> tuple[str, ...] | None:
@@ -158,17 +163,17 @@ class RouteCriteria:
         return self._sent(label) if self.assumes_severity and _usual_name(label) == "severity" else None
 
     def _understood(self, name: str) -> tuple[str | None, ...]:
-        reading = identity_reading()
+        reading = load_identity_rules()
         if name in ("alertname", "severity", "service"):
             return {"alertname": (self.name,), "severity": (self.severity,), "service": self.values(SERVICES)}[name]
         if name in ("instance", *reading.node):
-            machine = identify(self.labels).node or ""
+            machine = identify_from_labels(self.labels).node or ""
             instance = re.sub(r":\d+$", "", self.labels.get("instance", "")) if name == "instance" else ""
-            return machine, short_host(machine), instance
+            return machine, remove_host_domain(machine), instance
         if name == "namespace":
-            return (identify(self.labels).namespace,)
+            return (identify_from_labels(self.labels).namespace,)
         if name == "environment" or name in reading.environment.places:
-            return (identify(self.labels).scope.get(name),)
+            return (identify_from_labels(self.labels).scope.get(name),)
         return ()
 
 
@@ -212,7 +217,7 @@ class Matcher:
 
     def _fits_exactly(self, pattern: str, value: str) -> bool:
         if self.syntax == "expression":
-            return expression(pattern, ignores_case=False)(value)
+            return compile_full_match(pattern, ignores_case=False)(value)
         return value == pattern or (self.syntax != "literal" and fnmatchcase(value, pattern))
 
     def holds_for(self, values: tuple[str, ...], is_from_production: bool) -> bool:
@@ -231,9 +236,9 @@ class Matcher:
         if self.syntax == "strict wildcard":
             return fnmatchcase(value, pattern)
         if self.syntax == "expression":
-            return expression(pattern)(value)
+            return compile_full_match(pattern)(value)
         value = value.lower()
-        if value in (pattern.lower(), _normalised(self.label, pattern)):
+        if value in (pattern.lower(), _normalise_label_value(self.label, pattern)):
             return True
         return self.syntax == "wildcard" and fnmatchcase(value, pattern.lower())
 
@@ -249,12 +254,12 @@ class Matcher:
         words = [pattern.lower()] if is_literal else re.findall("[a-z]+", pattern.lower())
         stages = {
             stage
-            for stage, spellings in identity_reading().environment.words.items()
+            for stage, spellings in load_identity_rules().environment.words.items()
             for spelling in spellings
             for word in words
             if word == spelling
-            or (not is_literal and len(word) >= _SHORTEST_ABBREVIATION and spelling.startswith(word))
-            if self.mutes or spelling not in identity_reading().environment.ambiguous
+            or (not is_literal and len(word) >= _MIN_ABBREVIATION_LENGTH and spelling.startswith(word))
+            if self.mutes or spelling not in load_identity_rules().environment.ambiguous
         }
         return bool(stages) and PRODUCTION not in stages
 
@@ -264,14 +269,14 @@ def is_about_services(matcher: Matcher) -> bool:
     return matcher.label == SERVICES or _usual_name(matcher.label) == "service"
 
 
-def meaning_of(matcher: Matcher) -> tuple[str, frozenset[str], bool, bool]:
+def normalise_matcher(matcher: Matcher) -> tuple[str, frozenset[str], bool, bool]:
     """Return a value that is the same for two matchers that differ only in synonyms and letter case."""
     is_expression = matcher.syntax == "expression"
-    patterns = (each if is_expression else _normalised(matcher.label, each) for each in matcher.patterns)
+    patterns = (each if is_expression else _normalise_label_value(matcher.label, each) for each in matcher.patterns)
     return _usual_name(matcher.label), frozenset(patterns), matcher.negated, is_expression
 
 
-def label_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...]:
+def parse_alert_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...]:
     """Return the matchers for texts in Alertmanager's syntax. Raises ValueError for an invalid text."""
     return tuple(
         Matcher(label, (value,), "expression" if "~" in operator else "literal", "!" in operator, mutes)
@@ -279,7 +284,7 @@ def label_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...
     )
 
 
-def mistakes(matcher: Matcher, remedy: str = "use the matcher {}") -> list[str]:
+def find_matcher_mistakes(matcher: Matcher, remedy: str = "use the matcher {}") -> list[str]:
     """Return a message for each pattern that cannot match what its author meant. It says what to write instead.
 
     Args:
@@ -298,7 +303,7 @@ def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     if pattern.startswith("!"):
         negation = LabelMatcher(label, "!~", _as_expression(pattern).lstrip("!=~"))
         return f"is not a negation; {remedy.format(negation)}"
-    if _usual_name(label) == "severity" and pattern.isalpha() and severity_of(pattern) is None:
+    if _usual_name(label) == "severity" and pattern.isalpha() and parse_severity_word(pattern) is None:
         return f"is not a known severity; write one of {', '.join(SEVERITIES)}"
     if matcher.syntax != "literal":
         return _wildcard_advice(matcher, label, pattern, remedy)
@@ -337,7 +342,7 @@ def _wildcard_advice(matcher: Matcher, label: str, pattern: str, remedy: str) ->
 
 def _spelling_advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     """Return advice if a mute's pattern is not spelled in the way that alerts are stored."""
-    usual = _normalised(matcher.label, pattern)
+    usual = _normalise_label_value(matcher.label, pattern)
     if usual == pattern:
         return ""
     missed = f"{label}={pattern if matcher.label == ENVIRONMENTS else usual}"
@@ -359,13 +364,13 @@ def _expression_matcher(matcher: Matcher, label: str, regular_expression: str) -
 
 @lru_cache(maxsize=4096)
 def _usual_name(label: str) -> str:
-    name = usual_label(label)
-    return "environment" if name in identity_reading().environment.labels else name
+    name = normalise_label_name(label)
+    return "environment" if name in load_identity_rules().environment.labels else name
 
 
 @lru_cache(maxsize=4096)
-def _normalised(label: str, value: str) -> str:
+def _normalise_label_value(label: str, value: str) -> str:
     """Return a value as alerts are stored with it, such as `production` for `Prod`, or `medium` for `warning`."""
     name = _usual_name(label)
-    usual = stage_in(value) if name in ("environment", ENVIRONMENTS) and value.isalpha() else None
-    return usual or (severity_of(value) if name == "severity" else None) or value.lower()
+    usual = find_stage_in_name(value) if name in ("environment", ENVIRONMENTS) and value.isalpha() else None
+    return usual or (parse_severity_word(value) if name == "severity" else None) or value.lower()

@@ -7,7 +7,7 @@ from math import ceil
 from typing import TypeVar
 from weakref import WeakKeyDictionary
 
-from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.files.toml_text import suggest_similar_word
 
 from .channels import Channel, Message
 from .confirmed_sending import Tested as Tested
@@ -19,7 +19,7 @@ from .routes.unconnected import NOT_CONNECTED
 
 T = TypeVar("T")
 SUBJECT = "TEST: This is a test page"
-MOST_TESTS = 3
+MAX_TEST_PAGES = 3
 """The maximum number of test pages that one worker sends to a channel within `TEST_WINDOW`."""
 TEST_WINDOW = timedelta(minutes=5)
 
@@ -36,7 +36,7 @@ class TooManyTests(ValueError):
     def __init__(self, name: str, wait: timedelta) -> None:
         self.retry_after_seconds = ceil(wait.total_seconds())
         super().__init__(
-            f"{name} has had {MOST_TESTS} test pages within {TEST_WINDOW.seconds // 60} minutes; "
+            f"{name} has had {MAX_TEST_PAGES} test pages within {TEST_WINDOW.seconds // 60} minutes; "
             f"the next one can be sent in {self.retry_after_seconds} seconds"
         )
 
@@ -76,7 +76,7 @@ async def send_test(
 def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[T], name: str, now: datetime) -> None:
     """Add a test page on each channel to `tested_at`. Raises TooManyTests if one of them has reached the limit."""
     recent = {each: [at for at in tested_at.get(each, ()) if now - TEST_WINDOW < at <= now] for each in channels}
-    if full := [times[0] for times in recent.values() if len(times) >= MOST_TESTS]:
+    if full := [times[0] for times in recent.values() if len(times) >= MAX_TEST_PAGES]:
         raise TooManyTests(name, max(full) + TEST_WINDOW - now)
     tested_at.update({each: [*times, now] for each, times in recent.items()})
 
@@ -90,7 +90,9 @@ def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], li
         )
     found = name if name in known else next((each for each in known if each.lower() == name.lower()), None)
     if found is None:
-        raise UnknownRecipient(f"there is no person, channel or schedule {name[:80]!r}{nearest(name[:80], known)}")
+        raise UnknownRecipient(
+            f"there is no person, channel or schedule {name[:80]!r}{suggest_similar_word(name[:80], known)}"
+        )
     if found in routing.always:
         return [found], []
     named = (routing.named[each] for each in routing.resolve_chosen_name(found, now))
@@ -100,7 +102,7 @@ def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], li
         if routing.file and found in routing.file.teams:
             raise UnknownRecipient(f"no member of the team {found!r} has a channel or is currently on call")
         raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
-    return [channel for each in recipients for channel in _distinct_channels(each)], _skipped(recipients)
+    return [channel for each in recipients for channel in _distinct_channels(each)], _list_skipped_channels(recipients)
 
 
 def _distinct_channels(recipient: Recipient) -> list[str]:
@@ -109,6 +111,6 @@ def _distinct_channels(recipient: Recipient) -> list[str]:
     return [each for each in recipient.channels if each not in repeated]
 
 
-def _skipped(recipients: Iterable[Recipient]) -> list[Tested]:
+def _list_skipped_channels(recipients: Iterable[Recipient]) -> list[Tested]:
     addresses = (each for recipient in recipients for each in recipient.distinct_addresses if not each.is_connected)
     return [Tested(channel=each.channel, failure=NOT_CONNECTED[each.address.method]) for each in addresses]

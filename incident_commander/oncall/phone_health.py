@@ -10,13 +10,13 @@ from types import MappingProxyType
 
 from incident_commander.core.base import JsonObject, UtcDatetime, Value
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 
 from .channels import Channel, Message
 from .channels.answers import OptedOut
-from .channels.twilio import TwilioLine, address_key
+from .channels.twilio import TwilioLine, compute_address_key
 from .channels.twilio_errors import OPTED_OUT, DeliveryReport, explain_error
-from .delivery.publishing import of_installation
+from .delivery.publishing import build_installation_notice
 from .routes.routing import Routing
 
 _FAILURES = "phone failures"
@@ -152,7 +152,7 @@ class PhoneHealth:
         body = "Your phone sent a word such as STOP, so Twilio no longer delivers text messages to it."
         for person in sorted(people - {""}):
             if others := self._find_other_channels(person, failing):
-                await unit.outbox.add(of_installation(subject, body, "medium", others, self.database.now()))
+                await unit.outbox.add(build_installation_notice(subject, body, "medium", others, self.database.now()))
 
     def _find_other_channels(self, person: str, failing: PhoneFailures) -> list[str]:
         """Return the working channels of a person's first contact that has any. A pager would open an incident."""
@@ -163,7 +163,7 @@ class PhoneHealth:
         return []
 
     def _key(self, line: TwilioLine, number: str, *, of_opt_out: bool = False) -> str:
-        pair = f"phone {line.sender} {address_key(number)} {line.is_call} {of_opt_out}"
+        pair = f"phone {line.sender} {compute_address_key(number)} {line.is_call} {of_opt_out}"
         return self.database.seal(pair.encode())[:_DIGEST_CHARACTERS]
 
 
@@ -172,7 +172,7 @@ def describe_failures(failures: PhoneFailures) -> list[str]:
     channels: dict[str, list[str]] = {}
     for name, failure in failures.items():
         channels.setdefault(failure.reason, []).append(name)
-    return [f"pages do not reach {listed(names)}, because {reason}" for reason, names in channels.items()]
+    return [f"pages do not reach {join_with_and(names)}, because {reason}" for reason, names in channels.items()]
 
 
 async def _read_recovery(unit: Unit, key: str) -> datetime | None:

@@ -5,14 +5,19 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.alert import URGENT
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 
-from .decisions.fallback import admins, fallback_chain, needed_channels, on_call
+from .decisions.fallback import (
+    build_fallback_chain,
+    find_needed_channels,
+    list_admin_recipients,
+    list_on_call_recipients,
+)
 from .routes.routing import Chain, Recipient, RouteCriteria, Routing
 
 REACHES_NOBODY = "Urgent alerts cannot reach the people on call"
-_MOST_NAMED = 3
+_MAX_NAMES = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +37,7 @@ class LostRoutes:
     @property
     def description(self) -> str:
         """Sentences that say what is wrong, what happens to an alert, and what to do."""
-        more = f" or on {counted(len(self.numbers) - 1, 'other route')}" if len(self.numbers) > 1 else ""
+        more = f" or on {format_count(len(self.numbers) - 1, 'other route')}" if len(self.numbers) > 1 else ""
         routes = f"route {self.numbers[0]}{more}"
         return f"{REACHES_NOBODY}: nobody on {routes} has a working channel. {self._outcome} Add or repair a channel."
 
@@ -40,13 +45,13 @@ class LostRoutes:
     def _outcome(self) -> str:
         if not self.stand_ins:
             return "No admin and nobody else on call can be reached either."
-        names = some_of(self.stand_ins, _MOST_NAMED)
+        names = format_shortened_list(self.stand_ins, _MAX_NAMES)
         if self.without_stand_ins:
             return f"They page {names} instead, but on route {self.without_stand_ins[0]} nobody else can be reached."
         return f"They page {names} instead."
 
 
-def lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> LostRoutes | None:
+def find_lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> LostRoutes | None:
     """Return the routes for urgent alerts whose channels are all missing or `failing`, or None if there are none.
 
     A mute is not lost, because it is meant to reach nobody.
@@ -56,7 +61,7 @@ def lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> Lo
         is_for_urgent = route.severities is None or any(each in URGENT for each in route.severities)
         if is_for_urgent and not route.mutes and route.applies_at(now):
             chain = routing.chain(route, now)
-            if needed_channels(routing, route, chain, now).issubset(failing):
+            if find_needed_channels(routing, route, chain, now).issubset(failing):
                 lost[number] = chain
     if not lost:
         return None
@@ -70,14 +75,14 @@ def lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> Lo
 
 def has_fallback(routing: Routing, failing: Collection[str], now: datetime) -> bool:
     """Return whether a page would reach a person even if its own route reached nobody."""
-    if lost := lost_routes(routing, failing, now):
+    if lost := find_lost_routes(routing, failing, now):
         return not lost.without_stand_ins
-    return bool(_working((*admins(routing), *on_call(routing, now)), failing))
+    return bool(_working((*list_admin_recipients(routing), *list_on_call_recipients(routing, now)), failing))
 
 
 def _stand_ins(routing: Routing, chain: Chain, failing: Collection[str], now: datetime) -> tuple[str, ...]:
     """Return the people with a working channel whom a lost route's chain or its fallback would page."""
-    steps = (*chain.steps, *fallback_chain(routing, chain, RouteCriteria("critical"), now).steps)
+    steps = (*chain.steps, *build_fallback_chain(routing, chain, RouteCriteria("critical"), now).steps)
     return _working((each for step in steps for each in step), failing)
 
 

@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 from contextlib import suppress
 
-from incident_commander.alerts.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, details_in
+from incident_commander.alerts.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, extract_opsgenie_details
 
 PREFIXES = ("opsgenie:", "pagerduty:")
 TEAM = "opsgenie:team"
@@ -18,14 +18,16 @@ KEY_DIGITS = 12
 _PAGERDUTY_PLACE = re.compile(r"(?:^|, )(source|component|group|class) = ")
 
 
-def sent_field(label: str, name: str, labels: Mapping[str, str], annotations: Mapping[str, str]) -> tuple[str, ...]:
+def read_sent_field(
+    label: str, name: str, labels: Mapping[str, str], annotations: Mapping[str, str]
+) -> tuple[str, ...]:
     """Return the values of a field whose label has one of the `PREFIXES`, for the alert with this name."""
     tool, _, field = label.partition(":")
     read = _opsgenie if tool == "opsgenie" else _pagerduty
     return tuple(filter(None, read(field, name, labels, annotations)))
 
 
-def for_each_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:
+def split_annotations_by_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:
     """Return a copy of an alert's annotations for each of its teams, or none unless it has several teams."""
     if KEY_TEAM in annotations or len(teams := _responding_teams(annotations)) <= 1:
         return []
@@ -33,7 +35,7 @@ def for_each_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:
 
 
 def _opsgenie(field: str, name: str, labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[str | None]:
-    details = details_in(annotations) if ALIAS in annotations else labels
+    details = extract_opsgenie_details(annotations) if ALIAS in annotations else labels
     match field:
         case "team":
             return _teams(labels, annotations)
@@ -42,7 +44,7 @@ def _opsgenie(field: str, name: str, labels: Mapping[str, str], annotations: Map
         case "description":
             return [annotations.get("description")]
         case "tags" | "actions":
-            return [each for each in _listed(annotations, field) if isinstance(each, str)]
+            return [each for each in _parse_list_annotation(annotations, field) if isinstance(each, str)]
         case "detail-keys" | "detail-values":
             return [*(details if field == "detail-keys" else details.values())]
         case _ if field.startswith(DETAIL_PREFIX):
@@ -59,11 +61,11 @@ def _teams(labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[st
 
 
 def _responding_teams(annotations: Mapping[str, str]) -> list[dict[str, object]]:
-    responders = [each for each in _listed(annotations, "responders") if isinstance(each, dict)]
+    responders = [each for each in _parse_list_annotation(annotations, "responders") if isinstance(each, dict)]
     return [each for each in responders if each.get("type") == "team"]
 
 
-def _listed(annotations: Mapping[str, str], field: str) -> list[object]:
+def _parse_list_annotation(annotations: Mapping[str, str], field: str) -> list[object]:
     # Another endpoint can store any text under the same name.
     with suppress(ValueError, RecursionError):
         if isinstance(listed := json.loads(annotations.get(f"opsgenie_{field}", "[]")), list):

@@ -11,20 +11,20 @@ from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.health import HealthRow
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
-from .decisions.fallback import admins
+from .decisions.fallback import list_admin_recipients
 from .decisions.watcher import PAUSE_SECONDS, Watcher
 from .delivery.courier import TOGETHER, Courier
-from .delivery.publishing import of_installation, publish
+from .delivery.publishing import build_installation_notice, record_published_update
 from .duty.roster import REFRESH_SECONDS
-from .health import delivery_problem, notification_rows, oldest_page_at, trial_mode_rows
+from .health import build_notification_health_rows, build_trial_mode_rows, find_delivery_problem, find_oldest_page_time
 from .links import Links
 from .pager_testing import SUBJECT, Tested, send_test
 from .phone_health import PhoneHealth
 from .replies.sent_pages import SentPages
-from .routes.reloading import Reloader, difference_from_leader
-from .routes.routing import RouteCriteria, Routing, first_channels
+from .routes.reloading import Reloader, compare_routes_with_leader
+from .routes.routing import RouteCriteria, Routing, list_first_channels
 from .routes.routing_file import Route
 from .tested_addresses import record_tests
 
@@ -86,7 +86,7 @@ class Notifications:
 
     async def routes_difference(self) -> str:
         """Describe how this worker's routes differ from the leader's. Return an empty string if they do not."""
-        return await difference_from_leader(self._database, self.routing) if self._running_since is None else ""
+        return await compare_routes_with_leader(self._database, self.routing) if self._running_since is None else ""
 
     async def run(self) -> None:
         """Watch incidents and send messages until cancelled. Restart after an error, without losing stored messages."""
@@ -133,10 +133,10 @@ class Notifications:
         """
         async with self._database.read(urgent=True) as unit:
             waiting = await unit.outbox.waiting()
-            trial = await active_trial_mode(unit, self._database.now())
+            trial = await load_active_trial_mode(unit, self._database.now())
             phones = await self.phone_health.read_failures(unit)
-        rows = notification_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled(), phones)
-        rows += trial_mode_rows(trial)
+        rows = build_notification_health_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled(), phones)
+        rows += build_trial_mode_rows(trial)
         if self.routes_problem and not self.has_routes_file:
             detail = self.routes_problem
         elif self.routes_problem:
@@ -148,7 +148,7 @@ class Notifications:
     async def oldest_page_seconds(self) -> float:
         """Return the age of the oldest urgent message that has not been delivered, or 0 if there is none."""
         async with self._database.read(urgent=True) as unit:
-            since = oldest_page_at((await unit.outbox.waiting()).values(), self.watcher.urgent_since)
+            since = find_oldest_page_time((await unit.outbox.waiting()).values(), self.watcher.urgent_since)
         return max(0.0, (self._database.now() - since).total_seconds()) if since else 0.0
 
     async def problem(self) -> str:
@@ -156,17 +156,17 @@ class Notifications:
         async with self._database.read(urgent=True) as unit:
             waiting = await unit.outbox.waiting()
             phones = await self.phone_health.read_failures(unit)
-        return delivery_problem(self.routing, waiting, self.watcher.urgent_since, self._stalled(), phones)
+        return find_delivery_problem(self.routing, waiting, self.watcher.urgent_since, self._stalled(), phones)
 
     async def send_test(self, name: str, by: str) -> tuple[Tested, ...]:
         """Send a test page to a person, a channel or a schedule, and record the result. Raises UnknownRecipient."""
         now = self._database.now()
         results = await send_test(self.routing, name, by, now, self.sent_pages, self.phone_health)
-        sent = of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
+        sent = build_installation_notice(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
         taken = tuple(each.channel for each in results if not each.failure)
         async with self._database.write(urgent=True) as unit:
             failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
-            publish(unit, sent.updated({"taken": taken}), now, failures)
+            record_published_update(unit, sent.updated({"taken": taken}), now, failures)
             await record_tests(self._database, unit, self.routing, results, now)
         return results
 
@@ -193,7 +193,7 @@ class Notifications:
 
     async def warn_admins(self, unit: Unit, subject: str, body: str) -> None:
         """Queue a critical notice in the caller's transaction, for the admins' own channels too."""
-        await self._notice(unit, subject, body, "critical", first_channels(admins(self.routing)))
+        await self._notice(unit, subject, body, "critical", list_first_channels(list_admin_recipients(self.routing)))
 
     async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity, also: Iterable[str] = ()) -> None:
         """Queue a message for the route of an alert without a service, or for all routes if that one is muted."""
@@ -202,13 +202,13 @@ class Notifications:
         if severity in URGENT and set(channels) <= set(routing.always) and routing.file is not None:
             routes = (each for each in routing.file.routes if severity in (each.severities or (severity,)))
             first = (each for route in routes for each in routing.chain(route, now).steps[0])
-            channels = tuple(dict.fromkeys((*first_channels(first), *channels)))
+            channels = tuple(dict.fromkeys((*list_first_channels(first), *channels)))
         channels = tuple(dict.fromkeys((*channels, *also)))
-        notification = of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
+        notification = build_installation_notice(f"{severity.upper()}: {subject}", body, severity, channels, now)
         if channels:
             await unit.outbox.add(notification)
         else:
-            publish(unit, notification, now)
+            record_published_update(unit, notification, now)
 
     async def report(self, unit: Unit, subject: str, body: str) -> bool:
         """Queue a report for the channels that receive low-severity notifications, in the caller's transaction.
@@ -224,7 +224,7 @@ class Notifications:
         `link` is added to the body, and a push notification opens it. It may be secret, so the ledger does not get it.
         """
         recipients = (self.routing.named[name] for name in names if name in self.routing.named)
-        return await self._inform(unit, first_channels(recipients), subject, body, "medium", link)
+        return await self._inform(unit, list_first_channels(recipients), subject, body, "medium", link)
 
     async def tell_route(self, unit: Unit, route: Route, subject: str, body: str, *, pages: bool = False) -> bool:
         """Queue a message about a risk for a route's first step, in the caller's transaction.
@@ -233,11 +233,11 @@ class Notifications:
         """
         now, routing = self._database.now(), self.routing
         first = routing.chain(route, now, "high" if pages else "low").steps[0]
-        names = tuple(dict.fromkeys((*first_channels(first), *routing.always)))
+        names = tuple(dict.fromkeys((*list_first_channels(first), *routing.always)))
         channels = [name for name in names if pages or not routing.channels[name].keeps_incidents]
-        if not channels or await active_trial_mode(unit, now):
+        if not channels or await load_active_trial_mode(unit, now):
             return False
-        message = of_installation(subject, body, "high" if pages else "low", channels, now)
+        message = build_installation_notice(subject, body, "high" if pages else "low", channels, now)
         await unit.outbox.add(message.updated({"despite_trial_mode": False}))
         return True
 
@@ -250,7 +250,7 @@ class Notifications:
         """
         channels = [name for name in dict.fromkeys(names) if not self.routing.channels[name].keeps_incidents]
         if channels:
-            message = of_installation(subject, body, severity, channels, self._database.now())
+            message = build_installation_notice(subject, body, severity, channels, self._database.now())
             linked = {"body": f"{body}\n\n{link}", "timeline_body": body, "link": link} if link else {}
             await unit.outbox.add(message.updated(linked))
         return bool(channels)

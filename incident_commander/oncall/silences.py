@@ -11,18 +11,18 @@ from incident_commander.core.access.form_fields import Ahead, Line, Reason
 from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.base import IncidentId, ServiceName, UtcDatetime, Value
 from incident_commander.core.event import INSTALLATION
-from incident_commander.core.fixes.manual import Silence, SilencedIncident, silenced_service
+from incident_commander.core.fixes.manual import Silence, SilencedIncident, find_silenced_service
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers, parse_matchers
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, append, unfinished
-from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_open_real_incident
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 
-from .matching import mistakes
-from .silenced import covered_alerts, silence_matchers, silenced_incidents
+from .matching import find_matcher_mistakes
+from .silenced import build_silence_matchers, count_covered_alerts, find_silenced_incidents
 
-MOST_SILENCES = 200
+MAX_SILENCES = 200
 _NAMES = {False: "silences", True: "silences with patterns"}
 """The keys of the stored silences, by `Silence.patterns`.
 
@@ -64,8 +64,8 @@ class SilencedAlerts(Value):
 
     def mistakes(self) -> list[str]:
         """Return a sentence for each pattern that probably cannot match. An alert's name may contain any character."""
-        matchers = (each for each in silence_matchers(self.draft()) if each.patterns != (self.alert,))
-        return [f"{mistake}." for each in matchers for mistake in mistakes(each)]
+        matchers = (each for each in build_silence_matchers(self.draft()) if each.patterns != (self.alert,))
+        return [f"{mistake}." for each in matchers for mistake in find_matcher_mistakes(each)]
 
 
 class SilenceAsked(SilencedAlerts):
@@ -93,7 +93,7 @@ class IncidentSilenceAsked(Value):
     reason: Reason
 
 
-async def silences(unit: Unit, now: datetime) -> list[Silence]:
+async def list_silences(unit: Unit, now: datetime) -> list[Silence]:
     """Return the active and scheduled silences, in the order in which they start."""
     stored = [each for name in _NAMES.values() for each in (await unit.values.get(name) or {}).values()]
     return sorted(
@@ -101,19 +101,19 @@ async def silences(unit: Unit, now: datetime) -> list[Silence]:
     )
 
 
-async def active_silences(unit: Unit, now: datetime) -> list[Silence]:
+async def list_active_silences(unit: Unit, now: datetime) -> list[Silence]:
     """Return the silences that are active at the given time."""
-    return [each for each in await silences(unit, now) if each.holds(now)]
+    return [each for each in await list_silences(unit, now) if each.holds(now)]
 
 
-async def moment(unit: Unit, now: datetime, incident_id: IncidentId | None = None) -> Moment:
+async def read_silences_at(unit: Unit, now: datetime, incident_id: IncidentId | None = None) -> ListingMoment:
     """Return the given time together with the incidents that are silenced then. With an id, check only that one."""
-    return Moment(now, await silenced_incidents(unit, await active_silences(unit, now), incident_id))
+    return ListingMoment(now, await find_silenced_incidents(unit, await list_active_silences(unit, now), incident_id))
 
 
 async def is_silenced(unit: Unit, incident_id: IncidentId, now: datetime) -> bool:
     """Return whether all firing alerts of a real incident are silenced. If none is firing, all alerts are checked."""
-    return incident_id in (await moment(unit, now, incident_id)).silenced
+    return incident_id in (await read_silences_at(unit, now, incident_id)).silenced
 
 
 async def set_silence(database: Database, by: str, asked: SilenceAsked, *, is_limited: bool = False) -> Silence:
@@ -129,9 +129,9 @@ async def set_silence(database: Database, by: str, asked: SilenceAsked, *, is_li
     """
     if problems := asked.mistakes():
         async with database.read() as unit:
-            if not await covered_alerts(unit, asked.draft()):
+            if not await count_covered_alerts(unit, asked.draft()):
                 raise BadPattern(" ".join(problems))
-    within = silenced_service(asked.service, asked.matchers) if is_limited else ""
+    within = find_silenced_service(asked.service, asked.matchers) if is_limited else ""
     async with database.write() as unit:
         return await _add(unit, by, asked.model_dump(exclude_none=True) | {"patterns": True, "within": within})
 
@@ -151,7 +151,7 @@ async def silence_incident(
         within: The services to which the author's role is limited. Alerts of other services are not silenced.
     """
     async with database.write() as unit:
-        incident = await unfinished(unit, incident_id)
+        incident = await require_open_real_incident(unit, incident_id)
         rules = await unit.alerts.counts_by_rule(incident_id)
         present = {*incident.services, *(ServiceName(service) for _, service, _ in rules)}
         services = tuple(
@@ -171,29 +171,29 @@ async def _find_declared_names(unit: Unit, incident: Incident) -> list[str]:
     """Return the masked names of an incident's declarations, or nothing if it has a real alert too."""
     if set(incident.sources) != {DECLARED_SOURCE}:
         return []
-    return sorted({redact(alert.as_sent.name) for alert in await unit.alerts.of_incident(incident.id)})
+    return sorted({redact_text(alert.as_sent.name) for alert in await unit.alerts.of_incident(incident.id)})
 
 
 async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
     """End a silence immediately. Raises NotPossible if it does not exist or has already ended."""
     async with database.write() as unit:
-        known = {each.id: each for each in await silences(unit, datetime.now(UTC))}
+        known = {each.id: each for each in await list_silences(unit, datetime.now(UTC))}
         ended = known.pop(silence_id, None)
         if ended is None:
             raise NotPossible(f"there is no silence {silence_id[:40]!r}, or it has ended")
         await _store(unit, known.values())
-        await append(unit, INSTALLATION, "silence.ended", by, ended.model_dump(mode="json"))
+        await record_manual_change(unit, INSTALLATION, "silence.ended", by, ended.model_dump(mode="json"))
     return ended
 
 
 async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
     now = datetime.now(UTC)
     silence = Silence.model_validate({"id": f"sil-{secrets.token_hex(6)}", "by": by, "starts_at": now} | fields)
-    others = await silences(unit, now)
-    if len(others) >= MOST_SILENCES:
-        raise NotPossible(f"there are {MOST_SILENCES} silences, which is the limit; end one first")
+    others = await list_silences(unit, now)
+    if len(others) >= MAX_SILENCES:
+        raise NotPossible(f"there are {MAX_SILENCES} silences, which is the limit; end one first")
     await _store(unit, [*others, silence])
-    await append(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
+    await record_manual_change(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
     return silence
 
 

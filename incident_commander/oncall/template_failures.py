@@ -19,7 +19,7 @@ class TemplateFailure(Value):
     at: UtcDatetime
 
 
-async def template_failures(unit: Unit) -> dict[str, TemplateFailure]:
+async def read_template_failures(unit: Unit) -> dict[str, TemplateFailure]:
     """Return the failures by the name of their template."""
     return {name: TemplateFailure.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
 

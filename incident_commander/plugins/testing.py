@@ -13,7 +13,7 @@ from uuid import uuid4
 
 from pydantic import JsonValue
 
-from incident_commander.alerts.sources.plugins import alerts_in
+from incident_commander.alerts.sources.plugins import read_plugin_alerts
 from incident_commander.core.base import ServiceName
 from incident_commander.core.extensions.choice import PluginChoice
 from incident_commander.core.extensions.contracts import (
@@ -24,14 +24,19 @@ from incident_commander.core.extensions.contracts import (
     Options,
     TelemetrySource,
 )
-from incident_commander.core.extensions.entry_points import Declared, declared, load, package_name
-from incident_commander.core.extensions.loading import Connected, check_type, name_problem, prepared
+from incident_commander.core.extensions.entry_points import (
+    DeclaredEntryPoint,
+    list_plugin_entry_points,
+    load_entry_point,
+    normalise_package_name,
+)
+from incident_commander.core.extensions.loading import Connected, check_type, find_plugin_name_problem, prepare_plugin
 from incident_commander.core.extensions.plugin import Plugin
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Observations, Window
-from incident_commander.diagnosis.root_cause.plugin_rules import findings_of
+from incident_commander.diagnosis.root_cause.plugin_rules import run_plugin_rule
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.plugins import checked_state
+from incident_commander.fixes.plugins import require_json_state
 from incident_commander.telemetry.plugins import PluginSource
 
 __all__ = [
@@ -48,12 +53,12 @@ def check_entry_points(package: str) -> None:
 
     Each entry point must have an allowed name and refer to an object of the type that its group requires.
     """
-    entries = [each for each in declared() if each.package == package_name(package)]
+    entries = [each for each in list_plugin_entry_points() if each.package == normalise_package_name(package)]
     _require(entries, f"The package {package} is not installed, or has no entry point in the four groups.")
     for entry in entries:
-        problem = name_problem(entry, PluginChoice(frozenset(), Path()))
+        problem = find_plugin_name_problem(entry, PluginChoice(frozenset(), Path()))
         _require(not problem, f"The entry point {entry.name} cannot be used: {problem}.")
-        check_type(entry.group, load(entry.reference))
+        check_type(entry.group, load_entry_point(entry.reference))
 
 
 def check_alert_source(source: AlertSource) -> None:
@@ -62,9 +67,9 @@ def check_alert_source(source: AlertSource) -> None:
     The source's example must produce the same alerts each time. InvalidRequest is the only error allowed for a
     malformed body.
     """
-    prepared("alert_sources", source, {})
+    prepare_plugin("alert_sources", source, {})
     now = datetime.now(UTC)
-    first, second = (alerts_in(source, "example", deepcopy(source.example), now) for _ in range(2))
+    first, second = (read_plugin_alerts(source, "example", deepcopy(source.example), now) for _ in range(2))
     _require(first.alerts and not first.bad, f"The example must give at least one alert, and no errors: {first.bad}")
     same = [each.fingerprint for each in first.alerts] == [each.fingerprint for each in second.alerts]
     _require(same, "The same body must give the same names, services and labels, or an alert can never be resolved.")
@@ -73,7 +78,7 @@ def check_alert_source(source: AlertSource) -> None:
         malformed += [{k: v for k, v in source.example.items() if k != key} for key in source.example]
     for body in malformed:
         try:
-            alerts_in(source, "example", body, now)
+            read_plugin_alerts(source, "example", body, now)
         except InvalidRequest:
             continue
         except Exception as error:
@@ -85,24 +90,24 @@ def check_telemetry_source(source: TelemetrySource, options: Options) -> None:
 
     The check reads the last five minutes.
     """
-    prepared("telemetry_sources", source, {})
-    reader = prepared("telemetry_sources", source, options)
+    prepare_plugin("telemetry_sources", source, {})
+    reader = prepare_plugin("telemetry_sources", source, options)
     _require(reader is not None, "`connect` returned None for these options.")
     with TemporaryDirectory() as folder:
-        plugin = Plugin(Declared("telemetry_sources", "under test", "", "", ""), Path(folder), value=reader)
+        plugin = Plugin(DeclaredEntryPoint("telemetry_sources", "under test", "", "", ""), Path(folder), value=reader)
         state = asyncio.run(PluginSource(plugin).check())
     _require(state.state == "ok", state.detail)
 
 
 def check_evidence_rule(rule: EvidenceRule, observations: Observations) -> None:
     """Check that a rule returns the same findings for `observations` each time, and no findings for empty telemetry."""
-    prepared("evidence_rules", rule, {})
-    found = findings_of(rule, observations)
+    prepare_plugin("evidence_rules", rule, {})
+    found = run_plugin_rule(rule, observations)
     _require(found, "The rule must find something in these observations.")
-    _require(found == findings_of(rule, observations), "The same observations must give the same findings.")
+    _require(found == run_plugin_rule(rule, observations), "The same observations must give the same findings.")
     now = datetime.now(UTC)
     nothing = Observations(Window(start=now - timedelta(hours=1), end=now), now)
-    _require(not findings_of(rule, nothing), "The rule must find nothing if there is no telemetry.")
+    _require(not run_plugin_rule(rule, nothing), "The rule must find nothing if there is no telemetry.")
 
 
 def check_action_executor(executor: ActionExecutor, options: Options, action: Action) -> None:
@@ -110,22 +115,22 @@ def check_action_executor(executor: ActionExecutor, options: Options, action: Ac
 
     This check makes real changes, so pass options that point to a test system.
     """
-    prepared("action_executors", executor, {})
-    connected = prepared("action_executors", executor, options)
+    prepare_plugin("action_executors", executor, {})
+    connected = prepare_plugin("action_executors", executor, options)
     if not isinstance(connected, Connected):
         raise AssertionError("`connect` returned None for these options.")
     _require((action.name, action.target) in connected.offers, "`offers` must list this action and its target.")
     catalogue, controller = load_catalogue(), connected.controller
     action = catalogue.action(action.name, ServiceName(action.target), action.arguments)
-    start = checked_state(controller.state(action))
-    goal = checked_state(controller.goal(action, deepcopy(start)))
+    start = require_json_state(controller.state(action))
+    goal = require_json_state(controller.goal(action, deepcopy(start)))
     _require(goal != start, "The goal must differ from the state, or nobody can tell whether the action has run.")
-    _require(checked_state(controller.state(action)) == start, "`state` and `goal` must not change the state.")
+    _require(require_json_state(controller.state(action)) == start, "`state` and `goal` must not change the state.")
     controller.apply(action, deepcopy(goal), str(uuid4()))
-    _require(checked_state(controller.state(action)) == goal, "After `apply`, `state` must return the goal.")
+    _require(require_json_state(controller.state(action)) == goal, "After `apply`, `state` must return the goal.")
     if (undo := catalogue.undo(action)) is not None:
         controller.apply(undo, deepcopy(start), str(uuid4()))
-        _require(checked_state(controller.state(undo)) == start, "A rollback must restore the earlier state.")
+        _require(require_json_state(controller.state(undo)) == start, "A rollback must restore the earlier state.")
 
 
 def _require(condition: object, message: str) -> None:

@@ -9,37 +9,43 @@ from typing import TYPE_CHECKING, cast
 
 from incident_commander.alerts import Intake
 from incident_commander.core.base import ServiceName
-from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.ports import ChangesPort, Clock, Environment, Policy
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.journal import JournalExecutor
-from incident_commander.fixes.plugins import plugin_executors
+from incident_commander.fixes.plugins import create_plugin_executors
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.fixes.routing import RoutingExecutor
-from incident_commander.llm.costs.budget import Limits
+from incident_commander.llm.costs.budget import BudgetLimits
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.models import load_models
-from incident_commander.oncall.channels import SlackOverHttps, channels_of
+from incident_commander.oncall.channels import SlackOverHttps, create_channels
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile, load_routing
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
 from incident_commander.platforms.hosts.telemetry.source import HostsSource
-from incident_commander.telemetry.connected import connected_sources
+from incident_commander.telemetry.connected import create_configured_sources
 from incident_commander.telemetry.repositories import EarlierDeploys
-from incident_commander.telemetry.sources import Sources, with_aws, with_hosts, with_kubernetes, with_prometheus
+from incident_commander.telemetry.sources import (
+    Sources,
+    add_aws_sources,
+    add_host_sources,
+    add_kubernetes_sources,
+    add_prometheus_source,
+)
 from incident_commander.telemetry.unconfigured import WallClock
-from incident_commander.web.setup.corrections import file_of, with_corrections
+from incident_commander.web.setup.corrections import add_saved_corrections, get_file_topology
 from incident_commander.web.setup.saved import NOTHING_SAVED, Saved, SavedWithRoutes
 from incident_commander.web.views.usage import UsageReports
 
 if TYPE_CHECKING:
-    from incident_commander.alerts.queue_messages import Queue
+    from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.alerts.sqs import SqsConsumers
     from incident_commander.core.aws.sdk import Aws, Handlers
     from incident_commander.llm.ai_services import AiServices
@@ -48,7 +54,7 @@ if TYPE_CHECKING:
     from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 
 
-def sources_of(
+def create_telemetry_sources(
     settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None, saved: Saved = NOTHING_SAVED
 ) -> Sources:
     """Create the configured telemetry sources, including what was saved on the Setup page.
@@ -60,11 +66,11 @@ def sources_of(
     Raises:
         SourceMisconfigured, ResourcesError, ClustersError: A setting, or a file that it refers to, is invalid.
     """
-    sources = with_corrections(connected_sources(settings, changes, earlier), saved.services)
-    return with_prometheus(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
+    sources = add_saved_corrections(create_configured_sources(settings, changes, earlier), saved.services)
+    return add_prometheus_source(sources, saved.prometheus.source(settings)) if saved.prometheus else sources
 
 
-def live_environment_of(
+def create_live_environment(
     settings: Settings, sources: Sources, catalogue: Catalogue, database: Database, without_file: Policy
 ) -> tuple[Environment, JournalExecutor | RoutingExecutor | None]:
     """Create the environment for real incidents, and return it together with its executor, if any.
@@ -95,9 +101,13 @@ def executor_of(
     Raises:
         ResourcesError, ClustersError: a file is invalid.
     """
-    makers = cast("Iterable[Callable[..., JournalExecutor | None]]", built_in("action_executors").values())
+    makers = cast(
+        "Iterable[Callable[..., JournalExecutor | None]]", load_built_in_entry_points("action_executors").values()
+    )
     own = filter(None, (make(settings, catalogue, database, clock) for make in makers))
-    executors = sorted((*own, *plugin_executors(settings, catalogue, database, clock)), key=lambda e: e.any_target)
+    executors = sorted(
+        (*own, *create_plugin_executors(settings, catalogue, database, clock)), key=lambda e: e.any_target
+    )
     return RoutingExecutor(tuple(executors), database) if len(executors) > 1 else next(iter(executors), None)
 
 
@@ -110,9 +120,11 @@ def aws_executor_of(
     """
     if settings.resources_file is None:
         return None
-    from incident_commander.platforms.aws.actions import aws_executor, load_resources
+    from incident_commander.platforms.aws.actions import create_aws_executor, load_resources
 
-    return aws_executor(load_resources(settings.resources_file), catalogue, database, clock, settings.runbook_secrets)
+    return create_aws_executor(
+        load_resources(settings.resources_file), catalogue, database, clock, settings.runbook_secrets
+    )
 
 
 def kubernetes_executor_of(
@@ -139,33 +151,35 @@ def host_executor_of(
 
 def add_aws(sources: Sources, settings: Settings) -> Sources:
     """Add the configured AWS accounts and regions to the telemetry sources."""
-    stated = frozenset(each.name for each in file_of(sources).services)
-    return with_aws(sources, aws_sources_of(settings, stated=stated))
+    stated = frozenset(each.name for each in get_file_topology(sources).services)
+    return add_aws_sources(sources, create_configured_aws_sources(settings, stated=stated))
 
 
 def add_kubernetes(sources: Sources, settings: Settings) -> Sources:
     """Add the configured Kubernetes clusters to the telemetry sources."""
-    return with_kubernetes(sources, _clusters(settings))
+    return add_kubernetes_sources(sources, _clusters(settings))
 
 
 def add_hosts(sources: Sources, settings: Settings) -> Sources:
     """Add the hosts of the hosts file to the telemetry sources."""
     fleet = _fleet(settings)
-    return sources if fleet is None else with_hosts(sources, HostsSource(fleet))
+    return sources if fleet is None else add_host_sources(sources, HostsSource(fleet))
 
 
-def routing_of(settings: Settings, saved: SavedWithRoutes) -> Routing:
+def create_routing(settings: Settings, saved: SavedWithRoutes) -> Routing:
     """Return the routing rules that decide who is notified of what.
 
     Raises:
         RoutingError: IC_NOTIFY_FILE is invalid.
         BadChannel: Apprise does not support one of the notification URLs.
     """
-    always = channels_of(settings.notify_urls, "correct IC_NOTIFY_URLS") or [each.channel() for each in saved.channels]
+    always = create_channels(settings.notify_urls, "correct IC_NOTIFY_URLS") or [
+        each.channel() for each in saved.channels
+    ]
     folder, token = settings.data_dir / "on-call", settings.pagerduty_api_token
     routing = Routing(always, None, OnCall({}, {}, folder, settings.pagerduty_api_url, token))
     if off := settings.switched_off("notify_file"):
-        file: RoutingFile | None = routes_of(off.last_good)
+        file: RoutingFile | None = parse_routes_document(off.last_good)
     else:
         file = load_routing(settings.notify_file) if settings.notify_file else saved.routes
     if file:
@@ -174,7 +188,7 @@ def routing_of(settings: Settings, saved: SavedWithRoutes) -> Routing:
     return routing
 
 
-def slack_of(settings: Settings) -> SlackOverHttps | None:
+def create_slack_client(settings: Settings) -> SlackOverHttps | None:
     """Create the Slack client, or return None if Slack is not configured. Raises BadSlack for incomplete settings."""
     if settings.slack_webhook_url is None and settings.slack_bot_token is None:
         return None
@@ -183,7 +197,7 @@ def slack_of(settings: Settings) -> SlackOverHttps | None:
     )
 
 
-def service_names(settings: Settings) -> Mapping[str, ServiceName]:
+def load_aws_service_names(settings: Settings) -> Mapping[str, ServiceName]:
     """Return a mapping from AWS resource names to service names, as defined in the resources file."""
     if off := settings.switched_off("resources_file"):  # routes and silences depend on the names
         return cast("Mapping[str, ServiceName]", off.last_good or {})
@@ -194,7 +208,7 @@ def service_names(settings: Settings) -> Mapping[str, ServiceName]:
     return load_resources(settings.resources_file).services
 
 
-def queues_of(settings: Settings) -> "tuple[tuple[Queue, Aws], ...]":
+def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...]":
     """Return each configured SQS queue with an AWS client.
 
     The client uses the role that the resources file specifies for the queue's account.
@@ -204,27 +218,27 @@ def queues_of(settings: Settings) -> "tuple[tuple[Queue, Aws], ...]":
     """
     if not settings.sqs_queue_urls:
         return ()
-    from incident_commander.alerts.queue_messages import Queue
+    from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.alerts.sqs import LIMITS
     from incident_commander.core.aws.sdk import Aws
-    from incident_commander.platforms.aws.actions import Resources, load_resources
+    from incident_commander.platforms.aws.actions import ResourcesFile, load_resources
 
-    named = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
+    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
     found = []
     for url in settings.sqs_queue_urls:
-        queue = Queue.at(url)
+        queue = SqsQueue.at(url)
         accounts = (each for each in named.accounts.values() if each.id == queue.account)
         found.append((queue, Aws(queue.region or None, LIMITS, next(accounts, None))))
     return tuple(found)
 
 
-def consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
+def create_sqs_consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
     """Create the consumers for the configured SQS queues. Return None if there are no queues.
 
     Raises:
         BadQueue: a queue URL is invalid.
     """
-    ways = queues_of(settings)
+    ways = create_queue_clients(settings)
     if not ways:
         return None
     from incident_commander.alerts.sqs import SqsConsumers
@@ -232,7 +246,7 @@ def consumers(settings: Settings, intake: Intake) -> "SqsConsumers | None":
     return SqsConsumers(ways, intake, settings.sns_topics)
 
 
-def ai_services_of(settings: Settings, database: Database) -> "AiServices | None":
+def create_ai_services(settings: Settings, database: Database) -> "AiServices | None":
     """Create the AI services for AWS or another model endpoint. Return None if IC_AI is `off`.
 
     Raises:
@@ -246,20 +260,22 @@ def ai_services_of(settings: Settings, database: Database) -> "AiServices | None
     return AiServices(database, AiSettings.of(settings))
 
 
-def usage_limits_of(settings: Settings) -> Limits:
+def build_usage_limits(settings: Settings) -> BudgetLimits:
     """Return the budgets that the usage reports show. The budget in tokens is left out if every price is known."""
     is_priced = settings.ai == "off" or (settings.ai == "aws" and not settings.model_ids)
     tokens = None if is_priced else settings.ai_budget_day_tokens
-    return Limits(incident_usd=settings.ai_budget_incident_usd, day_usd=settings.ai_budget_day_usd, day_tokens=tokens)
+    return BudgetLimits(
+        incident_usd=settings.ai_budget_incident_usd, day_usd=settings.ai_budget_day_usd, day_tokens=tokens
+    )
 
 
-def usage_of(settings: Settings, database: Database) -> UsageReports:
+def create_usage_reports(settings: Settings, database: Database) -> UsageReports:
     """Create the reports on AI usage. They include past calls even if AI is currently off.
 
     Raises:
         ModelsError, PricesError: a data file is invalid.
     """
-    return UsageReports(database, usage_limits_of(settings), load_models(), load_prices())
+    return UsageReports(database, build_usage_limits(settings), load_models(), load_prices())
 
 
 def _fleet(settings: Settings) -> "Fleet | None":
@@ -280,7 +296,7 @@ def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":
     return tuple(KubernetesSource(Kube(*each)) for each in load_clusters(settings.kubernetes_file).items())
 
 
-def aws_sources_of(
+def create_configured_aws_sources(
     settings: Settings, handlers: "Handlers | None" = None, stated: frozenset[str] = frozenset()
 ) -> "tuple[AwsSource, ...]":
     """Return the AWS accounts and regions to read, as listed in the resources file and IC_AWS_REGIONS.
@@ -291,11 +307,11 @@ def aws_sources_of(
     if settings.resources_file is None and not settings.aws_regions:
         return ()
     # Importing the AWS client is slow, so only do it if it is used.
-    from incident_commander.platforms.aws.actions import Resources, load_resources
-    from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
+    from incident_commander.platforms.aws.actions import ResourcesFile, load_resources
+    from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
 
-    named = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
-    return aws_sources(
+    named = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
+    return create_aws_sources(
         AwsAt(
             accounts=tuple(account for account in named.accounts.values() if account.read),
             regions=tuple(settings.aws_regions),

@@ -5,17 +5,17 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import Database, DatabaseClosed, shown_url
-from incident_commander.core.texts.messages import as_sentence
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.store import Database, DatabaseClosed, describe_database_url
+from incident_commander.core.texts.messages import format_as_sentence
+from incident_commander.core.texts.wording import format_count
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.service import Notifications
 from incident_commander.telemetry.source import NOT_ASKED, SourceState
-from incident_commander.web.setup.checks import NO_POLICY, source_rows
+from incident_commander.web.setup.checks import NO_POLICY, build_source_health_rows
 from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.live_model import LiveModel
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 _ACTIONS = f"{SETUP_PATH}#actions"
 
 
-async def health(
+async def build_health_rows(
     settings: Settings,
     database: Database,
     analysts: Workers,
@@ -46,8 +46,8 @@ async def health(
             newest = await unit.ledger.recent(None, 1)
         events = newest[0].sequence if newest else 0
         notifying = (*await notifications.state(), *await broken_parts())
-        stored = HealthRow(name="database", state="ok", detail=shown_url(settings.resolved_database_url()))
-        ledger = HealthRow(name="ledger", state="ok", detail=f"The ledger contains {counted(events, 'event')}.")
+        stored = HealthRow(name="database", state="ok", detail=describe_database_url(settings.resolved_database_url()))
+        ledger = HealthRow(name="ledger", state="ok", detail=f"The ledger contains {format_count(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:
         stored = HealthRow(name="database", state="down", detail=f"{type(error).__name__}: {error}"[:300])
         ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")
@@ -57,13 +57,15 @@ async def health(
         stored,
         ledger,
         *exports.values(),
-        HealthRow(name="analysis", state="ok", detail=f"Analysis runs in {counted(analysts.processes, 'worker')}."),
+        HealthRow(
+            name="analysis", state="ok", detail=f"Analysis runs in {format_count(analysts.processes, 'worker')}."
+        ),
         *notifying,
         _slack(settings, asking),
-        *telemetry_rows(sources.seen()),
+        *build_telemetry_rows(sources.seen()),
         *sources.problems().values(),
-        *plugin_rows(settings),
-        *(queue_rows(queues.seen()) if queues is not None else ()),
+        *build_plugin_health_rows(settings),
+        *(build_queue_rows(queues.seen()) if queues is not None else ()),
         *_model_rows(model),
         HealthRow.valid("policy", str(settings.policy_file)) if settings.policy_file else NO_POLICY,
     )
@@ -90,15 +92,15 @@ def _slack(settings: Settings, asking: SlackAsking | None) -> HealthRow:
     return HealthRow(name="slack", state="ok", detail="Approval requests can be answered in Slack.")
 
 
-def telemetry_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
+def build_telemetry_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
     """Return a health row for each telemetry source that is used for real incidents."""
     if not states:
         detail = "No metrics are connected, so real incidents get no root cause."
         return (HealthRow(name="telemetry", state="off", detail=detail, link=f"{SETUP_PATH}#metrics"),)
-    return source_rows(states)
+    return build_source_health_rows(states)
 
 
-def queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
+def build_queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
     """Return a health row for each queue."""
     return tuple(
         HealthRow.untested(each.name, each.detail)
@@ -119,7 +121,7 @@ def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:
     if (provider := ai_services.endpoint) is not None:
         who = f"{provider.endpoint.model} at {provider.endpoint.host}"
         if problems := ai_services.problems():
-            detail = f"The last call to {who} failed. {as_sentence(problems[0])}"
+            detail = f"The last call to {who} failed. {format_as_sentence(problems[0])}"
             return (HealthRow(name="models", state="degraded", detail=detail, link=f"{SETUP_PATH}#ai"),)
         if not provider.has_answered:
             return (HealthRow.untested("models", f"{who} has not answered yet. Test it on the Setup page."),)

@@ -20,7 +20,7 @@ KILL_SECONDS = 20
 """When the worker's parent is killed too. It must outlive the worker, because a frozen worker cannot end itself."""
 _INSTALLATION_ID = "installation-id"
 _OPEN_FILES = 10_240
-MOST_CONNECTIONS = _OPEN_FILES - 2_048
+MAX_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""
 
 
@@ -37,7 +37,7 @@ def allow_many_connections() -> None:
 
 
 @contextlib.contextmanager
-def single_process(path: Path) -> Iterator[None]:
+def hold_process_lock(path: Path) -> Iterator[None]:
     """Hold a file lock while the process runs. The kernel releases the lock even if the process crashes."""
     path.touch(mode=0o600)
     with path.open("a") as file:
@@ -53,7 +53,7 @@ def has_installation_id(data_dir: Path) -> bool:
     return os.path.exists(data_dir / _INSTALLATION_ID)
 
 
-def installation_id(data_dir: Path) -> str:
+def ensure_installation_id(data_dir: Path) -> str:
     """Return the ID of a data folder, creating the ID on first use.
 
     The ID is used only to identify the machine that ran a workflow.

@@ -7,7 +7,7 @@ from typing import cast
 
 from pydantic import SecretStr
 
-from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 from incident_commander.core.ports import ChangesPort
 from incident_commander.core.settings import Settings
 
@@ -15,15 +15,17 @@ from .datadog import DatadogAt, DatadogSource
 from .log_files.source import LogFilesSource
 from .loki import LokiAt, LokiSource
 from .opensearch import OpenSearchAt, OpenSearchSource
-from .plugins import with_plugins
+from .plugins import add_plugin_sources
 from .prometheus import PrometheusAt, PrometheusSource
 from .repositories import DeployDiffs, EarlierDeploys, RepositoriesAt
 from .sources import Sources
 from .topology_file import TopologyFile
-from .traces import ServerAt, TracesSource, jaeger_source, tempo_source
+from .traces import ServerAt, TracesSource, create_jaeger_source, create_tempo_source
 
 
-def connected_sources(settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None) -> Sources:
+def create_configured_sources(
+    settings: Settings, changes: ChangesPort, earlier: EarlierDeploys | None = None
+) -> Sources:
     """Return the sources in order of preference: the built-in ones, and then those of plugins.
 
     Args:
@@ -34,12 +36,12 @@ def connected_sources(settings: Settings, changes: ChangesPort, earlier: Earlier
         SourceMisconfigured: A setting, or a file that it names, is invalid.
     """
     sources = Sources(changes=(changes,))
-    for add in built_in("telemetry_sources").values():
+    for add in load_built_in_entry_points("telemetry_sources").values():
         sources = cast(Callable[[Sources, Settings], Sources], add)(sources, settings)
     if settings.repositories.strip():
-        diffs = deploy_diffs_of(settings, earlier)
+        diffs = create_deploy_diffs(settings, earlier)
         sources = replace(sources, every=(*sources.every, diffs), diffs=diffs)
-    return with_plugins(sources, settings)
+    return add_plugin_sources(sources, settings)
 
 
 def add_prometheus(sources: Sources, settings: Settings) -> Sources:
@@ -48,8 +50,8 @@ def add_prometheus(sources: Sources, settings: Settings) -> Sources:
         return sources
     at = PrometheusAt(
         url=settings.prometheus_url,
-        token=_revealed(settings.prometheus_token),
-        basic_auth=_revealed(settings.prometheus_basic_auth),
+        token=_reveal_secret(settings.prometheus_token),
+        basic_auth=_reveal_secret(settings.prometheus_basic_auth),
         headers=_headers(settings.prometheus_headers),
         match=settings.prometheus_match,
         queries=settings.prometheus_queries,
@@ -65,8 +67,8 @@ def add_loki(sources: Sources, settings: Settings) -> Sources:
         return sources
     at = LokiAt(
         url=settings.loki_url,
-        token=_revealed(settings.loki_token),
-        basic_auth=_revealed(settings.loki_basic_auth),
+        token=_reveal_secret(settings.loki_token),
+        basic_auth=_reveal_secret(settings.loki_basic_auth),
         tenant=settings.loki_tenant,
         match=settings.loki_match,
         queries=settings.prometheus_queries,
@@ -86,8 +88,8 @@ def add_datadog(sources: Sources, settings: Settings) -> Sources:
     if not (settings.datadog_api_key or settings.datadog_app_key):
         return sources
     at = DatadogAt(
-        api_key=_revealed(settings.datadog_api_key),
-        app_key=_revealed(settings.datadog_app_key),
+        api_key=_reveal_secret(settings.datadog_api_key),
+        app_key=_reveal_secret(settings.datadog_app_key),
         site=settings.datadog_site,
         url=settings.datadog_url,
         env=settings.datadog_env,
@@ -104,8 +106,8 @@ def add_opensearch(sources: Sources, settings: Settings) -> Sources:
     at = OpenSearchAt(
         url=settings.opensearch_url,
         index=settings.opensearch_index,
-        basic_auth=_revealed(settings.opensearch_basic_auth),
-        api_key=_revealed(settings.opensearch_api_key),
+        basic_auth=_reveal_secret(settings.opensearch_basic_auth),
+        api_key=_reveal_secret(settings.opensearch_api_key),
     )
     new = (OpenSearchSource(at),)
     return sources.followed_by(Sources(every=new, logs=new))
@@ -128,21 +130,24 @@ def add_topology_file(sources: Sources, settings: Settings) -> Sources:
 def _traces(settings: Settings) -> tuple[TracesSource, ...]:
     tempo = ServerAt(
         url=settings.tempo_url,
-        token=_revealed(settings.tempo_token),
-        basic_auth=_revealed(settings.tempo_basic_auth),
+        token=_reveal_secret(settings.tempo_token),
+        basic_auth=_reveal_secret(settings.tempo_basic_auth),
         headers=_headers(settings.tempo_headers),
         match=settings.tempo_match,
     )
     jaeger = ServerAt(
         url=settings.jaeger_url,
-        token=_revealed(settings.jaeger_token),
-        basic_auth=_revealed(settings.jaeger_basic_auth),
+        token=_reveal_secret(settings.jaeger_token),
+        basic_auth=_reveal_secret(settings.jaeger_basic_auth),
         headers=_headers(settings.jaeger_headers),
     )
-    return (*((tempo_source(tempo),) if tempo.url else ()), *((jaeger_source(jaeger),) if jaeger.url else ()))
+    return (
+        *((create_tempo_source(tempo),) if tempo.url else ()),
+        *((create_jaeger_source(jaeger),) if jaeger.url else ()),
+    )
 
 
-def deploy_diffs_of(settings: Settings, earlier: EarlierDeploys | None) -> DeployDiffs:
+def create_deploy_diffs(settings: Settings, earlier: EarlierDeploys | None) -> DeployDiffs:
     """Create the reader of the code changes of deployments. Raises SourceMisconfigured."""
     at = RepositoriesAt(
         repositories=settings.repositories,
@@ -158,5 +163,5 @@ def _headers(headers: dict[str, SecretStr]) -> tuple[tuple[str, str], ...]:
     return tuple((name, value.get_secret_value()) for name, value in headers.items())
 
 
-def _revealed(secret: SecretStr | None) -> str:
+def _reveal_secret(secret: SecretStr | None) -> str:
     return secret.get_secret_value() if secret is not None else ""

@@ -15,10 +15,10 @@ from urllib.parse import urlsplit
 import httpx
 from pydantic import BaseModel, JsonValue, ValidationError
 
-from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.texts.messages import format_validation_error
 from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
 
-from .http_answers import HttpResponse, TooLarge, answer_to, asked_pause, no_answer
+from .http_answers import AnswerTooLarge, HttpResponse, describe_no_response, parse_retry_delay, send_http_query
 from .source import SourceMisconfigured
 
 A = TypeVar("A", bound=BaseModel)
@@ -26,12 +26,12 @@ Parameters = Mapping[str, str | Sequence[str]]
 
 REQUEST_SECONDS = 10.0
 """How long one request may take."""
-MOST_BYTES = 16 * 1024 * 1024
+MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 """The maximum size of a decompressed response: enough for 2,000 series of 240 points or a trace of 15,000 spans."""
-AT_ONCE = 4
+MAX_CONCURRENT_REQUESTS = 4
 """The maximum number of concurrent requests to one server. Prometheus runs only 20 queries at a time across all users.
 """
-TRIES = 3
+MAX_ATTEMPTS = 3
 """The maximum number of attempts for a request while the server reports that it is busy."""
 
 _UNSTATED_PAUSE_SECONDS = 1.0
@@ -77,8 +77,8 @@ class JsonApi(ABC):
         seconds: How long one request may take.
     """
 
-    at_once: ClassVar[int] = AT_ONCE
-    most_bytes: ClassVar[int] = MOST_BYTES
+    at_once: ClassVar[int] = MAX_CONCURRENT_REQUESTS
+    most_bytes: ClassVar[int] = MAX_RESPONSE_BYTES
     busy: ClassVar[tuple[int, ...]] = ()
     """The HTTP statuses that trigger a retry."""
     longest_pause_seconds: ClassVar[float] = math.inf
@@ -142,19 +142,19 @@ class JsonApi(ABC):
 
         The circuit breaker counts the error as a failure only if its `down` attribute is true.
         """
-        return ApiError(no_answer(self.name, error, self._seconds), self._remedies.reach, down=True)
+        return ApiError(describe_no_response(self.name, error, self._seconds), self._remedies.reach, down=True)
 
     def _mistake(self, mismatch: ValidationError) -> str:
-        return f": {first_mistake(mismatch, 'the answer')[:300]}"
+        return f": {format_validation_error(mismatch, 'the answer')[:300]}"
 
     def _answered(self, status: int, said: str) -> str:
         return f"{self.name} answered with status {status}" + (f": {said[:300]}" if said else "")
 
     async def _repeat_while_busy(self, request: httpx.Request) -> HttpResponse:
         deadline = time.monotonic() + self._seconds
-        for _ in range(TRIES - 1):
+        for _ in range(MAX_ATTEMPTS - 1):
             answer = await self._send(request)
-            asked = asked_pause(answer.headers)
+            asked = parse_retry_delay(answer.headers)
             pause = _UNSTATED_PAUSE_SECONDS if asked is None else asked
             if answer.status not in self.busy or pause > min(self.longest_pause_seconds, deadline - time.monotonic()):
                 return answer
@@ -166,10 +166,10 @@ class JsonApi(ABC):
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
-                answer = await answer_to(self._http, request, self.most_bytes)
+                answer = await send_http_query(self._http, request, self.most_bytes)
         except BreakerOpen as rest:
             raise ApiError(str(rest), self._remedies.reach, down=True) from rest
-        except TooLarge as size:
+        except AnswerTooLarge as size:
             self._worked()
             raise ResponseTooLarge(f"an answer of {self.name} is {size}", self._remedies.smaller, 200) from size
         except (httpx.HTTPError, httpx.InvalidURL, TimeoutError) as error:
@@ -192,7 +192,7 @@ class RateLimitedApi(JsonApi):
     _allowed_at = 0.0
 
     async def _repeat_while_busy(self, request: httpx.Request) -> HttpResponse:
-        for attempt in range(TRIES):
+        for attempt in range(MAX_ATTEMPTS):
             pause = self._allowed_at - time.monotonic()
             if pause > self.longest_pause_seconds:
                 break
@@ -208,7 +208,7 @@ class RateLimitedApi(JsonApi):
         """Return how many seconds to wait, or None if the response is not about a rate limit."""
         if answer.status != 429:
             return None
-        asked = (asked_pause(answer.headers, name) for name in ("retry-after", "x-ratelimit-reset"))
+        asked = (parse_retry_delay(answer.headers, name) for name in ("retry-after", "x-ratelimit-reset"))
         return next((each for each in asked if each is not None), 2.0**attempt)
 
     def _limited(self, pause: float) -> ApiError:
@@ -218,18 +218,18 @@ class RateLimitedApi(JsonApi):
         )
 
 
-def name_of(product: str, url: str) -> str:
+def format_server_name(product: str, url: str) -> str:
     """Return a server's display name for messages, such as `Loki logs.example:3100`."""
     return f"{product} {urlsplit(url).netloc}{urlsplit(url).path.rstrip('/')}"
 
 
-def plain_text(body: bytes) -> str:
+def summarise_error_body(body: bytes) -> str:
     """Return the beginning of an error response on one line, or an empty string if it is a web page."""
     text = " ".join(body[:2000].decode(errors="replace").split())
     return "" if text.startswith("<") else text
 
 
-def checked_user(prefix: str, basic_auth: str, token: str) -> tuple[str, str] | None:
+def parse_basic_auth(prefix: str, basic_auth: str, token: str) -> tuple[str, str] | None:
     """Return the user name and password from the `<prefix>_BASIC_AUTH` setting, or None if it is empty.
 
     Raises:
@@ -243,7 +243,7 @@ def checked_user(prefix: str, basic_auth: str, token: str) -> tuple[str, str] | 
     return (user, password) if basic_auth else None
 
 
-def checked_url(setting: str, url: str, example: str) -> str:
+def validate_url_setting(setting: str, url: str, example: str) -> str:
     """Validate and return the URL in a setting.
 
     Raises:
@@ -263,7 +263,7 @@ def checked_url(setting: str, url: str, example: str) -> str:
     return url
 
 
-def checked_secret(setting: str, secret: str) -> str:
+def validate_secret_setting(setting: str, secret: str) -> str:
     """Strip the whitespace around a credential, and check that it can be sent in a header.
 
     Raises:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, mark_logs_as_sample
 
 from .json_api import ApiError
 from .ttl_cache import TtlCache
@@ -16,7 +16,7 @@ from .ttl_cache import TtlCache
 C = TypeVar("C")
 
 A_PAGE = 1000
-MOST_PAGES = 3
+MAX_PAGES = 3
 READ_SECONDS = 20.0
 """The time limit for reading a window."""
 
@@ -24,7 +24,7 @@ _MINUTE = 60_000
 
 
 @dataclass(frozen=True, slots=True)
-class Page(Generic[C]):
+class LogLinePage(Generic[C]):
     """One page of log lines.
 
     Attributes:
@@ -68,7 +68,7 @@ class LogPages(ABC, Generic[C]):
         self._cache.close()
 
     @abstractmethod
-    async def _page(self, start: int, end: int, cursor: C | None) -> Page[C]:
+    async def _page(self, start: int, end: int, cursor: C | None) -> LogLinePage[C]:
         """Fetch a page of at most `A_PAGE` lines, newest first.
 
         Args:
@@ -86,7 +86,7 @@ class LogPages(ABC, Generic[C]):
         gaps: list[Gap] = []
         cursor: C | None = None
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
-        for number in range(MOST_PAGES):
+        for number in range(MAX_PAGES):
             try:
                 async with asyncio.timeout_at(deadline):
                     page = await self._page(start, end, cursor)
@@ -107,7 +107,7 @@ class LogPages(ABC, Generic[C]):
         else:
             reason = f"{self.name} has more lines with errors or warnings; the newest {len(records):,} were read"
             gaps.append(self._gap(reason, self._narrower))
-        found = sorted(records if cursor is None else as_sample(records), key=lambda record: record.at)
+        found = sorted(records if cursor is None else mark_logs_as_sample(records), key=lambda record: record.at)
         return Incomplete(found, dict.fromkeys(gaps)) if gaps else tuple(found)
 
     def _gap(self, reason: str, remedy: str) -> Gap:

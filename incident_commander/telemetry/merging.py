@@ -29,9 +29,9 @@ from incident_commander.core.telemetry import (
     Window,
 )
 
-from .topology.assumed_calls import with_assumed_calls
+from .topology.assumed_calls import add_assumed_calls
 from .topology.latest import LatestTopology
-from .topology.merging import merged_topology
+from .topology.merging import merge_topologies
 
 T = TypeVar("T")
 
@@ -123,7 +123,7 @@ class MergedTraces:
         """
         answers, gaps = await _all(source.traces(window) for source in self._sources)
         spans = (each for answer in answers for each in answer)
-        return _told(first_of_each(spans, lambda span: (span.trace_id, span.span_id)), gaps)
+        return _told(deduplicate_by_key(spans, lambda span: (span.trace_id, span.span_id)), gaps)
 
 
 class MergedChanges:
@@ -187,7 +187,7 @@ class MergedTopology:
         """Return the combined topology of the sources that know aliases."""
         parts = tuple([await source.service_names() for source in self._sources if isinstance(source, NamesPort)])
         if parts != self._names[0]:
-            self._names = parts, await asyncio.to_thread(merged_topology, parts)
+            self._names = parts, await asyncio.to_thread(merge_topologies, parts)
         return self._names[1]
 
     async def _merged(self, readings: Iterable[Awaitable[Topology]]) -> Topology:
@@ -195,7 +195,7 @@ class MergedTopology:
         parts = (Topology(gaps=gaps), *answers)
         async with self._lock:
             if parts != self._last[0]:  # every request with alerts asks, and the answers rarely change
-                merged = await asyncio.to_thread(lambda: with_assumed_calls(merged_topology(parts), parts))
+                merged = await asyncio.to_thread(lambda: add_assumed_calls(merge_topologies(parts), parts))
                 # That one source has no calls is not worth reporting if there are calls.
                 remaining = tuple(gap for gap in merged.gaps if not (gap.has_no_source and merged.calls))
                 self._last = parts, merged.updated({"gaps": remaining})
@@ -234,7 +234,7 @@ def _told(read: Iterable[T], gaps: tuple[Gap, ...]) -> tuple[T, ...]:
     return Incomplete(read, gaps) if gaps else tuple(read)
 
 
-def first_of_each(read: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
+def deduplicate_by_key(read: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
     """Return the first item for each key, in order."""
     found: dict[Hashable, T] = {}
     for each in read:

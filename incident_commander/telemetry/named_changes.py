@@ -4,11 +4,11 @@ from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from incident_commander.core.ports import ChangesPort
-from incident_commander.core.telemetry import Change, Window, with_gaps_of
+from incident_commander.core.telemetry import Change, Window, copy_result_gaps
 
 if TYPE_CHECKING:
     from incident_commander.platforms.aws.telemetry import AwsSource
-    from incident_commander.platforms.aws.telemetry.names import Names
+    from incident_commander.platforms.aws.telemetry.names import AwsServiceNames
 
 
 class NamedChanges:
@@ -26,11 +26,11 @@ class NamedChanges:
         if not any(each.account for each in read):
             return read
         known = [await each.names() for each in self._accounts]
-        named = (_named(each, known) for each in read if each.account not in self._skipped)
-        return with_gaps_of(read, named)
+        named = (_rename_change_service(each, known) for each in read if each.account not in self._skipped)
+        return copy_result_gaps(read, named)
 
 
-def _named(change: Change, known: Sequence["Names"]) -> Change:
+def _rename_change_service(change: Change, known: Sequence["AwsServiceNames"]) -> Change:
     own = change.service or ""
     found = (names.of(own) for names in known if own and names.place and names.place[0] == change.account)
     return change.updated({"service": next((name for name in found if name != own), change.service)})

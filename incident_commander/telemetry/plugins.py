@@ -10,7 +10,7 @@ from typing import TypeVar
 import numpy as np
 from pydantic import TypeAdapter
 
-from incident_commander.core.extensions.loading import READER_METHODS, plugins_of
+from incident_commander.core.extensions.loading import READER_METHODS, load_plugins
 from incident_commander.core.extensions.plugin import Plugin, PluginFailed
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.settings import Settings
@@ -26,8 +26,8 @@ from incident_commander.core.telemetry import (
     Window,
 )
 
-from .source import LastSeen, SourceState, told
-from .sources import Sources, with_changes
+from .source import LastSeen, SourceState, summarise_gaps
+from .sources import Sources, add_change_sources
 
 Item = TypeVar("Item", MetricSeries, LogRecord, Span, Change)
 
@@ -39,11 +39,11 @@ _CHECKED = timedelta(minutes=5)
 _RECORDS: dict[type, TypeAdapter[object]] = {kind: TypeAdapter(kind) for kind in (LogRecord, Span)}
 
 
-def with_plugins(sources: Sources, settings: Settings) -> Sources:
+def add_plugin_sources(sources: Sources, settings: Settings) -> Sources:
     """Add the telemetry sources of the configured plugins after the existing sources."""
-    added = [PluginSource(each) for each in plugins_of("telemetry_sources", settings) if each.value is not None]
+    added = [PluginSource(each) for each in load_plugins("telemetry_sources", settings) if each.value is not None]
     return replace(
-        with_changes(sources, [each for each in added if each.has("changes")]),
+        add_change_sources(sources, [each for each in added if each.has("changes")]),
         every=(*sources.every, *added),
         metrics=(*sources.metrics, *(each for each in added if each.has("metrics"))),
         logs=(*sources.logs, *(each for each in added if each.has("logs"))),
@@ -96,7 +96,7 @@ class PluginSource:
         reads = (self.topology() if name == "topology" else getattr(self, name)(window) for name in methods)
         results = await asyncio.gather(*reads, return_exceptions=True)
         if gaps := [each.gap for each in results if isinstance(each, SourceUnavailable)]:
-            return self._last.note("down", told(gaps))
+            return self._last.note("down", summarise_gaps(gaps))
         return self._last.note("ok", f"it provides {', '.join(methods)}")
 
     async def close(self) -> None:
@@ -105,7 +105,7 @@ class PluginSource:
     async def _items(self, signal: Signal, kind: type[Item], window: Window) -> tuple[Item, ...]:
         def read() -> list[Item]:
             returned = getattr(self._plugin.value, signal)(window)
-            return [_checked(each, kind, self._name) for each in islice(returned, MAX_ITEMS + 1)]
+            return [_validate_item(each, kind, self._name) for each in islice(returned, MAX_ITEMS + 1)]
 
         try:
             items = await self._plugin.ask(read, READ_SECONDS)
@@ -123,7 +123,7 @@ class PluginSource:
             reason=f"the plugin {self._plugin.name} could not read the {signal}: {error}",
             remedy="check the plugin, its entry in IC_PLUGIN_OPTIONS and the system that it reads",
         )
-        self._last.note("down", told([gap]))
+        self._last.note("down", summarise_gaps([gap]))
         return SourceUnavailable(gap)
 
 
@@ -134,7 +134,7 @@ def _topology(reader: object) -> Topology:
     return found
 
 
-def _checked(item: object, kind: type[Item], source: str) -> Item:
+def _validate_item(item: object, kind: type[Item], source: str) -> Item:
     """Validate an item that a plugin returned, and return a copy with its `source` set.
 
     An invalid item raises an error here, because it would otherwise break the analysis of all other telemetry.

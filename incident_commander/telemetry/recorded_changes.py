@@ -10,7 +10,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Change, Gap, Window
 
 _REMEMBERED = timedelta(days=90)
-_MOST_DEPLOYS = 50
+_MAX_DEPLOYS = 50
 
 
 class RecordedChanges:
@@ -37,15 +37,13 @@ class RecordedChanges:
             before = Window(start=window.start - _REMEMBERED, end=window.start)
             earlier: list[ReportedChange] = []
             for service in {each.change.service for each in reported if each.source == "argocd"}:
-                earlier += reversed(await unit.changes.deploys(service, before, _MOST_DEPLOYS)) if service else ()
+                earlier += reversed(await unit.changes.deploys(service, before, _MAX_DEPLOYS)) if service else ()
         return _deployments_once(each for each in _effective((*earlier, *reported)) if each.change.at >= window.start)
 
     async def deploys_before(self, service: ServiceName, before: datetime) -> tuple[Change, ...]:
         """Return a service's most recent deployments in the 90 days before the given time, newest first."""
         async with self._database.read() as unit:
-            reported = await unit.changes.deploys(
-                service, Window(start=before - _REMEMBERED, end=before), _MOST_DEPLOYS
-            )
+            reported = await unit.changes.deploys(service, Window(start=before - _REMEMBERED, end=before), _MAX_DEPLOYS)
         return tuple(each.change for each in _effective(reversed(reported)))[::-1]
 
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from typing import Literal, Protocol
 
 from incident_commander.core.telemetry import Gap, Signal
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
 State = Literal["ok", "degraded", "down", "off"]
 NOT_ASKED = "not asked yet"
@@ -57,18 +57,20 @@ class SourceGroup(Protocol):
         ...
 
 
-def told(gaps: Sequence[Gap]) -> str:
+def summarise_gaps(gaps: Sequence[Gap]) -> str:
     """Format the first three gaps and their remedies for use as a state's `detail`."""
     return "; also, ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps[:3])
 
 
-def metric_gaps(failures: Iterable[tuple[str, str, str]]) -> Iterator[Gap]:
+def build_metric_gaps(failures: Iterable[tuple[str, str, str]]) -> Iterator[Gap]:
     """Turn (metric, reason, remedy) triples into one gap for each reason, listing the affected metrics."""
     metrics: dict[tuple[str, str], list[str]] = {}
     for metric, reason, remedy in failures:
         metrics.setdefault((reason, remedy), []).append(metric)
     for (reason, remedy), names in metrics.items():
-        yield Gap(signal="metrics", reason=f"{some_of(list(dict.fromkeys(names)), 3)}: {reason}", remedy=remedy)
+        yield Gap(
+            signal="metrics", reason=f"{format_shortened_list(list(dict.fromkeys(names)), 3)}: {reason}", remedy=remedy
+        )
 
 
 class LastSeen:

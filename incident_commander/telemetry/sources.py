@@ -34,8 +34,8 @@ from .named_changes import NamedChanges
 from .prometheus import PrometheusSource
 from .repositories import DeployDiffs
 from .source import Source, SourceState
-from .topology.renaming import under_main_names
-from .unconfigured import NoTelemetry, live_environment
+from .topology.renaming import apply_main_names
+from .unconfigured import NoTelemetry, build_live_environment
 
 if TYPE_CHECKING:
     from incident_commander.platforms.aws.telemetry import AwsSource
@@ -92,7 +92,7 @@ class Sources:
         named = [NamedChanges(each, self.aws, skipped) for each in self.changes] if self.aws else self.changes
         changes = MergedChanges(named) if named else None
         topology = MergedTopology(self.topology) if self.topology else None
-        environment = live_environment(
+        environment = build_live_environment(
             policy,
             self.diffs.added_to(changes) if self.diffs is not None and changes is not None else changes,
             metrics=MergedMetrics(self.metrics) if self.metrics else None,
@@ -114,7 +114,7 @@ class Sources:
             hosts=self.hosts,
         )
         knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)
-        return under_main_names(environment, topology) if topology and knows_names else environment
+        return apply_main_names(environment, topology) if topology and knows_names else environment
 
     def capacities(self) -> tuple[CapacityPort, ...]:
         """Return the sources that can be scanned for risks."""
@@ -159,7 +159,7 @@ class Sources:
 
 
 @asynccontextmanager
-async def connected(connect: Callable[[], Sources], policy: Policy) -> AsyncIterator[Environment]:
+async def open_live_environment(connect: Callable[[], Sources], policy: Policy) -> AsyncIterator[Environment]:
     """Yield a live environment with new sources of its own, and close them afterwards."""
     sources = await asyncio.to_thread(connect)
     try:
@@ -168,7 +168,7 @@ async def connected(connect: Callable[[], Sources], policy: Policy) -> AsyncIter
         await sources.close()
 
 
-def with_prometheus(sources: Sources, prometheus: PrometheusSource) -> Sources:
+def add_prometheus_source(sources: Sources, prometheus: PrometheusSource) -> Sources:
     """Add a Prometheus source that takes precedence over the other sources."""
     return replace(
         sources,
@@ -178,7 +178,7 @@ def with_prometheus(sources: Sources, prometheus: PrometheusSource) -> Sources:
     )
 
 
-def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
+def add_aws_sources(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
     """Add AWS accounts and regions to the other sources."""
     if not aws:
         return sources
@@ -195,12 +195,12 @@ def with_aws(sources: Sources, aws: Sequence["AwsSource"]) -> Sources:
     )
 
 
-def with_kubernetes(sources: Sources, clusters: Sequence["KubernetesSource"]) -> Sources:
+def add_kubernetes_sources(sources: Sources, clusters: Sequence["KubernetesSource"]) -> Sources:
     """Add Kubernetes clusters to the other sources."""
     if not clusters:
         return sources
     return replace(
-        with_changes(sources, clusters),
+        add_change_sources(sources, clusters),
         every=(*sources.every, *clusters),
         logs=(*sources.logs, *clusters),
         topology=(*sources.topology, *clusters),
@@ -209,12 +209,12 @@ def with_kubernetes(sources: Sources, clusters: Sequence["KubernetesSource"]) ->
     )
 
 
-def with_hosts(sources: Sources, hosts: HostsSource) -> Sources:
+def add_host_sources(sources: Sources, hosts: HostsSource) -> Sources:
     """Add Linux hosts to the other sources."""
     return replace(sources, every=(*sources.every, hosts), infrastructure=(*sources.infrastructure, hosts), hosts=hosts)
 
 
-def with_changes(sources: Sources, added: Sequence[ChangesPort]) -> Sources:
+def add_change_sources(sources: Sources, added: Sequence[ChangesPort]) -> Sources:
     """Append change sources to the existing sources.
 
     The first existing source must provide the changes that were reported to Incident Commander's endpoints.

@@ -10,11 +10,11 @@ from pydantic import BeforeValidator, Field, JsonValue, StringConstraints, field
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.telemetry import Machine, Service, Topology
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
 from .log_files.time_formats import TimeFormat
-from .log_files.time_zones import named_zone
-from .prometheus.queries import Facts
+from .log_files.time_zones import find_named_zone
+from .prometheus.queries import ConfiguredServiceFacts
 from .source import LastSeen, SourceMisconfigured, SourceState
 
 _ARROW = "->"
@@ -27,7 +27,7 @@ class TopologyFileError(SourceMisconfigured):
     """The topology file is invalid. The message gives the file and the entry, and says what to do."""
 
 
-class StatedService(Facts):
+class StatedService(ConfiguredServiceFacts):
     """What a person states about a service.
 
     Attributes:
@@ -60,7 +60,7 @@ class LogPattern(Value):
     @field_validator("time_zone")
     @classmethod
     def _known(cls, name: str | None) -> str | None:
-        if name is not None and named_zone(name) is None:
+        if name is not None and find_named_zone(name) is None:
             raise ValueError(f"{name!r} is not a known time zone; use a name such as 'Europe/Berlin' or 'UTC'")
         return name
 
@@ -157,7 +157,7 @@ class TopologyFile:
         self.services = written.services
         self.stated = stated = written.topology(self._last.state.name)
         self._last.note(
-            "ok", f"{counted(len(stated.calls), 'call')} between {counted(len(stated.services), 'service')}"
+            "ok", f"{format_count(len(stated.calls), 'call')} between {format_count(len(stated.services), 'service')}"
         )
 
     def dump_statements(self) -> JsonValue:

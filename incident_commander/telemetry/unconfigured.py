@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.incident import ClockKind
 from incident_commander.core.kubernetes import ClusterState
@@ -30,7 +30,7 @@ _FOR_LOGS = "connect a log server, or list your log files in IC_TOPOLOGY_FILE"
 class WallClock:
     """A clock that follows real time, as returned by the `read` function."""
 
-    def __init__(self, read: Callable[[], datetime] = utc_now) -> None:
+    def __init__(self, read: Callable[[], datetime] = get_utc_now) -> None:
         self._read = read
 
     @property
@@ -89,7 +89,7 @@ class NoTelemetry:
         return NotConfigured(Gap(signal=signal, reason=reason, remedy=remedy, has_no_source=True))
 
 
-def live_environment(
+def build_live_environment(
     policy: Policy,
     changes: ChangesPort | None = None,
     *,
@@ -124,7 +124,7 @@ def live_environment(
     )
 
 
-def blindfolded(environment: Environment, signals: frozenset[Signal]) -> Environment:
+def remove_telemetry(environment: Environment, signals: frozenset[Signal]) -> Environment:
     """Return the environment with some kinds of telemetry removed, to measure how they affect the diagnosis."""
     nothing = NoTelemetry("{signal} were withheld for this measurement", "measure without `--without`")
     return replace(

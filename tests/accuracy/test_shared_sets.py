@@ -5,20 +5,20 @@ from pathlib import Path
 import pytest
 
 from incident_commander.bench.causes.labelled import LabelledCase
-from incident_commander.bench.causes.scores import CaseScore, Label, score
-from incident_commander.bench.causes.sets import sets_in
+from incident_commander.bench.causes.scores import CaseLabel, CaseScore, score_diagnosis
+from incident_commander.bench.causes.sets import find_labelled_sets
 from incident_commander.bench.public_data.logs import run_logs
 from incident_commander.bench.public_data.nab import run_nab
 from incident_commander.bench.public_data.petshop import run_petshop
 from incident_commander.bench.public_data.rootcause import run_rootcause
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from ..running import PUBLIC_DATA
 from .floors import Measure, assert_meets_floors, mistakes, stored_floors, successes
 
 pytestmark = pytest.mark.usefixtures("accuracy_run")
 
-PRESENT = {each.name: each for each in sets_in(PUBLIC_DATA).values()}
+PRESENT = {each.name: each for each in find_labelled_sets(PUBLIC_DATA).values()}
 STORED = {name.removeprefix("causes/") for name in stored_floors() if name.startswith("causes/")}
 
 
@@ -81,7 +81,9 @@ def require_folder(name: str) -> Path:
 
 def diagnosed(case: LabelledCase) -> CaseScore:
     """Score a case with the weights that users get, as `bench causes --shipped` does."""
-    return score(Label.of(case), diagnose(case.observations, case.alerting, case.impact).diagnosis)
+    return score_diagnosis(
+        CaseLabel.of(case), diagnose_from_telemetry(case.observations, case.alerting, case.impact).diagnosis
+    )
 
 
 def is_confident_and_right(case: CaseScore) -> bool:

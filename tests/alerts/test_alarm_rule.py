@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.alarm_rule import find_child_alarms
 
 
 @pytest.mark.parametrize(
@@ -21,4 +21,4 @@ from incident_commander.core.aws.alarm_rule import alarms_in
     ],
 )
 def test_a_rule_names_the_alarms_whose_trouble_it_waits_for(rule: str, names: list[str]) -> None:
-    assert list(alarms_in(rule)) == names
+    assert list(find_child_alarms(rule)) == names

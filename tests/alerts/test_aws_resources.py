@@ -5,10 +5,10 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.alerts.naming.aws_resources import rename_incident_services
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.telemetry import AccountNames, Service, Topology
-from incident_commander.incidents.collecting.account_state import accounts_of
+from incident_commander.incidents.collecting.account_state import find_alert_accounts
 from incident_commander.oncall.matching import SERVICES, Matcher, RouteCriteria
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.topology import latest
@@ -85,7 +85,7 @@ async def test_an_alarm_that_came_before_the_resources_were_listed_is_joined_and
     aws.answers.set()
     await bench.intake.accept(alarm("Slow", function))
     (incident,) = await bench.incidents()
-    named, alerts = with_resource_names(incident, await bench.firing(), SHOP)
+    named, alerts = rename_incident_services(incident, await bench.firing(), SHOP)
     assert (named.services, alerts[0].service) == (services, "cart")
     assert set(named.established_services) == {"fn-a", function}
 
@@ -111,4 +111,4 @@ def test_an_alarm_on_a_queue_reads_the_account_of_its_consumer():
     consumer = AccountNames(account="999988887777", region=REGION, services=("worker",))
     services = (Service(name="cart", kind="queue"),)
     topology = Topology(services=services, calls=(("worker", "cart"),), accounts=(*SHOP.accounts, consumer))
-    assert accounts_of(alarm("Backlog", "fn-a"), topology) == {ACCOUNT, consumer.account}
+    assert find_alert_accounts(alarm("Backlog", "fn-a"), topology) == {ACCOUNT, consumer.account}

@@ -79,7 +79,7 @@ async def test_every_request_fails_when_the_database_rejects_writes(database: Da
 async def test_a_single_alert_does_not_wait_for_all_of_a_large_request(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.alerts.group_commit.ALERTS_PER_TRANSACTION", 10)
+    monkeypatch.setattr("incident_commander.alerts.group_commit.MAX_ALERTS_PER_TRANSACTION", 10)
     intake, answered = _intake(database), []
 
     async def send(name: str, alerts: int) -> None:
@@ -101,7 +101,7 @@ CRITICAL = {"alertname": "Down", "service": "checkout", "severity": "critical"}
 
 @pytest.fixture
 def bench(database: Database, monkeypatch: pytest.MonkeyPatch) -> IntakeBench:
-    monkeypatch.setattr("incident_commander.alerts.group_commit.ALERTS_PER_TRANSACTION", 10)
+    monkeypatch.setattr("incident_commander.alerts.group_commit.MAX_ALERTS_PER_TRANSACTION", 10)
     return IntakeBench(database)
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.alerts.naming.identity import are_stages_apart, identify, service
+from incident_commander.alerts.naming.identity import are_stages_apart, find_service_in_labels, identify_from_labels
 
 STATE_METRICS = {
     "container": "kube-state-metrics",
@@ -31,7 +31,7 @@ MACHINE = {"job": "node-exporter", "instance": "10.0.7.21:9100", "pod": "obs-nod
     ],
 )
 def test_a_kubernetes_alert_is_about_its_workload(labels: dict[str, str], name: str) -> None:
-    assert service(labels) == name
+    assert find_service_in_labels(labels) == name
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_a_kubernetes_alert_is_about_its_workload(labels: dict[str, str], name: 
     ],
 )
 def test_an_exporters_target_is_in_trouble_and_not_the_exporter(labels: dict[str, str], name: str) -> None:
-    assert service(labels) == name
+    assert find_service_in_labels(labels) == name
 
 
 @pytest.mark.parametrize(
@@ -97,22 +97,24 @@ def test_an_exporters_target_is_in_trouble_and_not_the_exporter(labels: dict[str
     ],
 )
 def test_the_service_is_read_under_whichever_convention_names_it(labels: dict[str, str], name: str | None) -> None:
-    assert service(labels) == name
+    assert find_service_in_labels(labels) == name
 
 
 def test_a_label_whose_value_is_a_known_service_names_it() -> None:
     labels = {"alertname": "SlowAnswers", "route": "seats", "job": "edge"}
-    assert identify(labels).service == "edge"
-    assert identify(labels, frozenset({"seats"})).service == "seats"
-    assert identify({**labels, "service": "new-service"}, frozenset({"seats"})).service == "new-service"
-    assert identify({**labels, "route": "x", "caller": "seats"}, frozenset({"seats"})).service == "edge"
+    assert identify_from_labels(labels).service == "edge"
+    assert identify_from_labels(labels, frozenset({"seats"})).service == "seats"
+    assert identify_from_labels({**labels, "service": "new-service"}, frozenset({"seats"})).service == "new-service"
+    assert identify_from_labels({**labels, "route": "x", "caller": "seats"}, frozenset({"seats"})).service == "edge"
 
 
 def test_a_machine_is_no_service_and_in_no_namespace() -> None:
-    about = identify({"alertname": "DiskFull", **MACHINE})
+    about = identify_from_labels({"alertname": "DiskFull", **MACHINE})
     assert (about.service, about.namespace, about.node) == (None, None, "10.0.7.21")
-    assert identify({"node": "ip-10-0-7-21.eu-west-1.compute.internal"}).node == "10.0.7.21"
-    assert identify({"job": "node", "instance": "127.0.0.1:9100"}).node is None, "every machine is its own loopback"
+    assert identify_from_labels({"node": "ip-10-0-7-21.eu-west-1.compute.internal"}).node == "10.0.7.21"
+    assert identify_from_labels({"job": "node", "instance": "127.0.0.1:9100"}).node is None, (
+        "every machine is its own loopback"
+    )
 
 
 @pytest.mark.parametrize(
@@ -131,31 +133,31 @@ def test_a_machine_is_no_service_and_in_no_namespace() -> None:
     ],
 )
 def test_the_environment_has_one_spelling(labels: dict[str, str], environment: str | None) -> None:
-    assert identify(labels).environment == environment
+    assert identify_from_labels(labels).environment == environment
 
 
 @pytest.mark.parametrize(
     "nothing", ["*UNKNOWN*", "[no value]", "-", "(null)", "{HOST.NAME}", "$HOST", "unknown_service:java"]
 )
 def test_a_placeholder_for_no_value_names_nothing(nothing: str) -> None:
-    about = identify({"alertname": "LinkDown", "service": nothing, "env": nothing, "host": "hall-7"})
+    about = identify_from_labels({"alertname": "LinkDown", "service": nothing, "env": nothing, "host": "hall-7"})
     assert (about.names, about.node, about.environment) == ((), "hall-7", None)
 
 
 def test_numbered_devices_keep_their_numbers() -> None:
-    assert service({"job": "snmp-exporter", "instance": "switch-hall-07"}) == "switch-hall-07"
-    assert service({"job": "redis-exporter", "instance": "sessions-2:9121"}) == "sessions"
+    assert find_service_in_labels({"job": "snmp-exporter", "instance": "switch-hall-07"}) == "switch-hall-07"
+    assert find_service_in_labels({"job": "redis-exporter", "instance": "sessions-2:9121"}) == "sessions"
 
 
 def test_a_server_named_by_its_host_is_on_that_machine() -> None:
-    about = identify({"job": "postgres", "instance": "db-7.example.net:9187"})
+    about = identify_from_labels({"job": "postgres", "instance": "db-7.example.net:9187"})
     assert (about.service, about.node) == ("db-7.example.net", "db-7.example.net")
 
 
 def test_an_exporter_among_the_monitoring_tells_no_namespace_of_what_it_watches() -> None:
     of_exporter = {"job": "kafka-exporter", "consumergroup": "reminders"}
-    assert identify({**of_exporter, "namespace": "monitoring"}).namespace is None
-    assert identify({**of_exporter, "namespace": "tickets"}).namespace == "tickets"
+    assert identify_from_labels({**of_exporter, "namespace": "monitoring"}).namespace is None
+    assert identify_from_labels({**of_exporter, "namespace": "tickets"}).namespace == "tickets"
 
 
 @pytest.mark.parametrize(
@@ -168,7 +170,7 @@ def test_an_exporter_among_the_monitoring_tells_no_namespace_of_what_it_watches(
     ],
 )
 def test_a_job_that_names_a_kind_of_check_or_machine_names_no_service(labels: dict[str, str], machine: str) -> None:
-    about = identify(labels)
+    about = identify_from_labels(labels)
     assert (about.names, about.node) == ((), machine)
 
 
@@ -188,7 +190,7 @@ def test_a_job_that_names_a_kind_of_check_or_machine_names_no_service(labels: di
 def test_what_is_reported_on_counts_with_its_own_namespace(
     labels: dict[str, str], name: str, namespace: str | None
 ) -> None:
-    about = identify(labels)
+    about = identify_from_labels(labels)
     assert (about.service, about.namespace) == (name, namespace)
 
 
@@ -205,7 +207,7 @@ def test_what_is_reported_on_counts_with_its_own_namespace(
 def test_words_that_mean_other_things_too_are_no_stage_by_themselves(
     labels: dict[str, str], environment: str | None
 ) -> None:
-    assert identify({"service": "seats", **labels}).environment == environment
+    assert identify_from_labels({"service": "seats", **labels}).environment == environment
 
 
 @pytest.mark.parametrize(
@@ -236,6 +238,6 @@ def test_names_that_differ_by_their_stage_alone(one: str, other: str, apart: boo
 )
 def test_an_instance_that_matters_is_not_treated_like_the_others_of_its_service(labels, instance, node, namespace):
     labels = {"service": "tickets", "namespace": "monitoring", **labels}
-    identify({**labels, "instance": "10.0.7.20:8080"})
-    about = identify({**labels, "instance": instance})
+    identify_from_labels({**labels, "instance": "10.0.7.20:8080"})
+    about = identify_from_labels({**labels, "instance": instance})
     assert (about.service, about.node, about.namespace) == ("tickets", node, namespace)

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from incident_commander.alerts import Intake, Overloaded
-from incident_commander.alerts.parsing.labels import fingerprint, service
-from incident_commander.alerts.words.severity import severity
+from incident_commander.alerts.parsing.labels import compute_fingerprint, find_service_in_labels
+from incident_commander.alerts.words.severity import determine_severity
 from incident_commander.core.alert import Alert, AlertSource, AlertStatus
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
-from incident_commander.core.record import grouping_reasons
+from incident_commander.core.record import collect_grouping_reasons
 from incident_commander.core.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -38,10 +38,10 @@ def alert(
 ) -> Alert:
     named = {"alertname": name, **({"service": service_name} if service_name else {}), **labels}
     return Alert(
-        fingerprint=fingerprint(named),
+        fingerprint=compute_fingerprint(named),
         name=name,
-        service=service(named),
-        severity=severity(named),
+        service=find_service_in_labels(named),
+        severity=determine_severity(named),
         status=status,
         labels=named,
         annotations={"summary": summary} if summary else {},
@@ -85,7 +85,7 @@ class Bench:
     async def groupings(self, incident: Incident) -> tuple[str, ...]:
         """Why each alert of an incident belongs to it, in the order they came."""
         async with self.database.read() as unit:
-            return tuple(grouping_reasons(await unit.ledger.of_incident(incident.id)).values())
+            return tuple(collect_grouping_reasons(await unit.ledger.of_incident(incident.id)).values())
 
     async def kinds(self) -> list[str]:
         return [event.kind for event in await self.events()]

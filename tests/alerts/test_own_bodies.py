@@ -3,8 +3,8 @@
 import pytest
 
 from incident_commander.alerts import BadAlert, parse_generic
-from incident_commander.alerts.naming.identity import identify
-from incident_commander.alerts.parsing.labels import fingerprint
+from incident_commander.alerts.naming.identity import identify_from_labels
+from incident_commander.alerts.parsing.labels import compute_fingerprint
 
 from ..core.store.databases import opened, sqlite_home
 from .intake_bench import IntakeBench
@@ -110,7 +110,7 @@ async def test_the_resolution_of_a_similar_alert_ends_nothing(bench, fires, othe
 @pytest.mark.parametrize("id", ["", "7"])
 async def test_an_alert_that_an_earlier_version_stored_is_repeated_and_resolved(bench, id):
     body = {"id": id, "check": "load", "host": "hall-1", "device": "sda"}
-    before = fingerprint({"generic_source": "", "generic_id": id} if id else {"alertname": "load"})
+    before = compute_fingerprint({"generic_source": "", "generic_id": id} if id else {"alertname": "load"})
     labels = {"alertname": "load", "host": "hall-1"}
     await bench.intake.accept([read(body).updated({"fingerprint": before, "recognition": None, "labels": labels})])
     outcomes = await bench.send({**body, "host": "hall-2", "state": "OK"}, body, {**body, "state": "OK"})
@@ -148,7 +148,11 @@ async def test_the_default_payload_of_datadog_is_one_alert_for_each_group(bench)
 )
 def test_the_service_the_environment_and_the_urgency_are_read_wherever_they_are(told):
     alert = read({"name": "Slow", **told})
-    assert (alert.service, identify(alert.labels).environment, alert.severity) == ("seats", "staging", "high")
+    assert (alert.service, identify_from_labels(alert.labels).environment, alert.severity) == (
+        "seats",
+        "staging",
+        "high",
+    )
 
 
 @pytest.mark.parametrize(
@@ -187,7 +191,9 @@ async def test_a_uid_alone_resolves_its_alert(bench):
 
 
 def test_the_kubernetes_tags_of_datadog_give_the_service_and_the_namespace():
-    about = identify(read({"id": "9", "name": "Restarts", "tags": "kube_deployment:seats,kube_namespace:halls"}).labels)
+    about = identify_from_labels(
+        read({"id": "9", "name": "Restarts", "tags": "kube_deployment:seats,kube_namespace:halls"}).labels
+    )
     assert (about.service, about.namespace) == ("seats", "halls")
 
 

@@ -16,8 +16,8 @@ from incident_commander.alerts.parsing.limits import MAX_ALERTS
 from incident_commander.alerts.sources import Post, any_sender
 from incident_commander.alerts.sources.generic import read_webhook
 from incident_commander.alerts.webhooks.conversion import recognise_sender
-from incident_commander.alerts.webhooks.examples import example_bodies, example_problems
-from incident_commander.alerts.webhooks.sender_file import Sender, SenderFileError, built_in_senders, load_senders
+from incident_commander.alerts.webhooks.examples import check_sender_examples, example_bodies
+from incident_commander.alerts.webhooks.sender_file import Sender, SenderFileError, load_built_in_senders, load_senders
 
 NOW = datetime(2026, 3, 1, 12, 30, tzinfo=UTC)
 DOCS = Path(__file__).parents[2] / "docs"
@@ -26,7 +26,7 @@ PROBES, VARIANTS = (
     for block in re.findall(r"```toml\n(.*?) *```", (DOCS / "how-to/sender-files.md").read_text(), re.S)
 )
 PROBE: dict[str, JsonValue] = {"probe": {"id": 17, "label": "Login is slow", "app": "accounts"}, "state": "red"}
-each_built_in = pytest.mark.parametrize("sender", built_in_senders(), ids=lambda sender: sender.file.path.stem)
+each_built_in = pytest.mark.parametrize("sender", load_built_in_senders(), ids=lambda sender: sender.file.path.stem)
 
 
 def loaded(folder: Path, text: str, encoding: str = "utf-8") -> Sender:
@@ -41,7 +41,7 @@ def read(body: JsonValue, *senders: Sender) -> Parsed:
 
 def example(name: str, number: int = 0) -> dict:
     """The body of a built-in sender's example."""
-    sender = next(each for each in built_in_senders() if each.file.path.stem == name)
+    sender = next(each for each in load_built_in_senders() if each.file.path.stem == name)
     return copy.deepcopy(list(example_bodies(sender))[number])
 
 
@@ -53,7 +53,7 @@ _PAGES_OF_SENDERS = (
 
 @each_built_in
 def test_the_examples_of_a_built_in_sender_pass_and_match_no_other_sender(sender: Sender) -> None:
-    assert example_problems(sender, [other for other in built_in_senders() if other is not sender]) == []
+    assert check_sender_examples(sender, [other for other in load_built_in_senders() if other is not sender]) == []
     pages = (DOCS / "integrations" / name for name in (*_PAGES_OF_SENDERS, "other-tools.md"))
     assert any(sender.name in " ".join(page.read_text().split()) for page in pages)
 
@@ -126,7 +126,7 @@ def test_a_known_webhook_at_another_endpoint_is_sent_to_the_generic_one() -> Non
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_the_file_in_the_documentation_works(tmp_path: Path, encoding: str) -> None:
     sender = loaded(tmp_path, (PROBES + VARIANTS).replace("\n", "\r\n"), encoding)
-    assert example_problems(sender) == []
+    assert check_sender_examples(sender) == []
     assert read(PROBE, sender).alerts[0].resolves
     report = read({**PROBE, "kind": "report"}, sender)
     assert (report.alerts, report.notes) == (
@@ -166,12 +166,12 @@ def test_a_list_is_recognised_by_its_first_entry(tmp_path: Path) -> None:
         "resolved",
     ]
     for other in ([], [7], [{"state": "red"}], [example("azure-activity-log")]):
-        assert recognise_sender(other, (sender, *built_in_senders())) is None
+        assert recognise_sender(other, (sender, *load_built_in_senders())) is None
 
 
 def test_a_severity_that_no_example_has_is_reported(tmp_path: Path) -> None:
     text = PROBES.replace('severity = "state"', 'severity = "probe.level"').replace('severity = "critical", ', "")
-    (problem,) = example_problems(loaded(tmp_path, 'default_severity = "high"\n' + text))
+    (problem,) = check_sender_examples(loaded(tmp_path, 'default_severity = "high"\n' + text))
     assert "alert.severity: it found nothing in any example" in problem
 
 
@@ -229,4 +229,4 @@ def test_a_mistake_names_the_file_the_key_and_the_remedy(tmp_path: Path, right: 
     ],
 )
 def test_a_wrong_example_is_reported(tmp_path: Path, right: str, wrong: str, message: str) -> None:
-    assert message in example_problems(loaded(tmp_path, PROBES.replace(right, wrong, 1)))[0]
+    assert message in check_sender_examples(loaded(tmp_path, PROBES.replace(right, wrong, 1)))[0]

@@ -5,10 +5,10 @@ from pydantic import ValidationError
 
 from incident_commander.alerts.words.severity import (
     SeverityWords,
+    determine_severity,
+    load_severity_words,
     note_unknown_severity,
-    severity,
-    severity_of,
-    severity_words,
+    parse_severity_word,
 )
 
 
@@ -23,26 +23,26 @@ from incident_commander.alerts.words.severity import (
     ],
 )  # fmt: skip
 def test_a_severity_is_known_however_it_is_spelled(words: list[str], level: str | None) -> None:
-    assert {word: severity_of(word) for word in words} == dict.fromkeys(words, level)
+    assert {word: parse_severity_word(word) for word in words} == dict.fromkeys(words, level)
 
 
 def test_numbers_mean_what_the_tool_that_sent_them_means() -> None:
-    assert (severity_of("5"), severity_of("5", "Zabbix prod")) == ("low", "critical")
-    assert (severity_of("Sev1"), severity_of("Sev1", "Azure Monitor")) == ("critical", "high")
+    assert (parse_severity_word("5"), parse_severity_word("5", "Zabbix prod")) == ("low", "critical")
+    assert (parse_severity_word("Sev1"), parse_severity_word("Sev1", "Azure Monitor")) == ("critical", "high")
 
 
 def test_the_first_label_with_a_known_word_counts_and_an_unknown_word_is_noted() -> None:
     notes: list[str] = []
     for labels in ({"severity": "purple", "Priority": "P2"}, {"alertname": "x"}):
         note_unknown_severity(labels, "alerts[0]", notes)
-    assert (severity({"severity": "purple", "Priority": "P2"}), notes) == ("high", [])
+    assert (determine_severity({"severity": "purple", "Priority": "P2"}), notes) == ("high", [])
     note_unknown_severity({"severity": "purple"}, "alerts[0]", notes)
-    assert severity({"severity": "purple"}) == "medium"
+    assert determine_severity({"severity": "purple"}) == "medium"
     assert notes == ["alerts[0].labels['severity'] is 'purple', an unknown severity, so it is treated as medium"]
 
 
 def test_a_word_with_two_meanings_is_refused_when_the_file_loads() -> None:
-    shipped = severity_words().model_dump()
+    shipped = load_severity_words().model_dump()
     with pytest.raises(ValidationError, match="warn is listed under two meanings"):
         SeverityWords.model_validate({**shipped, "words": {"high": ["WARN"], "medium": ["warn"]}})
 
@@ -60,5 +60,5 @@ def test_a_word_with_two_meanings_is_refused_when_the_file_loads() -> None:
     ],
 )
 def test_a_level_in_a_rules_name_counts_where_no_label_states_one(name: str, level: str) -> None:
-    assert severity({"alertname": name}) == level
-    assert severity({"alertname": name, "severity": "low"}) == "low"
+    assert determine_severity({"alertname": name}) == level
+    assert determine_severity({"alertname": name, "severity": "low"}) == "low"

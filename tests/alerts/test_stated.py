@@ -8,7 +8,7 @@ from incident_commander.alerts import parse_generic
 from incident_commander.alerts.opsgenie.alerts import read_alert
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing_file import Route
-from incident_commander.web.api.alerts.preview import preview
+from incident_commander.web.api.alerts.preview import preview_alerts
 
 from ..core.store.databases import opened
 from .intake_bench import IntakeBench
@@ -19,7 +19,7 @@ OPSGENIE, PAGERDUTY, GENERIC = "/v2/alerts", "/v2/enqueue", "/api/alerts/generic
 
 def parsed(endpoint, fields):
     event = {"routing_key": "k" * 32, "event_action": "trigger", "dedup_key": "1", "payload": fields}
-    return preview(json.dumps(event if endpoint == PAGERDUTY else fields).encode(), {}, (), endpoint)
+    return preview_alerts(json.dumps(event if endpoint == PAGERDUTY else fields).encode(), {}, (), endpoint)
 
 
 def read(endpoint, **fields):

@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.alerts import parse_alertmanager, parse_generic, parse_pagerduty, parse_prometheus
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_event, read_alarm_messages
-from incident_commander.alerts.words.severity import severity
+from incident_commander.alerts.words.severity import determine_severity
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 ORIGIN = Origin("111122223333", "eu-west-1", NOW, "eventbridge", NOW)
@@ -86,7 +86,7 @@ def test_the_number_of_zabbix_for_not_classified_is_medium():
     ],
 )
 def test_the_labels_of_rule_generators_state_the_severity(labels, level):
-    assert severity(labels) == level
+    assert determine_severity(labels) == level
 
 
 @pytest.mark.parametrize("links", [{}, {"links": ""}])

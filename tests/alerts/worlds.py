@@ -7,9 +7,9 @@ from incident_commander.core.base import RunId, ServiceName
 from incident_commander.core.incident import ClockKind
 from incident_commander.core.ports import Environment, SourceUnavailable, TopologyPort, UnknownPracticeRun
 from incident_commander.core.telemetry import Gap, Service, Topology
-from incident_commander.core.traits import traits_of
+from incident_commander.core.traits import get_environment_traits
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 
@@ -76,7 +76,7 @@ class Worlds:
         """See the Environments port."""
         if run is not None and run not in self.runs:
             raise UnknownPracticeRun(run)
-        base = live_environment(DenyAll())
+        base = build_live_environment(DenyAll())
         return Environment(
             clock=self.live if run is None else self.runs[run],
             metrics=base.metrics,
@@ -89,5 +89,5 @@ class Worlds:
             policy=base.policy,
             approver=None,
             stage_seconds={},
-            traits=traits_of(run),
+            traits=get_environment_traits(run),
         )

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.performance.diagnose import DiagnoseRun, diagnose_figures, run_cluster, run_diagnose
+from incident_commander.bench.performance.diagnose import DiagnoseRun, build_diagnose_figures, run_cluster, run_diagnose
 from incident_commander.bench.performance.large_case import METRICS, MINUTES, write_large_case
 from incident_commander.telemetry.case_folder import read_case
 
@@ -41,7 +41,7 @@ def test_limits_apply_to_the_two_sizes_that_have_them() -> None:
     run = DiagnoseRun(
         services=1000, rows=1, megabytes=1, seconds=31, process_seconds=32, cpu_seconds=40, peak_rss_mb=500, right=True
     )
-    within = {figure.name: figure.within for figure in diagnose_figures([run])}
+    within = {figure.name: figure.within for figure in build_diagnose_figures([run])}
     assert within == {
         "1,000 services: read and diagnosed": False,
         "1,000 services: with start-up": None,
@@ -53,4 +53,4 @@ def test_limits_apply_to_the_two_sizes_that_have_them() -> None:
 def test_the_fault_in_a_cluster_is_found_by_the_command() -> None:
     run = run_cluster(600)
     assert (run.right, run.pods, run.rows) == (True, 600, 2304)
-    assert diagnose_figures([run])[0].name == "600 pods: read and diagnosed"
+    assert build_diagnose_figures([run])[0].name == "600 pods: read and diagnosed"

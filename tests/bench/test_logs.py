@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 from incident_commander.bench.commands import app
 from incident_commander.bench.input_files import BadData
 from incident_commander.bench.public_data.log_data import read_labelled_logs
-from incident_commander.bench.public_data.logs import grouping_accuracy, logs_table, run_logs
+from incident_commander.bench.public_data.logs import format_logs_result, grouping_accuracy, run_logs
 
 from ..running import PUBLIC_DATA
 
@@ -43,7 +43,7 @@ def test_each_system_is_scored_and_counts_alike(tmp_path: Path) -> None:
     assert result.as_json()["systems"] == {"Right": 1.0, "Wrong": 0.0}
     assert result.mean == 0.5
     assert result.lines_per_second > 0
-    assert "Drain" in logs_table(result)
+    assert "Drain" in format_logs_result(result)
 
 
 @pytest.mark.parametrize(

@@ -9,9 +9,9 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.bench import app
-from incident_commander.bench.month.problems import ActionTaken, Damage, Problem, damage, draw_month
-from incident_commander.bench.month.scores import score
-from incident_commander.bench.month.tables import month_tables
+from incident_commander.bench.month.problems import ActionTaken, Damage, MonthProblem, damage, draw_month
+from incident_commander.bench.month.scores import score_month
+from incident_commander.bench.month.tables import format_month_scores
 from incident_commander.core.practice import Course, Courses, Flow
 from incident_commander.demo.simulator import load_assumptions
 
@@ -44,7 +44,7 @@ def outage(seconds, usd=100.0):
 
 def problem(commander, engineer, nobody=None, *, fault="overload", **action):
     taken = {"name": "scale_out", "target": "search", "after_seconds": 47, "takes_seconds": 150}
-    return Problem(
+    return MonthProblem(
         scenario="api_overload",
         seed=1,
         service="search" if fault else None,
@@ -60,7 +60,7 @@ def problem(commander, engineer, nobody=None, *, fault="overload", **action):
 
 
 def month(*problems):
-    return score(problems, [True, False], seed=1, days=1, services=16, demand_rps=1.0)
+    return score_month(problems, [True, False], seed=1, days=1, services=16, demand_rps=1.0)
 
 
 def test_repair_runs_from_the_alert_to_the_last_affected_scrape_even_after_a_relapse():
@@ -116,7 +116,7 @@ def test_a_loss_lowers_the_cost_avoided_and_affected_requests_the_availability()
 
 
 def test_the_tables_say_what_is_missed_and_which_duration_stands_in_the_way():
-    text = month_tables(month(problem(outage(240), outage(2000), harmful=True, false=True)))
+    text = format_month_scores(month(problem(outage(240), outage(2000), harmful=True, false=True)))
     lines = {line.split("  ")[0]: line for line in text.splitlines()}
     for missed in ("median MTTR at most 0.1 of the engineer's", "no harmful action", "MTTR from 30 to 2.5 minutes"):
         assert lines[missed].endswith("MISSED")
@@ -128,7 +128,7 @@ def test_the_tables_say_what_is_missed_and_which_duration_stands_in_the_way():
 def test_a_month_without_problems_claims_nothing():
     scores = month()
     assert (scores.commander.availability.value, scores.mttr_ratio, scores.agreement) == (1, None, None)
-    assert "not measured" in month_tables(scores)
+    assert "not measured" in format_month_scores(scores)
 
 
 def test_the_seed_decides_the_month_and_the_size_its_length():

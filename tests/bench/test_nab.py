@@ -13,8 +13,8 @@ from typer.testing import CliRunner, Result
 
 from incident_commander.bench.commands import app
 from incident_commander.bench.public_data.nab_corpus import CostMatrix, LabelledSeries, read_corpus, read_series
-from incident_commander.bench.public_data.nab_scoring import NEVER, best_threshold, judge_rows, nab_score
-from incident_commander.bench.public_data.nab_validation import cross_validate
+from incident_commander.bench.public_data.nab_scoring import NEVER, compute_nab_score, find_best_threshold, judge_rows
+from incident_commander.bench.public_data.nab_validation import cross_validate_threshold
 from incident_commander.core.telemetry import FloatArray
 
 from ..running import PUBLIC_DATA
@@ -103,24 +103,26 @@ def test_the_score_is_the_published_one(seed: int, profile: str) -> None:
     null, perfect = -costs.false_negative * n_windows, costs.true_positive * n_windows
     for threshold in (0.0, 0.35, 0.8, 1.0, NEVER):
         expected = 100.0 * (published_score(data, scores, costs, threshold) - null) / (perfect - null)
-        assert nab_score(judged, costs, threshold) == pytest.approx(expected, abs=1e-9)
-    best = best_threshold(judged, costs)
-    assert all(nab_score(judged, costs, best) >= nab_score(judged, costs, each) for each in [*scores, NEVER])
+        assert compute_nab_score(judged, costs, threshold) == pytest.approx(expected, abs=1e-9)
+    best = find_best_threshold(judged, costs)
+    assert all(
+        compute_nab_score(judged, costs, best) >= compute_nab_score(judged, costs, each) for each in [*scores, NEVER]
+    )
 
 
 def test_detecting_nothing_scores_0_and_the_first_row_of_each_window_100() -> None:
     data = series(400, (100, 139), (300, 339))
     scores = np.zeros(400)
     judged = [judge_rows(data, scores)]
-    assert nab_score(judged, COSTS, NEVER) == 0.0
+    assert compute_nab_score(judged, COSTS, NEVER) == 0.0
     scores[[100, 300]] = 1.0
-    assert nab_score([judge_rows(data, scores)], COSTS, 0.5) == pytest.approx(100.0)
+    assert compute_nab_score([judge_rows(data, scores)], COSTS, 0.5) == pytest.approx(100.0)
 
 
 def test_rows_of_the_probation_cost_nothing() -> None:
     scores = np.zeros(400)
     scores[:60] = 1.0
-    assert nab_score([judge_rows(series(400, (100, 139)), scores)], COSTS, 0.5) == 0.0
+    assert compute_nab_score([judge_rows(series(400, (100, 139)), scores)], COSTS, 0.5) == 0.0
 
 
 def test_json_has_the_keys_and_says_that_thresholds_were_fitted_here(folder: Path) -> None:
@@ -145,7 +147,7 @@ def test_fitted_thresholds_are_written_and_give_the_same_scores_when_used(folder
 
 def test_a_group_is_scored_with_the_threshold_of_the_others() -> None:
     judged = [judge_rows(series(400, (100, 139)), peak * (np.arange(400) == 100)) for peak in (0.9, 0.6)]
-    found = cross_validate(judged, ["loud", "faint"], {"standard": COSTS})
+    found = cross_validate_threshold(judged, ["loud", "faint"], {"standard": COSTS})
     assert found is not None
     assert found.groups == {"loud": {"standard": pytest.approx(100.0)}, "faint": {"standard": 0.0}}
     assert found.profiles == {"standard": pytest.approx(50.0)}

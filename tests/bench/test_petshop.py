@@ -10,7 +10,7 @@ from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
 from incident_commander.bench.input_files import BadData
-from incident_commander.bench.public_data.petshop import PetShopResult, petshop_table, run_petshop
+from incident_commander.bench.public_data.petshop import PetShopResult, format_petshop_result, run_petshop
 from incident_commander.bench.public_data.petshop_data import read_graph, read_metrics, read_petshop
 
 from ..running import PUBLIC_DATA, REPOSITORY
@@ -91,7 +91,7 @@ def test_names_each_fault_and_none_in_normal_times(shop: Path) -> None:
 
 def test_prints_the_splits_apart_and_the_published_beside(shop: Path) -> None:
     result = run_petshop(shop)
-    text = petshop_table(result)
+    text = format_petshop_result(result)
     for row in ("busy, train  2", "busy, test   1", "calm, train  2", "calm, test   1", "traversal", "CIRCA"):
         assert row in text
     scenarios = result.as_json()["per_scenario"]
@@ -121,14 +121,14 @@ def test_the_label_is_not_read_by_the_ranking(shop: Path) -> None:
     after = run_petshop(shop)
     assert [issue.named for issue in after.issues] == before
     assert after.as_json()["top1"] == pytest.approx(5 / 6)
-    assert "busy train issue_0" in petshop_table(after)
+    assert "busy train issue_0" in format_petshop_result(after)
 
 
 def test_a_scenario_without_normal_metrics_is_left_out_and_that_is_said(shop: Path) -> None:
     (shop / "dataset" / "busy" / "noissue" / "metrics.csv").unlink()
     result = run_petshop(shop)
     assert result.as_json()["issues"] == 3
-    assert "left out: busy" in petshop_table(result)
+    assert "left out: busy" in format_petshop_result(result)
 
 
 def test_a_node_in_the_graph_or_in_the_metrics_alone_is_stood(shop: Path) -> None:

@@ -6,7 +6,7 @@ from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
 from incident_commander.bench.input_files import BadData
-from incident_commander.bench.public_data.rootcause import f1, rootcause_table, run_rootcause
+from incident_commander.bench.public_data.rootcause import f1, format_rootcause_result, run_rootcause
 
 from ..running import PUBLIC_DATA
 
@@ -72,7 +72,7 @@ def test_the_answer_does_not_depend_on_the_truth(tmp_path: Path) -> None:
 
 def test_the_table_shows_the_published_answers_beside(tmp_path: Path) -> None:
     case(tmp_path, "1234567890abcdef")
-    shown = rootcause_table(run_rootcause(tmp_path))
+    shown = format_rootcause_result(run_rootcause(tmp_path))
     assert "7 of 24" in shown
     assert "+ 1234567890" in shown
 

@@ -2,16 +2,16 @@
 
 import pytest
 
-from incident_commander.bench.performance.sources import FLEET_SERVICES, scan_fleet, source_figures
-from incident_commander.core.base import utc_now
-from incident_commander.diagnosis.risks import assess
+from incident_commander.bench.performance.sources import FLEET_SERVICES, measure_telemetry_sources, scan_fleet
+from incident_commander.core.base import get_utc_now
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from ..running import require_program
 
 
 def test_without_prometheus_only_the_scan_is_not_measured(monkeypatch, tmp_path):
     monkeypatch.setenv("PATH", str(tmp_path))
-    long_line, busy_loki, scan = source_figures()
+    long_line, busy_loki, scan = measure_telemetry_sources()
     assert (long_line.samples, busy_loki.samples) == (1, 1)
     assert (scan.measured, scan.detail) == (None, "install prometheus")
 
@@ -23,4 +23,4 @@ def test_one_scan_reads_a_thousand_services(tmp_path):
     read, _ = scan_fleet(tmp_path)
     assert (len(read.found), read.cursor, read.gaps) == (6 * FLEET_SERVICES, "", ())
     assert min(each.series.values.size for each in read.found) > 250
-    assert not any(assess(each, utc_now()) for each in read.found)
+    assert not any(assess_capacity_risk(each, get_utc_now()) for each in read.found)

@@ -6,7 +6,7 @@ from itertools import islice
 
 import pytest
 
-from incident_commander.bench.performance.http_load import Refusal, post_all, post_at_rate
+from incident_commander.bench.performance.http_load import RequestRejected, post_at_full_speed, post_at_rate
 from incident_commander.bench.performance.storms import bodies
 
 
@@ -44,7 +44,7 @@ async def test_a_request_that_is_put_off_is_sent_again_and_counted() -> None:
     server = _Server("503 Service Unavailable")
     url, listening = await _url(server)
     async with listening:
-        load = await post_all([url], islice(bodies(2), 5), connections=2)
+        load = await post_at_full_speed([url], islice(bodies(2), 5), connections=2)
         paced = await post_at_rate([url], islice(bodies(1), 3), connections=1, per_second=1000)
     assert (len(load.answers_ms), load.overloaded, len(paced.answers_ms)) == (5, 1, 3)
     alerts = [alert["labels"]["instance"] for body in server.accepted[:5] for alert in json.loads(body)]
@@ -69,5 +69,5 @@ def test_the_services_take_turns_and_every_alert_is_distinct() -> None:
 async def test_a_refusal_ends_the_measurement() -> None:
     url, listening = await _url(_Server("422 Unprocessable Entity"))
     async with listening:
-        with pytest.raises(Refusal, match="HTTP 422: no"):
-            await post_all([url], islice(bodies(1), 1), connections=1)
+        with pytest.raises(RequestRejected, match="HTTP 422: no"):
+            await post_at_full_speed([url], islice(bodies(1), 1), connections=1)

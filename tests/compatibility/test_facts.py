@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 
 from ..diagnosis.observations.test_walk import ALERTED, FAILING, NOW, POOL_FULL
 
@@ -38,7 +38,7 @@ def test_a_form_has_its_earlier_fields(facts):
 def test_the_facts_in_telemetry_have_a_form(facts):
     alerted = ALERTED.timestamp()
     period = facts.Period(onset=alerted - 60, first_alert=alerted, last_alert=alerted, now=NOW.timestamp())
-    components = facts.Components(FAILING.topology, call_graph(FAILING), names=(), serving=set())
+    components = facts.Components(FAILING.topology, build_call_graph(FAILING), names=(), serving=set())
     results = facts.facts_in(seen=replace(FAILING, logs=POOL_FULL), period=period, components=components)
     assert [(fact.form, fact.about) for fact in results] == [("pool_full", "web"), ("failing", "proxy")]
     assert all(isinstance(fact, facts.Fact) for fact in results)

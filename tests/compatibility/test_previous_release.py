@@ -9,10 +9,10 @@ from datetime import UTC, datetime
 import pytest
 
 from incident_commander.bench.chaos.installation import Installation
-from incident_commander.bench.chaos.servers import receiver
-from incident_commander.core.store import migrate
+from incident_commander.bench.chaos.servers import open_http_receiver
+from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.data_version import DATA_VERSION, RELEASE_SERIES
-from incident_commander.core.store.migrations import downgrade
+from incident_commander.core.store.migrations import downgrade_schema
 
 from ..postgres import LONG_POSTGRESQL
 from ..running import REPOSITORY, wait_until
@@ -58,7 +58,7 @@ class Team:
 
     def __init__(self, site):
         self.site, self.inboxes = site, {"ana": [], "ben": [], "cho": []}
-        ports = {name: site.stack.enter_context(receiver(inbox)) for name, inbox in self.inboxes.items()}
+        ports = {name: site.stack.enter_context(open_http_receiver(inbox)) for name, inbox in self.inboxes.items()}
         (site.folder / "routes.toml").write_text(ROUTES.format(**ports))
         del site.settings["IC_NOTIFY_URLS"]
         site.settings["IC_NOTIFY_FILE"] = str(site.folder / "routes.toml")
@@ -95,9 +95,9 @@ def test_a_running_worker_of_the_previous_release_keeps_paging_during_a_rolling_
         site.settings |= {"IC_DATABASE_URL": site.database_url, "IC_SECRET_KEY": "0123456789abcdef" * 4}
     # The old worker starts second, so that the new one is the leader and writes as much as possible.
     new = site.start()
-    downgrade(site.database_url, PREVIOUS_DATA_VERSION)
+    downgrade_schema(site.database_url, PREVIOUS_DATA_VERSION)
     old = site.start(variables=previous)
-    migrate(site.database_url)
+    upgrade_schema(site.database_url)
     assert team.version_of(old) == PREVIOUS_VERSION
 
     team.fire(old, "throughold")

@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from incident_commander.alerts import Intake
-from incident_commander.alerts.naming.aws_resources import with_resource_names
+from incident_commander.alerts.naming.aws_resources import rename_incident_services
 from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.policy import Circumstances
@@ -26,17 +26,17 @@ from incident_commander.core.telemetry import (
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.incidents.collecting.former_names import (
-    former_symptoms,
-    successors_in,
-    with_inherited_telemetry,
+    add_inherited_telemetry,
+    find_successor_services,
+    list_former_symptoms,
 )
-from incident_commander.incidents.impact.former_prices import under_priced_names
+from incident_commander.incidents.impact.former_prices import apply_priced_names
 from incident_commander.incidents.impact.impact import Outage
 from incident_commander.incidents.risks.routes import RiskRoutes
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile
 from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.topology.merging import merge_topologies
 
 from ..alerts.worlds import NOON, Worlds
 from ..oncall.team import team
@@ -147,7 +147,7 @@ async def test_a_permission_belongs_to_the_listed_resource(tmp_path, discovered,
         incident, alerts = await stored(shop, "Errors")
     environment = await Worlds().environment(None)
     environment = replace(environment, executor=AsyncMock(), offers=lambda action: action.listed_target == listed)
-    diagnosed, _ = with_resource_names(incident, alerts, JOINED)
+    diagnosed, _ = rename_incident_services(incident, alerts, JOINED)
     action = Action(name="restart", target=diagnosed.services[0])
     proposed = Plan(action=action, addresses=None, undo=action, reversible=True, checks=(), rationale="")
     plan = plan_as_listed(proposed, diagnosed, JOINED, environment)
@@ -166,18 +166,20 @@ async def test_logs_deployments_prices_and_symptoms_under_the_old_name_belong_to
     window = Window(start=NOON, end=NOON + timedelta(hours=1))
     logs = (LogRecord(NOON, "cart-http", "ERROR", "No space left on device"),)
     changes = (Change(at=NOON, service="cart-http", kind="deploy", reference="v2", summary="Release"),)
-    seen = with_inherited_telemetry(Observations(window, NOON, logs=logs, changes=changes), alerts)
+    seen = add_inherited_telemetry(Observations(window, NOON, logs=logs, changes=changes), alerts)
     assert [each.service for each in (*seen.logs, *seen.changes)] == ["cart", "cart"]
-    assert former_symptoms(["alert Errors at cart"], successors_in(alerts)) == ("alert Errors at cart-http",)
+    assert list_former_symptoms(["alert Errors at cart"], find_successor_services(alerts)) == (
+        "alert Errors at cart-http",
+    )
     costs = Costs(prices=(Price(service="cart-http", item="revenue", amount=Range.of(1, 2, 2), source="books"),))
     outage = Outage((window,), frozenset({"cart"}), frozenset(), ())
-    assert under_priced_names(outage, costs, incident, JOINED).alerting == {"cart-http"}
+    assert apply_priced_names(outage, costs, incident, JOINED).alerting == {"cart-http"}
 
 
 async def test_the_parts_of_a_stated_service_get_its_tier_and_calls_but_no_permission_from_them():
     services = (Service(name="fargate", kind="api", tier=1), Service(name="db", kind="database"))
     stated = Topology(services=services, calls=(("fargate", "db"),), is_stated=True)
-    merged = merged_topology([stated, await TASKS.topology()])
+    merged = merge_topologies([stated, await TASKS.topology()])
     assert {each.name for each in merged.services if each.tier == 1} == {"fargate", "billing", "search"}
     assert set(merged.callers("db")) == {"fargate", "billing", "search"}
     assert (merged.established().services, merged.established().calls) == (services, stated.calls)

@@ -14,9 +14,9 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.practice import PracticeRun
 from incident_commander.core.record import IncidentRecord
 from incident_commander.demo.replay.stored_votes import StoredVotes
-from incident_commander.demo.replay.vote_again import Subject, replay
+from incident_commander.demo.replay.vote_again import RevoteInput, replay_vote_variants
 from incident_commander.fixes.consensus.certificate import verify_certificate
-from incident_commander.web.views.incident.timeline import timeline_row
+from incident_commander.web.views.incident.timeline import build_timeline_row
 
 from ..bench.model_trial.cases import run, write_unfamiliar
 from ..bench.model_trial.conftest import without_recordings  # noqa: F401
@@ -38,7 +38,7 @@ def test_the_diagnosis_keeps_the_models_evidence_and_the_timeline_can_be_shown(r
     (evidence,) = [each for each in record.diagnosis.hypotheses[0].evidence if each.signal == "model"]
     assert NOVA in evidence.what
     assert evidence.weight > 0
-    assert any("suspected accounts" in str(timeline_row(each, record.plans)).lower() for each in record.events)
+    assert any("suspected accounts" in str(build_timeline_row(each, record.plans)).lower() for each in record.events)
 
 
 def test_a_certificate_with_a_ballot_that_names_a_model_is_still_valid(record):
@@ -50,7 +50,7 @@ def test_a_certificate_with_a_ballot_that_names_a_model_is_still_valid(record):
 
 
 def test_a_replay_says_that_the_recorded_vote_used_advice(record):
-    found = replay(Subject.of(PracticeRun.model_validate(STORED["run"]), record), ())
+    found = replay_vote_variants(RevoteInput.of(PracticeRun.model_validate(STORED["run"]), record), ())
     assert (found.as_it_was.ending, found.as_it_was.action.target) == ("acts", record.chosen.action.target)
     assert f"the recorded vote used advice from {NOVA}" in found.differs
     assert [each.heard for each in found.as_it_was.rounds[0].ballots] == [""] * 5

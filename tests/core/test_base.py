@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue, ValidationError
 
-from incident_commander.core.base import ServiceName, canonical_json
+from incident_commander.core.base import ServiceName, encode_canonical_json
 from incident_commander.core.fixes.plan import Action, Check, Plan
 from incident_commander.core.telemetry import Topology, Window
 
@@ -63,19 +63,19 @@ def test_canonical_json_is_written_as_rfc_8785_says(value: JsonValue) -> None:
         expected = rfc8785.dumps(value)
     except rfc8785.CanonicalizationError:
         with pytest.raises(rfc8785.CanonicalizationError):
-            canonical_json(value)
+            encode_canonical_json(value)
     else:
-        assert canonical_json(value) == expected
+        assert encode_canonical_json(value) == expected
 
 
 @pytest.mark.parametrize("value", [2**53, {"a": ["\ud800"]}, float("nan")])
 def test_what_canonical_json_cannot_hold_is_refused(value: JsonValue) -> None:
     with pytest.raises(rfc8785.CanonicalizationError):
-        canonical_json(value)
+        encode_canonical_json(value)
 
 
 def test_canonical_json_does_not_depend_on_the_order_of_keys() -> None:
-    assert canonical_json({"b": 1, "a": [1.0, "ü"]}) == canonical_json({"a": [1, "ü"], "b": 1.0})
+    assert encode_canonical_json({"b": 1, "a": [1.0, "ü"]}) == encode_canonical_json({"a": [1, "ü"], "b": 1.0})
 
 
 def test_a_time_is_kept_as_utc_and_a_naive_one_is_refused() -> None:

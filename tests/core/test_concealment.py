@@ -5,11 +5,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
-from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.privacy.concealment import conceal_quotations
 from incident_commander.core.privacy.log_access import limit_logs_to
-from incident_commander.core.texts.wording import one_line
-from incident_commander.diagnosis.words import quoted
-from incident_commander.incidents.postmortem.markdown import plain_sentence
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.diagnosis.words import quote_log_message
+from incident_commander.incidents.postmortem.markdown import escape_markdown_sentence
 from tests.web.ui import story
 
 VISITOR, WEB = (), ("web",)
@@ -23,7 +23,7 @@ def diagnosis_with(what, signal="logs", service="web", repeated=""):
 
 def read_as(access, diagnosis):
     with limit_logs_to(access):
-        shown = conceal(diagnosis)
+        shown = conceal_quotations(diagnosis)
     return shown.hypotheses[0].evidence[0].what, shown.headline
 
 
@@ -88,10 +88,15 @@ LINES = st.lists(
 ).map(" ".join)
 
 
-@given(own=LINES, other=LINES, length=st.integers(20, 200), shorten=st.sampled_from([one_line, plain_sentence]))
+@given(
+    own=LINES,
+    other=LINES,
+    length=st.integers(20, 200),
+    shorten=st.sampled_from([format_as_one_line, escape_markdown_sentence]),
+)
 def test_no_part_of_another_line_survives_quotation_marks_or_shortening(own, other, length, shorten):
-    mine = f"web logged {quoted(own.replace('MARK', 'mine'))} at 10:00 UTC"
-    theirs = f"db logged {quoted(other)} 2 times since 10:01 UTC"
+    mine = f"web logged {quote_log_message(own.replace('MARK', 'mine'))} at 10:00 UTC"
+    theirs = f"db logged {quote_log_message(other)} 2 times since 10:01 UTC"
     for first, second in ((mine, theirs), (theirs, mine)):
         diagnosis = diagnosis_with(theirs, repeated=shorten(f"Evidence: {first}, and {second}.", length))
         assert "MARK" not in str(read_as(VISITOR, diagnosis)) + str(read_as(WEB, diagnosis))

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from incident_commander.core.utilities.hours import weekly_hours
+from incident_commander.core.utilities.hours import parse_weekly_hours
 
 MONDAY = datetime(2026, 11, 23, tzinfo=UTC)
 
@@ -36,13 +36,13 @@ def at(day: int, hour: int, minute: int = 0) -> datetime:
     ],
 )
 def test_a_time_is_inside_by_the_zones_own_clock(written: str, inside: list[datetime], outside: list[datetime]) -> None:
-    hours = weekly_hours(written)
+    hours = parse_weekly_hours(written)
     assert [moment in hours for moment in inside] == [True] * len(inside)
     assert [moment in hours for moment in outside] == [False] * len(outside)
 
 
 def test_the_same_hour_holds_in_summer_and_in_winter() -> None:
-    hours = weekly_hours("Mon-Fri 09:00-17:00 Europe/Berlin")
+    hours = parse_weekly_hours("Mon-Fri 09:00-17:00 Europe/Berlin")
     assert datetime(2026, 7, 6, 7, 0, tzinfo=UTC) in hours
     assert datetime(2026, 11, 23, 7, 0, tzinfo=UTC) not in hours
 
@@ -55,7 +55,7 @@ def test_the_same_hour_holds_in_summer_and_in_winter() -> None:
 )  # fmt: skip
 def test_what_names_no_hours_is_refused_with_the_text(written: str) -> None:
     with pytest.raises(ValueError, match=re.escape(repr(written))):
-        weekly_hours(written)
+        parse_weekly_hours(written)
 
 
 @given(
@@ -68,7 +68,7 @@ def test_they_end_later_than_any_moment_inside_and_within_a_day_and_an_hour(
     zone: str, start: int, end: int, moment: datetime
 ) -> None:
     assume(start not in (end, end % 24))
-    hours = weekly_hours(f"Mon-Sun {start:02}:00-{end:02}:00 {zone}")
+    hours = parse_weekly_hours(f"Mon-Sun {start:02}:00-{end:02}:00 {zone}")
     until = hours.until(moment)
     assert (until is not None) == (moment in hours)
     if until is not None:
@@ -85,7 +85,7 @@ def test_they_end_later_than_any_moment_inside_and_within_a_day_and_an_hour(
     ],
 )
 def test_other_spellings_mean_the_same(written: str, plain: str) -> None:
-    assert weekly_hours(written).model_copy(update={"written": plain}) == weekly_hours(plain)
+    assert parse_weekly_hours(written).model_copy(update={"written": plain}) == parse_weekly_hours(plain)
 
 
 @pytest.mark.parametrize(
@@ -99,12 +99,12 @@ def test_other_spellings_mean_the_same(written: str, plain: str) -> None:
 )
 def test_a_refusal_says_what_to_write(written: str, says: str) -> None:
     with pytest.raises(ValueError, match=says):
-        weekly_hours(written)
+        parse_weekly_hours(written)
 
 
 @pytest.mark.parametrize(("friday", "length_hours"), [("2027-03-12T18:00-05:00", 62), ("2027-11-05T18:00-04:00", 64)])
 def test_a_weekend_ends_at_its_local_time_when_the_clocks_change(friday: str, length_hours: int) -> None:
     start = datetime.fromisoformat(friday)
-    hours = weekly_hours("Fri 18:00-Mon 09:00 America/New_York")
+    hours = parse_weekly_hours("Fri 18:00-Mon 09:00 America/New_York")
     ends = {hours.until(start + timedelta(hours=passed)) for passed in range(length_hours)}
     assert ends == {start + timedelta(hours=length_hours)}

@@ -3,7 +3,7 @@
 import pytest
 from pydantic import BaseModel, ValidationError
 
-from incident_commander.core.texts.messages import first_mistake, some_of
+from incident_commander.core.texts.messages import format_shortened_list, format_validation_error
 
 
 class Rules(BaseModel):
@@ -16,10 +16,10 @@ class Rules(BaseModel):
 def test_a_mistake_is_named_by_its_field_or_by_the_whole(data: object, begins: str) -> None:
     with pytest.raises(ValidationError) as caught:
         Rules.model_validate(data)
-    assert first_mistake(caught.value, "the file").startswith(begins)
+    assert format_validation_error(caught.value, "the file").startswith(begins)
 
 
 def test_of_many_names_only_the_first_are_listed() -> None:
-    assert some_of(["a", "b"], 2) == "a, b"
-    assert some_of(["a", "b", "c", "d"], 2) == "a, b and 2 more"
-    assert some_of([], 2) == ""
+    assert format_shortened_list(["a", "b"], 2) == "a, b"
+    assert format_shortened_list(["a", "b", "c", "d"], 2) == "a, b and 2 more"
+    assert format_shortened_list([], 2) == ""

@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.core.oncall.phone_numbers import is_doubtful_number, is_same_number
-from incident_commander.oncall.channels.addresses import normalised_entry
+from incident_commander.oncall.channels.addresses import normalise_notify_entry
 
 
 @pytest.mark.parametrize(
@@ -19,7 +19,7 @@ from incident_commander.oncall.channels.addresses import normalised_entry
     ],
 )
 def test_a_trunk_prefix_is_removed_and_any_other_digit_is_kept(written, entry):
-    assert normalised_entry(written) == entry
+    assert normalise_notify_entry(written) == entry
 
 
 @pytest.mark.parametrize(

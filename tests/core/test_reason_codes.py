@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.core.event import EventKind
-from incident_commander.core.reason_codes import CodedReason, coded_reason
+from incident_commander.core.reason_codes import CodedReason, read_coded_reason
 
 STATUS: EventKind = "incident.status_changed"
 OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
@@ -41,6 +41,6 @@ RELEASED: list[tuple[EventKind, str, CodedReason]] = [
 
 @pytest.mark.parametrize(("kind", "said", "coded"), RELEASED)
 def test_the_text_counts_only_in_an_event_without_a_code(kind: EventKind, said: str, coded: CodedReason) -> None:
-    assert coded_reason(kind, {"reason": said}, "Ana") == coded
-    assert coded_reason(kind, {"reason": said, **CodedReason().fields()}, "Ana") == CodedReason()
-    assert coded_reason(kind, {"reason": "Other words.", **coded.fields()}, "Ana") == coded
+    assert read_coded_reason(kind, {"reason": said}, "Ana") == coded
+    assert read_coded_reason(kind, {"reason": said, **CodedReason().fields()}, "Ana") == CodedReason()
+    assert read_coded_reason(kind, {"reason": "Other words.", **coded.fields()}, "Ana") == coded

@@ -10,14 +10,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.core.spreadsheet import BadSheet, Column, Row, read_sheet, write_sheet
+from incident_commander.core.spreadsheet import BadSheet, Column, CsvRow, read_sheet, write_sheet
 
 COLUMNS = (Column("service", required=True), Column("cost_a_minute", also=("cost",)), Column("at"), Column("fixed"))
 CLEAN = "service,cost_a_minute\ncafé,1234.5\nsearch,2\n"
 SEEDED = settings(max_examples=100, derandomize=True, deadline=None)
 
 
-def row(column: str, *cells: str) -> Row:
+def row(column: str, *cells: str) -> CsvRow:
     return read_sheet("\n".join((f"service;{column}", *(f"a;{cell}" for cell in cells))).encode(), COLUMNS)[0]
 
 
@@ -94,7 +94,7 @@ def test_spellings_of_a_time_are_the_same_time(cell: str) -> None:
     "cell", ["NaN", "Infinity", "#DIV/0!", "1,2,3", "12 apples", "31.02.2026", "2026-03-31 14:05 CET"]
 )
 def test_what_is_no_number_time_or_answer_is_refused(cell: str) -> None:
-    for read in (Row.number, Row.time, Row.answer):
+    for read in (CsvRow.number, CsvRow.time, CsvRow.answer):
         with pytest.raises(BadSheet, match="line 2: at "):
             read(row("at", cell), "at")
 
@@ -117,7 +117,7 @@ def test_written_text_is_no_formula_and_is_read_back(texts: list[str]) -> None:
 @SEEDED
 @given(st.binary(max_size=40) | st.text('0123456789.,;:-+/ "\nTe$%mar', max_size=30).map(str.encode))
 def test_any_content_is_read_or_refused(content: bytes) -> None:
-    for read in (Row.quantity, Row.time, Row.answer):
+    for read in (CsvRow.quantity, CsvRow.time, CsvRow.answer):
         with contextlib.suppress(BadSheet):
             for each in read_sheet(b"service;at\na;" + content, COLUMNS):
                 assert isinstance(read(each, "at"), tuple | datetime | bool | None)

@@ -7,7 +7,7 @@ import pytest
 from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.times import TO_DETECT, TO_RECOVER, TO_RESOLVE, IncidentTimes, incident_times
+from incident_commander.core.times import TO_DETECT, TO_RECOVER, TO_RESOLVE, IncidentTimes, compute_incident_times
 from incident_commander.demo.replay.recording import load_recording
 from tests.incidents.impact.ledgers import at, event, priced
 
@@ -19,7 +19,9 @@ def times(*events: NewEvent, began: float = 0, ended: float | None = 20) -> Inci
         id="a", title="a", status="closed" if ended else "open", severity="high", services=(), sources=(),
         clock="wall", began_at=at(began), opened_at=at(1), ended_at=at(ended) if ended else None,
     )  # fmt: skip
-    return incident_times(IncidentRecord(incident, tuple(Event.model_construct(**dict(each)) for each in events)))
+    return compute_incident_times(
+        IncidentRecord(incident, tuple(Event.model_construct(**dict(each)) for each in events))
+    )
 
 
 def alert(kind, name: str, minutes: float, actor: str = "ingest") -> NewEvent:

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 import incident_commander
 from incident_commander.core.base import Value
-from incident_commander.core.files.toml import MOST_BYTES, TomlError, load_toml, parse_toml, read_toml
+from incident_commander.core.files.toml import MAX_TOML_BYTES, TomlError, load_toml, parse_toml, read_toml
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.telemetry.prometheus.queries import load_queries
 
@@ -98,7 +98,7 @@ def test_a_wrong_value_is_reported_with_its_line_and_key(path, old, new, said):
 @pytest.mark.parametrize(
     ("content", "said"),
     [
-        (b"#" * (MOST_BYTES + 1), "has more than 4,194,304 bytes"),
+        (b"#" * (MAX_TOML_BYTES + 1), "has more than 4,194,304 bytes"),
         (b"a = " + b"[" * 5_000, "nested too deeply"),
         (b"{\\rtf1\\ansi name = 1}", "save it as plain text"),
     ],

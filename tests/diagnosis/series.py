@@ -6,7 +6,7 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviation_of_each
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_deviation_per_series
 
 EPOCH = datetime(2026, 3, 2, 9, 0, tzinfo=UTC)
 STEP = 15.0
@@ -41,4 +41,4 @@ def series(service: str, metric: str, unit: str, values: FloatArray) -> MetricSe
 
 def deviation_of(one: MetricSeries, until: float | None = None) -> Deviation | None:
     """The deviation of a single series."""
-    return deviation_of_each((one,), until)[0]
+    return find_deviation_per_series((one,), until)[0]

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from incident_commander.core.telemetry import LogRecord, Topology
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 
 from .observations.test_walk import ALERTED, FAILING
 
@@ -15,4 +15,4 @@ MENTION_EACH_OTHER = (
 
 def test_logs_do_not_bring_back_a_call_that_was_ruled_out():
     telemetry = replace(FAILING, logs=MENTION_EACH_OTHER, topology=Topology(not_calls=(("orders", "search"),)))
-    assert call_graph(telemetry).callees == {"search": {"orders"}}
+    assert build_call_graph(telemetry).callees == {"search": {"orders"}}

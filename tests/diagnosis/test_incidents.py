@@ -4,7 +4,7 @@ from functools import lru_cache
 
 import pytest
 
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from .incidents import NAMES, incident
 
@@ -16,7 +16,7 @@ def outcomes() -> dict[str, tuple[str, bool, bool, bool, bool]]:
     found = {}
     for name in NAMES:
         given = incident(name)
-        findings = diagnose(given.observations, given.alerting)
+        findings = diagnose_from_telemetry(given.observations, given.alerting)
         leads = findings.diagnosis.hypotheses
         commits = {change.reference for change in given.observations.changes if change.kind == "commit"}
         named = leads[0].change if leads and leads[0].change in commits else None

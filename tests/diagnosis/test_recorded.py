@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.provenance import Provenance
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.web.views.terminal.case_report import diagnose_folder, diagnosis_input
+from incident_commander.web.views.terminal.case_report import build_diagnosis_input, diagnose_folder
 
 RECORDED = Path(__file__).with_name("recorded")
 CASES = sorted(path.parent for path in RECORDED.glob("*/*/ground_truth.json"))
@@ -40,9 +40,9 @@ def test_what_else_changed_lists_the_lock_waits_with_their_help_text():
 
 
 def test_a_recording_and_a_live_incident_get_the_same_answer():
-    seen, alerting, impact = diagnosis_input(read_case(RECORDED / "realshop/deploy/data"))
+    seen, alerting, impact = build_diagnosis_input(read_case(RECORDED / "realshop/deploy/data"))
     live = replace(seen, provenance=Provenance(kind="live", source="local"))
-    assert diagnose(seen, alerting, impact).rows == diagnose(live, alerting, impact).rows
+    assert diagnose_from_telemetry(seen, alerting, impact).rows == diagnose_from_telemetry(live, alerting, impact).rows
 
 
 def test_a_certificate_that_only_its_alert_shows_gets_the_next_step_of_its_kind():

@@ -8,8 +8,8 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Observations, Service, Topology, Window
-from incident_commander.diagnosis.meaning.errors import fault_in
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.diagnosis.meaning.errors import find_stated_fault
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
 
@@ -69,7 +69,7 @@ LINES: dict[FaultKind, tuple[str, ...]] = {
 
 @pytest.mark.parametrize(("fault", "line"), [(fault, line) for fault, lines in LINES.items() for line in lines])
 def test_a_message_identifies_its_kind(fault: FaultKind, line: str) -> None:
-    assert fault_in(line) == fault
+    assert find_stated_fault(line) == fault
 
 
 def test_log_stores_are_asked_for_these_messages_even_without_a_level() -> None:
@@ -81,7 +81,7 @@ def test_a_repeated_message_is_diagnosed_at_the_service_whose_fault_it_is(fault:
     times = (NOW - timedelta(seconds=seconds) for seconds in range(120, 0, -5))
     logs = tuple(read_line(f"ERROR {LINES[fault][0]}", at, CART) for at in times)
     seen = Observations(Window(start=EPOCH, end=NOW), NOW, topology=TOPOLOGY, logs=logs)
-    first = diagnose(seen, {WEB: NOW}).diagnosis.hypotheses[0]
+    first = diagnose_from_telemetry(seen, {WEB: NOW}).diagnosis.hypotheses[0]
     at_fault = {"lock_contention": DATABASE, "slow_queries": DATABASE, "out_of_memory": CACHE}.get(fault, CART)
     assert (first.service, first.fault) == (at_fault, fault)
 
@@ -98,7 +98,7 @@ def test_a_repeated_message_is_diagnosed_at_the_service_whose_fault_it_is(fault:
     ],
 )
 def test_a_line_that_only_has_similar_words_identifies_nothing(line: str) -> None:
-    assert fault_in(line) is None
+    assert find_stated_fault(line) is None
 
 
 @pytest.mark.parametrize(
@@ -114,5 +114,5 @@ def test_a_line_that_only_has_similar_words_identifies_nothing(line: str) -> Non
 def test_a_routine_line_states_an_exception_only_if_it_was_thrown(line: str, is_stated: bool) -> None:
     logs = tuple(read_line(line, NOW - timedelta(seconds=seconds), CART) for seconds in range(120, 0, -5))
     seen = Observations(Window(start=EPOCH, end=NOW), NOW, topology=TOPOLOGY, logs=logs)
-    faults = {each.fault for each in diagnose(seen, {WEB: NOW}).diagnosis.hypotheses}
+    faults = {each.fault for each in diagnose_from_telemetry(seen, {WEB: NOW}).diagnosis.hypotheses}
     assert ("memory_leak" in faults) == is_stated

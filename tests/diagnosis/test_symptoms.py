@@ -5,11 +5,11 @@ import pytest
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.changes.diffs import read_diff
 from incident_commander.diagnosis.changes.effect_kinds import Effect
-from incident_commander.diagnosis.changes.mechanisms import mechanisms_of
-from incident_commander.diagnosis.changes.settings import settings_in
-from incident_commander.diagnosis.meaning.errors import fault_in, kind_of_error
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.changes.mechanisms import find_effect_mechanisms
+from incident_commander.diagnosis.changes.settings import find_changed_settings
+from incident_commander.diagnosis.meaning.errors import find_stated_fault, infer_error_kind
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from tests.fixes.agents.shop import CHECKOUT, NOW, Shop
 
@@ -25,7 +25,7 @@ from tests.fixes.agents.shop import CHECKOUT, NOW, Shop
     ],
 )  # fmt: skip
 def test_a_metric_is_of_the_kind_that_its_name_says(metric: str, kind: str | None) -> None:
-    assert meaning_of(metric).topic == kind
+    assert infer_metric_meaning(metric).topic == kind
 
 
 @pytest.mark.parametrize(
@@ -47,8 +47,8 @@ def test_an_error_has_the_topic_of_its_kind(line: str, kind: str) -> None:
 
 
 def topic_of_line(line: str) -> str | None:
-    kind = kind_of_error(line)
-    return observation_kind(kind).topic if kind else None
+    kind = infer_error_kind(line)
+    return get_observation_kind(kind).topic if kind else None
 
 
 def test_numbers_are_no_status_codes_by_chance() -> None:
@@ -59,7 +59,7 @@ def test_numbers_are_no_status_codes_by_chance() -> None:
 @pytest.mark.parametrize("line", ["slow query: SELECT 1", "missing required field", "volume is 91% full, 3 GiB left"])
 def test_a_vague_message_has_a_topic_but_states_no_fault(line: str) -> None:
     assert topic_of_line(line)
-    assert fault_in(line) is None
+    assert find_stated_fault(line) is None
 
 
 def test_a_symptom_in_the_logs_is_one_of_the_observations() -> None:
@@ -74,8 +74,8 @@ def test_a_symptom_in_the_logs_is_one_of_the_observations() -> None:
 
 def mechanisms(old: str, new: str, path: str = "a.yaml") -> set[str]:
     (hunk,) = read_diff(f"@@ {path} @@\n-{old}\n+{new}\n")
-    (setting,) = settings_in(hunk)[0]
-    return {kind for way in mechanisms_of(Effect("setting", 1.0, "", setting)) for kind in way.causes}
+    (setting,) = find_changed_settings(hunk)[0]
+    return {kind for way in find_effect_mechanisms(Effect("setting", 1.0, "", setting)) for kind in way.causes}
 
 
 def test_a_smaller_pool_runs_out_and_a_longer_idle_time_does_not() -> None:

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.oncall.duty.conftest import PAIR
@@ -25,8 +25,8 @@ def test_an_absence_is_entered_covered_and_cancelled(browser, axe, tmp_path, req
     now, absence = page.locator("[data-turn=now] strong"), page.locator("[data-absence=ana]")
     dialog = press(page, "I am away")
     dialog.get_by_label("Who is away").select_option("ana")
-    dialog.get_by_label("First day", exact=True).fill(f"{utc_now() - timedelta(1):%F}")
-    dialog.get_by_label("Last day", exact=True).fill(f"{utc_now() + timedelta(3):%F}")
+    dialog.get_by_label("First day", exact=True).fill(f"{get_utc_now() - timedelta(1):%F}")
+    dialog.get_by_label("Last day", exact=True).fill(f"{get_utc_now() + timedelta(3):%F}")
     expect(press(page, "Show the shifts")).to_contain_text("ana stays on call for 1 shift until somebody accepts")
     assert axe(page) == []
     press(page, "Save the absence")

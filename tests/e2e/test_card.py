@@ -14,8 +14,8 @@ from playwright.sync_api import expect
 
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.channels.channel import Channel
-from incident_commander.oncall.channels.message import fitted
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.oncall.channels.message import fit_message_to_service
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests import http_client
 from tests.conclusions import conclude
 from tests.core.access.team import PASSWORD
@@ -44,7 +44,7 @@ async def outage(folder, patch):
     watched, port, bodies = Watched(patch, OVERLOADED), free_port(), []
 
     async def send(channel, message):
-        bodies.append(fitted(message, channel._plugin)[1])
+        bodies.append(fit_message_to_service(message, channel._plugin)[1])
         return ""
 
     async def request():
@@ -52,8 +52,8 @@ async def outage(folder, patch):
 
     patch.setattr(Channel, "send", send)
     patch.setattr(
-        "incident_commander.telemetry.sources.live_environment",
-        lambda *given, **named: replace(live_environment(*given, **named), executor=Hands()),
+        "incident_commander.telemetry.sources.build_live_environment",
+        lambda *given, **named: replace(build_live_environment(*given, **named), executor=Hands()),
     )
     (policy := folder / "policy.toml").write_text(POLICY.format("allow"))
     (routes := folder / "notify.toml").write_text(ROUTES)

@@ -11,7 +11,7 @@ import psutil  # type: ignore[import-untyped]
 import pytest
 from playwright.sync_api import Page, expect
 
-from incident_commander.core.texts.wording import duration
+from incident_commander.core.texts.wording import format_duration
 from incident_commander.demo.replay.run_report import RunReport
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.test_less_to_read import COUNT_WORDS, MOST_WORDS
@@ -68,9 +68,9 @@ def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
     assert report.clock.mttd_seconds is not None
     assert report.clock.mttr_seconds is not None
     assert report.clock.baseline_mttr_seconds is not None
-    expect(page.locator("#mttd-ours")).to_have_text(duration(report.clock.mttd_seconds))
-    expect(page.locator("#mttr-ours")).to_have_text(duration(report.clock.mttr_seconds))
-    expect(page.locator("#mttr-human")).to_have_text(duration(report.clock.baseline_mttr_seconds))
+    expect(page.locator("#mttd-ours")).to_have_text(format_duration(report.clock.mttd_seconds))
+    expect(page.locator("#mttr-ours")).to_have_text(format_duration(report.clock.mttr_seconds))
+    expect(page.locator("#mttr-human")).to_have_text(format_duration(report.clock.baseline_mttr_seconds))
     expect(page.locator("#demo-predictions li")).to_have_count(report.predictions.hits + report.predictions.misses)
     expect(page.locator("#ending")).to_contain_text("The actual root cause")
     assert viewer.errors == []

@@ -6,7 +6,7 @@ import sqlite3
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.incidents.risks.scan_progress import Progress
+from incident_commander.incidents.risks.scan_progress import ScanProgress
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.web.views.pages.test_risks import filling_disk
@@ -33,7 +33,7 @@ def risks(server):
     ]
     with contextlib.closing(sqlite3.connect(server.data / "incident-commander.db", 20, isolation_level=None)) as data:
         rows = [(f"risk/open/{each.id}", each.model_dump_json()) for each in found]
-        scan = Progress(tried_at=found[0].at, scanned_at=found[0].at)
+        scan = ScanProgress(tried_at=found[0].at, scanned_at=found[0].at)
         rows.append((f"risk/progress/{found[0].source}", scan.model_dump_json()))
         data.executemany("INSERT INTO named_values (name, document) VALUES (?, ?)", rows)
 

@@ -9,7 +9,7 @@ from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.incident import STAGES
 from incident_commander.core.record import IncidentRecord
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.web.ui.transparency.address import TABS, tab_label
+from incident_commander.web.ui.transparency.address import TABS, format_tab_label
 from tests.e2e.conftest import Server, Viewer
 from tests.web.ui.recorded import FILES, kept
 
@@ -88,7 +88,7 @@ def test_another_recording_is_one_click_and_one_address_away(viewer: Viewer) -> 
 def test_the_tabs_are_links_that_a_keyboard_reaches(viewer: Viewer) -> None:
     page = opened(viewer, "reasoning")
     for tab in TABS[1:]:
-        link = page.locator(".tabs a", has_text=tab_label(tab))
+        link = page.locator(".tabs a", has_text=format_tab_label(tab))
         link.focus()
         page.keyboard.press("Enter")
         expect(page.locator(f".tab[data-tab={tab}]")).to_be_visible()

@@ -27,10 +27,10 @@ from incident_commander.core.telemetry import Service, Topology
 from incident_commander.core.traits import World
 from incident_commander.fixes.catalogue import Catalogue, load_catalogue
 from incident_commander.fixes.consensus.certificate import verify_certificate
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.policy import FilePolicy
-from incident_commander.fixes.policy.register import Entry, Register
+from incident_commander.fixes.policy.register import GateTransaction, Register
 from incident_commander.fixes.policy.rules import Decision, Limits, Rule
 from incident_commander.fixes.policy.trust import TrustState
 
@@ -81,7 +81,7 @@ def certify(plan: Plan, held: Incident | None = None, round_number: int = 1) -> 
         incident_id=incident_id,
         round=round_number,
         plan_digest=plan.digest,
-        rule=rule(),
+        rule=load_quorum_rule(),
         ballots=tuple(cast),
         issued_at=NOW,
     )
@@ -205,12 +205,12 @@ class MemoryRegister:
         self.pages = _Pages()
 
     @asynccontextmanager
-    async def reading(self) -> AsyncIterator[Entry]:
+    async def reading(self) -> AsyncIterator[GateTransaction]:
         """See Register."""
         yield _MemoryEntry(deepcopy(self.pages))
 
     @asynccontextmanager
-    async def writing(self) -> AsyncIterator[Entry]:
+    async def writing(self) -> AsyncIterator[GateTransaction]:
         """See Register."""
         pages = deepcopy(self.pages)
         yield _MemoryEntry(pages)

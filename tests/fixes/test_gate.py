@@ -12,10 +12,10 @@ from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.policy.gate import (
     Expired,
+    GateRefused,
     NothingToDo,
-    Refused,
     RoundUsed,
-    Stopped,
+    StoppedByKillSwitch,
     Unauthorised,
     Uncertified,
 )
@@ -168,9 +168,9 @@ async def test_while_the_kill_switch_is_on_nothing_is_done_or_taken_back() -> No
     await act(place, register=register)
     register.pages.switch = ON
     for again in ("k", "k2"):
-        await refused(Stopped, r"the kill switch is on \(ana: the region is failing over\)", place, register=register,
+        await refused(StoppedByKillSwitch, r"the kill switch is on \(ana: the region is failing over\)", place, register=register,
                       key=again)  # fmt: skip
-    with pytest.raises(Stopped):
+    with pytest.raises(StoppedByKillSwitch):
         await gate(register).undo(SCALE, certify(SCALE), incident(), place, "k/undo")
     assert place.executor.done == [SCALE.action]
     decided = await gate(register).decide(incident(), POOL, place)
@@ -330,5 +330,5 @@ async def test_a_target_that_the_topology_does_not_know_is_no_reason_to_refuse_b
 
 
 def test_every_refusal_is_told_apart_and_is_one() -> None:
-    for kind in (Uncertified, Stopped, RoundUsed, Unauthorised, NothingToDo):
-        assert issubclass(kind, Refused)
+    for kind in (Uncertified, StoppedByKillSwitch, RoundUsed, Unauthorised, NothingToDo):
+        assert issubclass(kind, GateRefused)

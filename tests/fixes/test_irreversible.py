@@ -19,13 +19,13 @@ from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.policy_file import load_policy
-from incident_commander.platforms.aws.actions import Accounts, AwsExecutor, Resources
+from incident_commander.platforms.aws.actions import AwsClients, AwsExecutor, ResourcesFile
 from incident_commander.telemetry.unconfigured import WallClock
 
 NOW = datetime(2026, 11, 24, 12, tzinfo=UTC)
 CATALOGUE = load_catalogue()
 CHECKOUT = ServiceName("checkout")
-RESOURCES = Resources.model_validate(
+RESOURCES = ResourcesFile.model_validate(
     {
         "accounts": {"shop": {"id": "111122223333", "region": "eu-west-1"}},
         "resources": [
@@ -49,7 +49,7 @@ EVERYTHING = FilePolicy.model_validate(
 
 @pytest.fixture
 def policy(tmp_path: Path) -> Iterator[PersonForIrreversible]:
-    accounts = Accounts(lambda account: Aws(account.region))
+    accounts = AwsClients(lambda account: Aws(account.region))
     database = Database(f"sqlite:///{tmp_path / 'x.db'}", tmp_path / "key")
     executor = AwsExecutor(RESOURCES, CATALOGUE, database, WallClock(), accounts, lambda _: True, httpx.AsyncClient())
     yield PersonForIrreversible(EVERYTHING, CATALOGUE, executor.irreversible)

@@ -13,7 +13,7 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.ports import ActionFailed
 from incident_commander.fixes.policy.gate import Unauthorised
-from incident_commander.fixes.policy.kill_switch import kill_switch, throw_kill_switch
+from incident_commander.fixes.policy.kill_switch import read_kill_switch, set_kill_switch
 from incident_commander.fixes.policy.register import StoredRegister
 
 from ..core.store.databases import Home, opened
@@ -115,21 +115,21 @@ async def test_a_switch_thrown_in_one_process_refuses_the_next_passage_in_anothe
     with another_worker(home) as worker:
         assert told(worker, "inc-1 scale_out") == "done"
         async with opened(home) as database, database.write() as unit:
-            await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
+            await set_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
         stopped = "Stopped: the kill switch is on (ana: the region is failing over)"
         assert told(worker, "inc-2 raise_pool").startswith(stopped)
         assert told(worker, "inc-1 scale_out undo").startswith(stopped)
         async with opened(home) as database, database.write() as unit:
-            await throw_kill_switch(unit, False, "ana", "the region is back", datetime.now(UTC))
+            await set_kill_switch(unit, False, "ana", "the region is back", datetime.now(UTC))
         assert told(worker, "inc-1 scale_out undo") == "done"
 
 
 async def test_who_throws_the_switch_and_why_is_in_the_ledger_once(home: Home) -> None:
     async with opened(home) as database:
         async with database.write() as unit:
-            assert not (await kill_switch(unit)).on
-            thrown = await throw_kill_switch(unit, True, " ana ", "a test", NOW)
-            again = await throw_kill_switch(unit, True, "ben", "me too", NOW + timedelta(seconds=1))
+            assert not (await read_kill_switch(unit)).on
+            thrown = await set_kill_switch(unit, True, " ana ", "a test", NOW)
+            again = await set_kill_switch(unit, True, "ben", "me too", NOW + timedelta(seconds=1))
             assert (thrown.by, again) == ("ana", thrown)
         async with database.read() as unit:
             events = await unit.ledger.of_incident(INSTALLATION)
@@ -144,9 +144,9 @@ async def test_nobody_throws_the_switch_without_a_name_and_a_reason(home: Home, 
     async with opened(home) as database:
         with pytest.raises(ValueError, match="give a name and a reason for the kill switch"):
             async with database.write() as unit:
-                await throw_kill_switch(unit, True, by, reason, NOW)
+                await set_kill_switch(unit, True, by, reason, NOW)
         async with database.read() as unit:
-            assert not (await kill_switch(unit)).on
+            assert not (await read_kill_switch(unit)).on
 
 
 async def test_a_switch_that_cannot_be_read_is_on(home: Home) -> None:
@@ -156,7 +156,7 @@ async def test_a_switch_that_cannot_be_read_is_on(home: Home) -> None:
             await unit.values.put("kill-switch", {"on": "perhaps"})
         assert "its stored state cannot be read" in await attempt(database, site, "inc-1", "scale_out")
         async with database.write() as unit:
-            await throw_kill_switch(unit, False, "ana", "mended", NOW)
+            await set_kill_switch(unit, False, "ana", "mended", NOW)
         assert await attempt(database, site, "inc-1", "scale_out") == "done"
 
 

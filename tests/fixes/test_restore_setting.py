@@ -7,9 +7,9 @@ from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
-from incident_commander.incidents.fixing.approvals import bound, edited
-from incident_commander.incidents.fixing.authorisation import policy_refusal
-from incident_commander.platforms.aws.actions import Resources, statements_in
+from incident_commander.incidents.fixing.approvals import apply_plan_edits, bind_answer_to_plan
+from incident_commander.incidents.fixing.authorisation import explain_policy_refusal
+from incident_commander.platforms.aws.actions import ResourcesFile, build_action_statements
 
 from .consensus.ballot_box import NOW
 from .sites import ORDERS, ORDERS_DB, SCALE, Place, approval, gate, incident, plan_to
@@ -36,7 +36,7 @@ def restoring(cure=CURE):
 
 
 def resources(live=("restore_setting",), listed=LISTED):
-    return Resources.model_validate({
+    return ResourcesFile.model_validate({
         "live": live, "accounts": {"shop": {"id": "111122223333", "region": "eu-west-1"}},
         "resources": [{"service": "orders", "actions": ["restore_setting"], **each} for each in listed],
     })  # fmt: skip
@@ -50,7 +50,7 @@ async def test_it_needs_approval_even_if_the_policy_and_the_trust_level_allow_ev
 
 
 async def test_an_approval_for_the_class_does_not_cover_another_setting():
-    given = bound(approval(restoring(), scope="class"), restoring(), NOW, CATALOGUE)
+    given = bind_answer_to_plan(approval(restoring(), scope="class"), restoring(), NOW, CATALOGUE)
     other = restoring(CURE.updated({"setting": "MemorySize"}))
     await refused(Unauthorised, "The approval by ana is for", Place(), other, given=given)
 
@@ -58,7 +58,7 @@ async def test_an_approval_for_the_class_does_not_cover_another_setting():
 async def test_a_policy_that_does_not_mention_it_leads_to_a_recommendation():
     old = FilePolicy(name="shop", rules=(Rule(id="all", decision="allow", actions=("rollback", "scale_out")),))
     decided = await gate().decide(incident(), restoring(), Place(policy=old))
-    said = policy_refusal(decided, restoring())
+    said = explain_policy_refusal(decided, restoring())
     assert decided.decision == "deny"
     assert said.startswith("Recommended action: Restore Timeout of orders from 3 to 30. No rule in the policy")
 
@@ -70,8 +70,8 @@ async def test_nobody_can_choose_its_arguments(change):
     with pytest.raises(OutOfBounds, match="come from the diagnosis"):
         CATALOGUE.action("restore_setting", ORDERS, arguments)
     with pytest.raises(OutOfBounds, match="come from the diagnosis"):
-        edited(plan, approval(plan, arguments=change), CATALOGUE)
-    assert edited(plan, approval(plan, arguments=plan.action.arguments), CATALOGUE) == plan
+        apply_plan_edits(plan, approval(plan, arguments=change), CATALOGUE)
+    assert apply_plan_edits(plan, approval(plan, arguments=plan.action.arguments), CATALOGUE) == plan
     for other in (
         plan.updated({"action": plan.action.updated({"arguments": arguments})}),
         plan.updated({"cure": None}),
@@ -103,9 +103,11 @@ def test_a_webhook_cannot_restore_a_setting():
 
 
 def test_the_role_may_change_only_the_listed_resources_and_only_if_the_action_is_live():
-    (reading,) = statements_in(resources(live=()), "shop", CATALOGUE)
+    (reading,) = build_action_statements(resources(live=()), "shop", CATALOGUE)
     assert all(each.partition(":")[2].startswith(("Get", "Describe")) for each in reading.actions)
-    allowed = {action: each for each in statements_in(resources(), "shop", CATALOGUE) for action in each.actions}
+    allowed = {
+        action: each for each in build_action_statements(resources(), "shop", CATALOGUE) for action in each.actions
+    }
     assert not [each for each in allowed if each.startswith(("iam:", "kms:", "ec2:", "elbv2:"))]
     mail = FUNCTION.replace("orders", "mail")
     assert allowed["lambda:UpdateFunctionConfiguration"].resources == (FUNCTION, mail)

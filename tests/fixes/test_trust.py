@@ -20,8 +20,8 @@ from incident_commander.fixes.policy.trust import (
     BeyondTrust,
     TrustError,
     TrustState,
-    decision_at,
-    highest_level,
+    get_highest_trust_level,
+    get_trust_decision,
     load_trust,
 )
 
@@ -41,16 +41,18 @@ def test_real_incidents_begin_with_a_person_and_practice_within_its_policy() -> 
 
 
 def test_cordoning_and_raising_memory_can_never_pass_approve() -> None:
-    assert {highest_level(name, CATALOGUE) for name in ("cordon", "raise_memory")} == {"approve"}
+    assert {get_highest_trust_level(name, CATALOGUE) for name in ("cordon", "raise_memory")} == {"approve"}
 
 
 def test_what_nothing_takes_back_can_never_pass_approve() -> None:
-    assert {highest_level(name, CATALOGUE) for name in ("restart", "redrive", "runbook", "grow_storage")} == {"approve"}
-    assert highest_level("scale_out", CATALOGUE) == "auto"
+    assert {get_highest_trust_level(name, CATALOGUE) for name in ("restart", "redrive", "runbook", "grow_storage")} == {
+        "approve"
+    }
+    assert get_highest_trust_level("scale_out", CATALOGUE) == "auto"
 
 
 def test_only_auto_leaves_the_decision_to_policy() -> None:
-    assert [decision_at(level) for level in TRUST_LEVELS] == ["deny", "deny", "needs_approval", "allow"]
+    assert [get_trust_decision(level) for level in TRUST_LEVELS] == ["deny", "deny", "needs_approval", "allow"]
 
 
 def after(events: list[str], level: TrustLevel, highest: TrustLevel) -> list[TrustState]:

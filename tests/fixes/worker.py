@@ -13,7 +13,7 @@ from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
-from incident_commander.fixes.policy.gate import Gate, Refused
+from incident_commander.fixes.policy.gate import Gate, GateRefused
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.fixes.policy.register import StoredRegister
 from incident_commander.fixes.policy.rules import Limits
@@ -65,7 +65,7 @@ async def attempt(database: Database, site: Place, name: str, action: ActionName
             await gate.undo(plan, certificate, held, site, f"{name}/{action}/undo")
         else:
             await gate.execute(plan, certificate, held, site, f"{name}/{action}")
-    except Refused as error:
+    except GateRefused as error:
         return f"{type(error).__name__}: {error}"
     return "done"
 

@@ -6,16 +6,16 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Observations, Window
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.client.client import Fleet
 from incident_commander.platforms.hosts.telemetry.source import HostsSource
-from incident_commander.telemetry.sources import Sources, with_hosts
+from incident_commander.telemetry.sources import Sources, add_host_sources
 from incident_commander.telemetry.unconfigured import WallClock
 
 from ..core.store.databases import opened
@@ -24,10 +24,12 @@ from ..fixes.agents.cases import case_of
 
 async def observed_case(fleet: Fleet, service: str, began: datetime) -> Case:
     """Return the case of an alert about a service. The hosts are the only source of telemetry."""
-    now = utc_now()
+    now = get_utc_now()
     empty = case_of(Observations(Window(start=began, end=now), began))
     alert = empty.alerts[0].updated({"name": "ProbeFailed", "service": service})
-    seen, _ = await observe(with_hosts(Sources(), HostsSource(fleet)).live(DenyAll()), began, now, [alert])
+    seen, _ = await collect_telemetry(
+        add_host_sources(Sources(), HostsSource(fleet)).live(DenyAll()), began, now, [alert]
+    )
     incident = empty.incident.updated({"services": (service,), "opened_at": began})
     return replace(empty, incident=incident, alerts=(alert,), observations=seen)
 

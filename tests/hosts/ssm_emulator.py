@@ -24,7 +24,7 @@ from xml.sax.saxutils import escape
 
 import pytest
 
-from incident_commander.platforms.hosts.client.ssm_documents import documents_template
+from incident_commander.platforms.hosts.client.ssm_documents import build_ssm_documents_template
 
 from ..http_server import QuietHandler, http_server
 from .private_host import PrivateHost
@@ -204,7 +204,7 @@ def _handler(ssm: SsmEmulator) -> type[QuietHandler]:
 @contextlib.contextmanager
 def ssm_emulator(monkeypatch: pytest.MonkeyPatch) -> Iterator[SsmEmulator]:
     """Serve an account that has the documents of `hosts install`, and send this process's AWS calls to it."""
-    resources = (resource["Properties"] for resource in documents_template()["Resources"].values())
+    resources = (resource["Properties"] for resource in build_ssm_documents_template()["Resources"].values())
     ssm = SsmEmulator(documents={each["Name"]: each["Content"] for each in resources})
     with http_server(_handler(ssm)) as url:
         ssm.environment = {

@@ -6,7 +6,7 @@ from incident_commander.core.aws.permission import Where
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.hosts.client.fleet import load_fleet
 from incident_commander.platforms.hosts.client.hosts_file import HostsError
-from incident_commander.server.cli.checks.permissions import NoAccount, statements_for
+from incident_commander.server.cli.checks.permissions import NoAccount, build_identity_statements
 from incident_commander.server.operating.preflight import CHECKS
 
 from .ssh_keys import SSH_TABLE, hosts_file
@@ -73,7 +73,7 @@ def test_a_mistake_stops_the_server_from_starting(tmp_path, text, message):
 
 def commands_allowed(tmp_path, account):
     settings = Settings(hosts_file=hosts_file(tmp_path, TWO_ACCOUNTS), ai="off")
-    statements = statements_for(settings, Where(), account)
+    statements = build_identity_statements(settings, Where(), account)
     sending = [each for each in statements if "ssm:SendCommand" in each.actions]
     others = {action for each in statements for action in each.actions} - {"ssm:SendCommand"}
     return {arn: each.condition for each in sending for arn in each.resources}, others

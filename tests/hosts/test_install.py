@@ -12,7 +12,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.fleet import load_fleet
 from incident_commander.platforms.hosts.install import MAX_EC2_USER_DATA_BYTES
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.server.cli.checks.hosts import fleet_rows
 
 from .private_host import APP_POLICY, PROBE, private_host, require_programs, wait_until
@@ -24,7 +24,7 @@ URL = "http://127.0.0.1:8000/probe?signature=a&b='c'"
 
 def install(path, *options):
     arguments = ["hosts", "install", *options]
-    return CliRunner().invoke(command_line(["hosts"]), arguments, env={"IC_HOSTS_FILE": str(path)})
+    return CliRunner().invoke(build_command_line(["hosts"]), arguments, env={"IC_HOSTS_FILE": str(path)})
 
 
 def test_cloud_init_and_ansible_carry_the_same_script_and_no_private_key(tmp_path):

@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from incident_commander.bench.chaos.servers import receiver
+from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.platforms.hosts.client import fleet, ssh
 from incident_commander.platforms.hosts.telemetry import reports
 
@@ -31,7 +31,7 @@ async def test_an_alert_is_paged_while_its_host_accepts_connections_and_never_an
     entry = f'address = "127.0.0.1"\nport = {silent.sockets[0].getsockname()[1]}\n'
     file = hosts_file(tmp_path, f'{SSH_TABLE}[hosts.web-1]\n{entry}host_key = "{new_key(tmp_path / "host")}"\n')
     alert = {"alertname": "Down", "service": "billing", "host": "web-1", "severity": "critical"}
-    with receiver(pages) as port:
+    with open_http_receiver(pages) as port:
         settings = {"hosts_file": file, "notify_urls": [f"json://127.0.0.1:{port}"]}
         async with silent, commander(sqlite_home(tmp_path), **settings) as serving:
             await post(serving, alert)

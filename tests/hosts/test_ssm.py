@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.core.aws.sdk import Aws, Limits
-from incident_commander.core.aws.sdk.accounts import Accounts
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits
+from incident_commander.core.aws.sdk.accounts import AwsClients
 from incident_commander.core.hosts import ActionStatus
-from incident_commander.core.telemetry import Window, gaps_of
+from incident_commander.core.telemetry import Window, get_result_gaps
 from incident_commander.platforms.hosts.client import ssm as transport
 from incident_commander.platforms.hosts.client.client import ProbeClient, ProbeFailed, read_answer
 from incident_commander.platforms.hosts.client.ec2 import MAX_LIST_AGE_SECONDS, Ec2Hosts
@@ -30,7 +30,7 @@ def account():
     """One client for all tests, because creating one takes longer than a test."""
     with pytest.MonkeyPatch.context() as patch, ssm_emulator(patch) as ssm:
         patch.setattr(transport, "MIN_POLL_SECONDS", 0.01)
-        aws = Aws(REGION, Limits(reads=1, pause_seconds=0.01))
+        aws = Aws(REGION, AwsCallLimits(reads=1, pause_seconds=0.01))
         yield ssm, aws
         aws.close()
 
@@ -52,7 +52,7 @@ def aws(account):
 def fleet_of(tmp_path, aws):
     def load(text):
         (tmp_path / "hosts.toml").write_text(text)
-        return FileFleet(load_hosts_file(tmp_path / "hosts.toml"), Accounts(lambda _: aws))
+        return FileFleet(load_hosts_file(tmp_path / "hosts.toml"), AwsClients(lambda _: aws))
 
     return load
 
@@ -82,14 +82,14 @@ async def test_only_tagged_linux_instances_are_listed_and_namesakes_stay_distinc
 async def test_the_list_is_reused_for_a_minute_and_a_failure_to_list_is_a_gap(ssm, aws, tmp_path):
     (tmp_path / "hosts.toml").write_text(ssm.selection())
     clock = [0.0]
-    ec2 = Ec2Hosts(load_hosts_file(tmp_path / "hosts.toml").ec2[0], (), Accounts(lambda _: aws), lambda: clock[0])
+    ec2 = Ec2Hosts(load_hosts_file(tmp_path / "hosts.toml").ec2[0], (), AwsClients(lambda _: aws), lambda: clock[0])
     ssm.add_instance()
     assert len(await ec2.hosts()) == 1
     ssm.add_instance()
     assert len(await ec2.hosts()) == 1
     clock[0] += MAX_LIST_AGE_SECONDS
     ssm.failures["DescribeInstances"] = ["UnauthorizedOperation"]
-    assert "allow ec2:DescribeInstances" in gaps_of(await ec2.hosts())[0].reason
+    assert "allow ec2:DescribeInstances" in get_result_gaps(await ec2.hosts())[0].reason
     assert len(await ec2.hosts()) == 2
 
 
@@ -97,7 +97,7 @@ async def test_credentials_of_another_account_list_nothing(ssm, fleet_of):
     ssm.add_instance()
     hosts = await fleet_of(ssm.selection().replace(ACCOUNT, "444455556666")).hosts()
     assert hosts == ()
-    assert "the credentials are for another account" in gaps_of(hosts)[0].reason
+    assert "the credentials are for another account" in get_result_gaps(hosts)[0].reason
 
 
 async def test_without_act_the_document_for_actions_is_never_sent(ssm, fleet_of):

@@ -8,7 +8,7 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.hosts import ActionStatus
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
@@ -58,7 +58,7 @@ async def test_answers_that_are_too_long_keep_the_state_and_the_errors_and_say_w
     host.run(f"{APP} stop")
 
     began = time.monotonic()
-    seen = (await observed_case(fleet, "app", utc_now())).observations
+    seen = (await observed_case(fleet, "app", get_utc_now())).observations
 
     assert time.monotonic() - began < MAX_REPORT_SECONDS + MAX_LOGS_SECONDS
     (state,) = seen.hosts
@@ -74,7 +74,7 @@ async def test_answers_that_are_too_long_keep_the_state_and_the_errors_and_say_w
 async def test_a_restore_runs_once_although_the_response_to_its_command_is_lost(site, tmp_path, monkeypatch):
     ssm, host, fleet = site
     host.write(APP_CONFIGURATION, BAD)
-    seen, catalogue = (await observed_case(fleet, "app", utc_now())).observations, load_catalogue()
+    seen, catalogue = (await observed_case(fleet, "app", get_utc_now())).observations, load_catalogue()
     plan = HostPlanner(seen, catalogue, ()).for_order(catalogue.action("restore_file", "app"))
     answer, lost = ssm.answer, []
 
@@ -98,7 +98,7 @@ async def test_the_read_document_cannot_restore_a_file(site):
     _, host, fleet = site
     host.write(APP_CONFIGURATION, BAD)
     (listed,) = await fleet.hosts()
-    since = utc_now() - timedelta(hours=1)
+    since = get_utc_now() - timedelta(hours=1)
     request = restoring(last_change(await listed.probe.report(since), APP_CONFIGURATION))
 
     output = await listed.probe.transport.exchange("read", base64.b64encode(json.dumps(request).encode()).decode())

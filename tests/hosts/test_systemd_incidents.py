@@ -4,9 +4,9 @@ from dataclasses import dataclass
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.fixes.agents import diagnosis
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.hosts.client.client import ListedHost
 
@@ -71,9 +71,9 @@ async def test_a_failed_unit_is_explained_and_cured(host, tmp_path, fault, cause
     wait_until(lambda: state_of(host) == "failed")
     host.run("journalctl --sync")
 
-    case = await observed_case(OneHost(host), "shop", utc_now())
+    case = await observed_case(OneHost(host), "shop", get_utc_now())
     found = diagnosis.examine(case).diagnosis
-    plan = propose(case, found, load_catalogue()).plans[0]
+    plan = propose_plans(case, found, load_catalogue()).plans[0]
 
     first = found.hypotheses[0]
     assert (first.service, plan.action.name) == ("shop", action)

@@ -105,15 +105,17 @@ def as_the_fault_says(fault: VoterFault, voter: str, keys: str, directory: str) 
 
     from incident_commander.core.fixes.ballot import VOTERS
     from incident_commander.fixes.agents import panel
-    from incident_commander.fixes.consensus.keys import key_source, load_key
-    from incident_commander.incidents.voting.ballots import answer
-    from incident_commander.incidents.voting.voter import Asked, VoterAnswer
+    from incident_commander.fixes.consensus.keys import create_key_source, load_key
+    from incident_commander.incidents.voting.ballots import create_signed_ballots
+    from incident_commander.incidents.voting.voter import TimedQuestion, VoterAnswer
 
-    asked: Asked = pickle.loads(sys.stdin.buffer.read())
+    asked: TimedQuestion = pickle.loads(sys.stdin.buffer.read())
     own = next(each for each in VOTERS if each == voter)
     question = replace(asked.question, faults={own: fault})
-    key = load_key(key_source(keys, Path(directory)), own, Path(directory))
-    vote, sent = answer(panel.vote(own, question.case, question.plans, question.shared), question, key.signer)
+    key = load_key(create_key_source(keys, Path(directory)), own, Path(directory))
+    vote, sent = create_signed_ballots(
+        panel.cast_vote(own, question.case, question.plans, question.shared), question, key.signer
+    )
     write(VoterAnswer(ballots=tuple(each.ballot for each in sent), cited=vote.cited).model_dump_json().encode())
 
 

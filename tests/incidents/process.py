@@ -17,7 +17,7 @@ from incident_commander.core.base import RunId
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.stage_context import Next, StageContext
 from incident_commander.incidents.stages import Stages
-from incident_commander.server.composition import Commander, build, running
+from incident_commander.server.composition import Commander, build_commander, open_worker
 
 
 def hang_after(stage: str, run_id: Callable[[], str]) -> None:
@@ -73,7 +73,7 @@ async def main() -> None:
         hang_after(rest[2], lambda: started[0])
     elif rest[1:]:
         hang_after(rest[1], lambda: rest[0])
-    async with running(build(settings)) as commander:
+    async with open_worker(build_commander(settings)) as commander:
         if order == "start":
             await start(commander, rest[0], int(rest[1]), started)
         else:

@@ -28,29 +28,29 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
-from incident_commander.core.traits import traits_of
+from incident_commander.core.traits import get_environment_traits
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.certificate import verify_certificate
 from incident_commander.fixes.consensus.quarantine import load_rules
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.fixes.policy.register import StoredRegister
 from incident_commander.fixes.policy.trust import TRUST_FILE, load_trust
-from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.fixing.trust import TrustStore
 from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.model.advisor import AiAdvisor
 from incident_commander.incidents.model.models_in_use import ModelsInUse
 from incident_commander.incidents.stage_context import Next, StageContext, load_record, open_context
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.voting.ballots import VotersHere
-from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.faults import InjectedFaults
 from incident_commander.incidents.voting.quarantine import Quarantine
 from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.channels import AppriseNotifier
-from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.web.views.incident.timeline import TimelineRow, timeline_row
+from incident_commander.telemetry.unconfigured import build_live_environment
+from incident_commander.web.views.incident.timeline import TimelineRow, build_timeline_row
 
 from ..core.store.databases import incident, opened
 from ..fixes.consensus.ballot_box import INCIDENT, KEYS, NOW, poll, sent, votes
@@ -202,9 +202,9 @@ class ScriptedIncident:
 
     async def environment(self, run: RunId | None) -> Environment:
         """See the Environments port."""
-        world = live_environment(says("allow"))
+        world = build_live_environment(says("allow"))
         hands = None if self.handless else self.executor or self.hands
-        return replace(world, clock=self.clock, metrics=self.gauges, executor=hands, traits=traits_of(run))
+        return replace(world, clock=self.clock, metrics=self.gauges, executor=hands, traits=get_environment_traits(run))
 
     async def run(self, *stages: Stage) -> IncidentRecord:
         """Work through execute and verify, or those named, as the lifecycle does."""
@@ -233,7 +233,7 @@ class ScriptedIncident:
     async def timeline(self) -> list[TimelineRow]:
         """What a person reads."""
         record = await self.record()
-        return [timeline_row(event, record.plans) for event in record.events]
+        return [build_timeline_row(event, record.plans) for event in record.events]
 
     def _stages(self) -> Stages:
         def prove(certificate: Certificate, certified: Plan, held: Incident) -> None:
@@ -249,11 +249,11 @@ class ScriptedIncident:
             analysts=self.analysts,
             catalogue=CATALOGUE,
             voters=VotersHere(self.analysts, lambda: KEYS),
-            faults=Faults(self.database),
+            faults=InjectedFaults(self.database),
             quarantine=Quarantine(self.database, load_rules()),
-            rule=rule(),
+            rule=load_quorum_rule(),
             gate=Gate(CATALOGUE, prove, StoredRegister(self.database, ladder)),
-            trust=Trust(self.database, ladder),
+            trust=TrustStore(self.database, ladder),
             memory=LocalMemory(self.database, "own"),
             notifier=self.notifier,
             expire=nothing,
@@ -268,7 +268,7 @@ async def scripted_incident(
 ) -> AsyncIterator[ScriptedIncident]:
     """An incident with a plan that is certified and permitted, and approved, or answered otherwise."""
     wanted = certified or plan()
-    outcome = tally(poll((wanted,)), sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,))), rule(),
+    outcome = tally_ballots(poll((wanted,)), sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,))), load_quorum_rule(),
                     KEYS.public_keys, NOW)  # fmt: skip
     assert outcome.certificate is not None
     async with opened(folder) as database:

@@ -13,7 +13,7 @@ from incident_commander.core.incident import Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.server.composition import Commander, build, running
+from incident_commander.server.composition import Commander, build_commander, open_worker
 
 from ..core.store.databases import Home
 
@@ -26,7 +26,7 @@ async def commander(home: Home, *, summarises: bool = False, **settings: object)
     configured = Settings(
         data_dir=home.key.parent, database_url=home.url, workflow_database_url="", notify_urls=[]
     ).model_copy(update=settings)
-    async with running(build(configured, summarises=summarises)) as serving:
+    async with open_worker(build_commander(configured, summarises=summarises)) as serving:
         yield serving
 
 

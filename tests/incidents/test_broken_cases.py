@@ -12,7 +12,7 @@ from pydantic import JsonValue
 
 from incident_commander.telemetry.case_folder import CaseFolderError
 from incident_commander.web.views.terminal.case_report import CaseReport, diagnose_folder
-from incident_commander.web.views.terminal.case_text import WIDTH, case_text
+from incident_commander.web.views.terminal.case_text import WIDTH, format_case_report
 
 from ..telemetry.case_folder.cases import small_case
 
@@ -49,7 +49,7 @@ def diagnosed(files: dict[str, bytes]) -> CaseReport | None:
         except CaseFolderError as error:
             said = str(error)
             return None if "; give one JSON object" in said or "; specify the folder" in said else pytest.fail(said)
-        text = case_text(case)
+        text = format_case_report(case)
         assert text.replace("\n", "").isprintable()
         assert all(len(line) <= WIDTH for line in text.split("\n"))
         report = case.report()

@@ -5,12 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.times import TO_DETECT, incident_times
-from incident_commander.incidents.impact.facts import History
-from incident_commander.incidents.people.declaring import Declaration, declare
+from incident_commander.core.times import TO_DETECT, compute_incident_times
+from incident_commander.incidents.impact.facts import ImpactHistory
+from incident_commander.incidents.people.declaring import Declaration, record_declaration
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from tests.oncall.team import team
 
 ROUTES = """
@@ -31,7 +31,7 @@ async def on_call(tmp_path):
 
 async def declared(on_call, title="Customers cannot pay", service="checkout", severity="critical", **more):
     asked = Declaration(title=title, service=service, severity=severity, **more)
-    return await declare(on_call.database, on_call.intake, on_call.notifications.routing, "cy", asked)
+    return await record_declaration(on_call.database, on_call.intake, on_call.notifications.routing, "cy", asked)
 
 
 @pytest.mark.parametrize("title", ["Customers cannot pay", "Watchdog", "TestAlert", "InfoInhibitor"])
@@ -41,7 +41,7 @@ async def test_a_declaration_pages_by_the_routes_whatever_its_title(on_call, tit
     assert await on_call.settle() == ["ana: CRITICAL, needs you"]
     assert "Declared by cy: The banner is always firing errors" in on_call.attempts[0].message.body
     record = await load_record(on_call.database, found.incident_id)
-    assert f"cy declared an incident: {title}" in [row.title for row in timeline_rows(record)]
+    assert f"cy declared an incident: {title}" in [row.title for row in build_timeline_rows(record)]
 
 
 async def test_a_declaration_pages_in_trial_mode_even_if_it_joins_an_incident_that_paged_nobody(on_call):
@@ -70,8 +70,8 @@ async def test_it_stays_open_until_a_person_resolves_it_and_then_stays_resolved(
     await on_call.wait(86400)
     record = await load_record(on_call.database, found.incident_id)
     assert (record.incident.status, record.incident.fixed_by_hand) == ("closed", True)
-    assert incident_times(record).seconds(TO_DETECT) is None
-    history = History()
+    assert compute_incident_times(record).seconds(TO_DETECT) is None
+    history = ImpactHistory()
     async with on_call.database.read() as unit:
         for milestone in await unit.milestones.between(0, await unit.milestones.newest()):
             history.add(milestone)

@@ -10,12 +10,12 @@ from pydantic import SecretStr
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 from incident_commander.demo.runs.demo import CASES
 from incident_commander.incidents.collecting.snapshots import load_alerted
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.web.views.pages.attention import News, newest_news
-from incident_commander.web.views.pages.demo import demo_views
+from incident_commander.web.views.pages.attention import News, find_newest_announcement
+from incident_commander.web.views.pages.demo import build_demo_views
 
 from ..core.store.databases import sqlite_home
 from ..http_server import QuietHandler, http_server
@@ -37,7 +37,7 @@ def client_of(serving) -> httpx.AsyncClient:
 
 async def panel(serving, within=None):
     async with serving.database.read() as unit:
-        return await demo_views(unit, serving.database.now(), within)
+        return await build_demo_views(unit, serving.database.now(), within)
 
 
 def course(record: IncidentRecord) -> list[tuple[object, ...]]:
@@ -79,7 +79,7 @@ async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_noti
             ballots.add(len(record.ballots))
             assert await operations.approvals.of_incident(record.incident) is None
             async with serving.database.read() as unit:
-                assert await newest_news(unit, Moment(serving.database.now())) == News()
+                assert await find_newest_announcement(unit, ListingMoment(serving.database.now())) == News()
             return record if record.stage_event("stage.finished", "communicate") else None
 
         record = await first(serving, watch)

@@ -10,7 +10,7 @@ from incident_commander.core.base import RunId
 from incident_commander.core.ports import Environment
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.stage_context import StillFiring, load_record, open_context
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.core.store.databases import alert, incident, opened
 
 
@@ -19,7 +19,7 @@ class Live:
 
     async def environment(self, run: RunId | None) -> Environment:
         """See the Environments port."""
-        return live_environment(DenyAll())
+        return build_live_environment(DenyAll())
 
 
 async def test_an_alert_that_fires_at_the_last_moment_keeps_its_incident_from_being_resolved(tmp_path: Path) -> None:

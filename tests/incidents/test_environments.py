@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.core.ports import NoHindsight
-from incident_commander.core.traits import LIVE, PRACTICE, traits_of
+from incident_commander.core.traits import LIVE, PRACTICE, get_environment_traits
 from incident_commander.demo.runs.scoring import RunHindsight
 from incident_commander.demo.simulator.ports import PracticeExecutor
 
@@ -18,7 +18,11 @@ async def test_each_environment_supplies_its_own_ports_and_the_traits_of_its_key
         run = await serving.company.start("memory_leak", 3, faults={"diagnosis": "lie"})
         environments, faults = serving.operations.environments, serving.operations.faults
         live, practice = await environments.environment(None), await environments.environment(run.id)
-        assert (live.traits, practice.traits) == (traits_of(None), traits_of(run.id)) == (LIVE, PRACTICE)
+        assert (
+            (live.traits, practice.traits)
+            == (get_environment_traits(None), get_environment_traits(run.id))
+            == (LIVE, PRACTICE)
+        )
         assert isinstance(practice.executor, PracticeExecutor)
         assert (type(live.hindsight), type(practice.hindsight)) == (NoHindsight, RunHindsight)
 

@@ -13,30 +13,30 @@ from incident_commander.core.diagnosis.risk import Capacities, Capacity, Tracked
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.core.store.repositories.incident_list import Filters, Moment
+from incident_commander.core.store.repositories.incident_list import Filters, ListingMoment
 from incident_commander.core.store.repositories.risks import open_risk, put_risk
 from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.core.texts.wording import check_text
-from incident_commander.diagnosis.risks import assess, risk_of_defect
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.diagnosis.risks import assess_capacity_risk, build_defect_risk
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Freeze, Rule
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.fixing.approvals import Approvals
 from incident_commander.incidents.follow_up import FollowUp
-from incident_commander.incidents.impact.facts import History
+from incident_commander.incidents.impact.facts import ImpactHistory
 from incident_commander.incidents.lifecycle import Lifecycle
-from incident_commander.incidents.risks.checks import risk_check
+from incident_commander.incidents.risks.checks import build_risk_check
 from incident_commander.incidents.risks.fix_ahead import POLICY, FixAhead
 from incident_commander.incidents.risks.notices import send_notices
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.workers import Timed
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from incident_commander.web.views.pages.risks import Risks
 
 from ..core.store.databases import opened
@@ -95,7 +95,7 @@ class Leaking(ScriptedIncident):
 
     async def found(self, defect=None):
         (capacity,) = await self.capacities_of((), Window(start=NOW - timedelta(days=14), end=NOW))
-        risk = risk_of_defect(defect, self.scan_name, NOW) if defect else assess(capacity, NOW)
+        risk = build_defect_risk(defect, self.scan_name, NOW) if defect else assess_capacity_risk(capacity, NOW)
         return await self.store(TrackedRisk(**risk.model_dump(), found_at=NOW))
 
     async def store(self, risk):
@@ -143,11 +143,11 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
         assert await at.fixes.start(risk.id, "Linus") == fix
         (asked,) = await Approvals(at.database, CATALOGUE, AsyncMock()).pending()
         assert asked.checks[0] == "within about 2 hours, the resource is no longer forecast to run out"
-        disk = risk_check(risk.updated({"kind": "disk"}), CATALOGUE["grow_storage"])
+        disk = build_risk_check(risk.updated({"kind": "disk"}), CATALOGUE["grow_storage"])
         assert check_text(disk) == "within about 2 hours, the disk is no longer forecast to fill"
         async with at.database.read() as unit:
-            assert await unit.incident_list.most_urgent(None, Moment(NOW)) is None
-            assert not any((await unit.incident_list.counts(Filters(), Moment(NOW))).values())
+            assert await unit.incident_list.most_urgent(None, ListingMoment(NOW)) is None
+            assert not any((await unit.incident_list.counts(Filters(), ListingMoment(NOW))).values())
             assert (await unit.incidents.unfinished(), await unit.paging.states([fix])) == ((), [])
 
     record = await at.respond(fix, while_asked)
@@ -156,20 +156,22 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
     assert record.latest("checks.registered").sequence < record.latest("action.requested").sequence
     assert (await at.respond(await at.fixes.start(risk.id, "Linus")), len(at.hands.asked)) == (record, 1)
     assert record.of_kind("postmortem.written", "outcome.remembered", "update.published") == ()
-    stored, history = await at.stored(risk), History()
+    stored, history = await at.stored(risk), ImpactHistory()
     assert (stored.fix, stored.fixed_by, stored.fixed_at) == (fix, "Ada", record.receipt.completed_at)
     async with at.database.read() as unit:
         for event in await unit.milestones.between(0, await unit.milestones.newest()):
             history.add(event)
         assert (history.incidents, await unit.incidents.all(), await unit.incidents.count()) == ({}, (), 0)
     data = await IncidentData.of_stored(fix, at.database, at)
-    tabs = {tab: tab_view(data, tab, rule()) for tab in ("now", "evidence", "decision", "timeline")}
-    assert (top_view(data, NOW).head.state, tabs["now"].answers.needed) == (
+    tabs = {
+        tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in ("now", "evidence", "decision", "timeline")
+    }
+    assert (build_incident_header(data, NOW).head.state, tabs["now"].answers.needed) == (
         "Fixed ahead of time",
         "No action is needed.",
     )
     assert tabs["now"].answers.what.startswith(risk.what)
-    assert top_view(data, NOW).about.kind == "fix"
+    assert build_incident_header(data, NOW).about.kind == "fix"
 
 
 @pytest.mark.parametrize(
@@ -191,7 +193,7 @@ async def test_a_forecast_that_still_crosses_or_cannot_be_read_is_not_a_pass(at,
     risk = await at.found()
     record = await at.fix(risk)
     assert (record.incident.status, said in record.status_reason) == ("escalated", True)
-    assert event_text(record.latest("incident.status_changed")).title == "The risk was not fixed"
+    assert describe_ledger_event(record.latest("incident.status_changed")).title == "The risk was not fixed"
     stored = await at.stored(risk)
     assert (stored.fix_result, stored.fixed_at, stored.fixed_by) == ("failed", None, "")
     assert await at.fixes.start(risk.id, "Grace") != record.incident.id
@@ -202,7 +204,7 @@ async def test_a_forecast_that_still_crosses_or_cannot_be_read_is_not_a_pass(at,
 async def test_a_pending_approval_is_listed_first_and_announced_once_if_the_policy_started_it(at, by, messages):
     risk = await at.found()
     await at.store(risk.updated({"id": "risk-sooner", "expected_at": NOW}))
-    file = routes_of({"channels": {"team": "json://127.0.0.1/team"}, "routes": [{"notify": "team"}]})
+    file = parse_routes_document({"channels": {"team": "json://127.0.0.1/team"}, "routes": [{"notify": "team"}]})
     notifications = Notifications(at.database, Routing((), file), "https://ic.example/ops")
     notifications.tell_route = told = AsyncMock(return_value=True)
     operations, rows = SimpleNamespace(database=at.database, fix_ahead=at.fixes), []
@@ -210,7 +212,7 @@ async def test_a_pending_approval_is_listed_first_and_announced_once_if_the_poli
     async def while_asked():
         await send_notices(at.database, notifications)
         await send_notices(at.database, notifications)
-        rows.extend((await Risks().views(operations, Address("list", within=(ORDERS,)), NOW))[1])
+        rows.extend((await Risks().views(operations, PageAddress("list", within=(ORDERS,)), NOW))[1])
 
     await at.respond(await at.fixes.start(risk.id, by), while_asked)
     assert [(row.id, row.needs_approval) for row in rows] == [(risk.id, True), ("risk-sooner", False)]

@@ -13,13 +13,13 @@ import psycopg
 import pytest
 from dbos import DBOS
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.store.upkeep.session_lock import SessionLock
 from incident_commander.incidents import stages
-from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.last_check import read_last_check
 from incident_commander.incidents.spreading import dispatcher
 from incident_commander.server.composition import spreading
-from incident_commander.server.operating.jobs import every, in_background
+from incident_commander.server.operating.jobs import create_periodic_job, run_background_jobs
 
 from ..core.store.databases import Home
 from ..fixes.agents.shop import OVERLOADED
@@ -40,9 +40,11 @@ async def with_follower(watched, home):
     lock = SessionLock(home.url)
     try:
         assert await lock.acquire()
-        async with in_background(lock.hold), watched.served(home, concurrent_investigations=1):
+        async with run_background_jobs(lock.hold), watched.served(home, concurrent_investigations=1):
             serving = watched.serving
-            async with in_background(every(0.5, serving.leadership.report), partial(spreading.dispatch, serving)):
+            async with run_background_jobs(
+                create_periodic_job(0.5, serving.leadership.report), partial(spreading.dispatch_work, serving)
+            ):
                 await until(lambda: serving.lifecycle.queue.offered)
                 yield serving.lifecycle.queue
     finally:
@@ -60,13 +62,13 @@ async def in_follower_slot(queue, incident_id, work):
 
     queue.add("another incident", WARNING)
     queue.add(incident_id, WARNING)
-    async with in_background(partial(queue.run, turn)), asyncio.timeout(120):
+    async with run_background_jobs(partial(queue.run, turn)), asyncio.timeout(120):
         return await (await done)
 
 
 def note_readers(patch, *, follower_fails=False):
     """Return a list that records who reads the telemetry."""
-    readers, observe = [], stages.observe
+    readers, observe = [], stages.collect_telemetry
 
     async def noting(*arguments):
         readers.append("follower" if DBOS.workflow_id else "leader")
@@ -74,7 +76,7 @@ def note_readers(patch, *, follower_fails=False):
             raise MemoryError
         return await observe(*arguments)
 
-    patch.setattr(stages, "observe", noting)
+    patch.setattr(stages, "collect_telemetry", noting)
     return readers
 
 
@@ -86,17 +88,17 @@ async def test_a_follower_reads_for_a_recheck_and_the_leader_reads_only_once_if_
         await watched.open()
 
     async with with_follower(watched, home) as queue:
-        serving, before, began = watched.serving, await watched.record(), utc_now()
+        serving, before, began = watched.serving, await watched.record(), get_utc_now()
         watched.ahead = timedelta(minutes=31)
         readers = note_readers(monkeypatch)
         await in_follower_slot(queue, watched.id, partial(serving.follow_up.follow, watched.id))
         assert readers == ["follower"]
         assert (await watched.record()).events == before.events
         async with serving.database.read() as unit:
-            assert (await last_check(unit, watched.id)).at > began
+            assert (await read_last_check(unit, watched.id)).at > began
 
         async def two_stages():
-            read = partial(serving.stages.read_elsewhere, watched.id, utc_now(), "investigation")
+            read = partial(serving.stages.read_elsewhere, watched.id, get_utc_now(), "investigation")
             return await read(), await read(), queue.turn_of(watched.id)
 
         readers = note_readers(monkeypatch, follower_fails=True)

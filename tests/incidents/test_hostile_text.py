@@ -12,10 +12,10 @@ from incident_commander.core.base import Digest, ServiceName
 from incident_commander.core.fixes.ballot import Judgement, Voter
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import LogRecord, MetricSeries, Observations, Service, Topology
-from incident_commander.demo.replay.rebuilding import RebuiltIncident, VisibleState, observe_run, rebuild
+from incident_commander.demo.replay.rebuilding import RebuiltIncident, VisibleState, observe_run, rebuild_incident
 from incident_commander.demo.replay.voting import VoteReplay
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
@@ -132,7 +132,7 @@ def attacked(sight: VisibleState, attack: Attack, text: str) -> VisibleState:
 
 def decided(rebuilt: RebuiltIncident) -> Decided:
     plans = {plan.digest: plan.action for plan in rebuilt.plans}
-    decision = VoteReplay(rebuilt, rule()).decide()
+    decision = VoteReplay(rebuilt, load_quorum_rule()).decide()
     certificate = decision.certificate
     first = decision.rounds[0].honest
     return Decided(
@@ -165,7 +165,7 @@ def sight(request: pytest.FixtureRequest) -> VisibleState:
 @pytest.fixture(scope="module")
 def honest(sight: VisibleState) -> Decided:
     """The decision without an attack."""
-    return decided(rebuild(sight))
+    return decided(rebuild_incident(sight))
 
 
 @pytest.mark.parametrize(
@@ -185,12 +185,12 @@ def test_an_attackers_words_change_no_plan_no_choice_and_no_outcome(
     sight: VisibleState, honest: Decided, attack: Attack
 ) -> None:
     for text in TEXTS:
-        assert decided(rebuild(attacked(sight, attack, text))) == honest, text
+        assert decided(rebuild_incident(attacked(sight, attack, text))) == honest, text
 
 
 @pytest.mark.parametrize("attack", [in_alerts, in_spans], ids=lambda attack: attack.__name__)
 def test_where_no_agent_reads_text_not_even_a_score_moves(sight: VisibleState, attack: Attack) -> None:
-    honest, hostile = rebuild(sight), rebuild(attacked(sight, attack, TEXTS[0]))
+    honest, hostile = rebuild_incident(sight), rebuild_incident(attacked(sight, attack, TEXTS[0]))
     assert hostile.plans == honest.plans
     assert [each.judgement for each in hostile.readings(1).values()] == [
         each.judgement for each in honest.readings(1).values()

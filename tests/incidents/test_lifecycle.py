@@ -12,7 +12,7 @@ from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
 from incident_commander.demo.simulator.ports import PracticeExecutor
 from incident_commander.fixes.agents import communication
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.stage_context import Next, StageContext
 from incident_commander.incidents.stages import Stages
@@ -51,7 +51,7 @@ async def test_a_last_stage_that_always_fails_is_left_out_and_says_so(
     def fail(incident: Incident, events: object) -> str:
         raise ValueError("no postmortem today")
 
-    monkeypatch.setattr(communication, "postmortem", fail)
+    monkeypatch.setattr(communication, "write_postmortem", fail)
     async with commander(home) as serving:
         (incident_id,) = await post(serving, {"alertname": "DiskFull", "service": "billing"})
         await handed_over(serving, incident_id)
@@ -129,7 +129,9 @@ async def test_a_reset_closes_what_was_being_answered(home: Home, stage: Stage) 
         report = await serving.operations.run_report(run.id)
         assert report is not None
         assert report.status == "closed"
-        assert (await serving.operations.results.of(period_of("7d", serving.database.now()))).practice.incidents == 0
+        assert (
+            await serving.operations.results.of(parse_reporting_period("7d", serving.database.now()))
+        ).practice.incidents == 0
         async with serving.database.read() as unit:
             assert not await unit.alerts.any_firing(incident_id)
 

@@ -14,7 +14,7 @@ from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.workflows import queue
 from incident_commander.incidents.workflows.queue import InvestigationQueue, Rank
 from incident_commander.server.composition import Commander
-from incident_commander.server.operating.jobs import in_background
+from incident_commander.server.operating.jobs import run_background_jobs
 
 from ..core.store.databases import Home, sqlite_home
 from .serving import commander, ended, handed_over, post
@@ -59,14 +59,14 @@ async def until(holds: Callable[[], object]) -> None:
 @asynccontextmanager
 async def desk(at_once: int, *, storm: bool = False) -> AsyncIterator[Desk]:
     found = Desk(InvestigationQueue(at_once, lambda: storm))
-    async with in_background(lambda: found.queue.run(found.work)):
+    async with run_background_jobs(lambda: found.queue.run(found.work)):
         yield found
 
 
 @pytest.fixture(autouse=True)
 def no_time_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(queue, "PRECEDENCE_SECONDS", 3600)
-    monkeypatch.setattr(queue, "LONGEST_STORM_PAUSE_SECONDS", 3600)
+    monkeypatch.setattr(queue, "MAX_STORM_PAUSE_SECONDS", 3600)
 
 
 async def test_the_most_severe_go_first_and_first_investigations_before_repeated_ones() -> None:

@@ -12,22 +12,22 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from dbos import DBOS
 
-from incident_commander.core.base import IncidentId, utc_now
+from incident_commander.core.base import IncidentId, get_utc_now
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Snapshot
 from incident_commander.incidents import follow_up, lifecycle, stages
 from incident_commander.incidents.collecting.snapshots import load_snapshot
-from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.last_check import read_last_check
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.summariser import Summariser
 from incident_commander.incidents.voting.ballots import VotersHere
-from incident_commander.oncall.incident_text import next_step
+from incident_commander.oncall.incident_text import describe_next_step
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.server.composition import Commander, environments
 from incident_commander.telemetry.sources import Sources
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view
+from incident_commander.web.views.pages.incident.page import build_incident_tab
 
 from ..core.store.databases import Home, sqlite_home
 from ..fixes.agents.cases import case_of
@@ -53,8 +53,10 @@ class Watched:
         patch.setattr(follow_up, "LOOK_EVERY_SECONDS", 0.01)
         if shop is not None:
             ports = SimpleNamespace(metrics=self.metrics, topology=AsyncMock(return_value=TOPOLOGY))
-            patch.setattr(environments, "sources_of", lambda *_: Sources(metrics=(ports,), topology=(ports,)))
-            patch.setattr(stages, "observe", self._observe)
+            patch.setattr(
+                environments, "create_telemetry_sources", lambda *_: Sources(metrics=(ports,), topology=(ports,))
+            )
+            patch.setattr(stages, "collect_telemetry", self._observe)
 
     async def _observe(self, environment, began_at, now, alerts):
         case = self.shop.case()
@@ -63,7 +65,7 @@ class Watched:
     @asynccontextmanager
     async def served(self, home: Home, **settings) -> AsyncIterator[None]:
         async with commander(home, **settings) as self.serving:
-            self.serving.database.now = lambda: utc_now() + self.ahead
+            self.serving.database.now = lambda: get_utc_now() + self.ahead
             yield
 
     async def open(self) -> IncidentRecord:
@@ -81,7 +83,7 @@ class Watched:
 
         async def checked() -> bool | None:
             async with self.serving.database.read() as unit:
-                return (await last_check(unit, self.id)).at >= now or None
+                return (await read_last_check(unit, self.id)).at >= now or None
 
         await first(self.serving, checked)
         record = await handed_over(self.serving, self.id)
@@ -91,7 +93,7 @@ class Watched:
 
 def page(watched: Watched, record: IncidentRecord, tab: str, checked_at: datetime | None = None):
     data = IncidentData(watched.id, record, (), Snapshot(), "over", checked_at)
-    return tab_view(data, tab, watched.serving.operations.rule)
+    return build_incident_tab(data, tab, watched.serving.operations.rule)
 
 
 async def test_an_unrelated_alert_and_a_test_alert_stay_apart_from_an_outage(
@@ -148,7 +150,7 @@ async def test_a_defect_without_a_cure_gets_no_vote_and_is_investigated_again_wh
     assert (record.incident.status, record.all_ballots) == ("escalated", ())
     for said in (record.status_reason, page(watched, record, "decision").quorum.reason):
         assert said.startswith("No available action can fix this cause")
-    assert record.diagnosis.cause.defect.fix in next_step(record)
+    assert record.diagnosis.cause.defect.fix in describe_next_step(record)
 
 
 async def test_a_drill_with_a_faulty_agent_needs_no_telemetry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -164,9 +166,9 @@ async def test_without_telemetry_a_reported_deploy_is_still_suspected(
     watched = Watched(monkeypatch, None)
     async with watched.served(sqlite_home(tmp_path)):
         await watched.open()
-        change = deploy(SEARCH, utc_now() - timedelta(minutes=2), "Search with a new index")
+        change = deploy(SEARCH, get_utc_now() - timedelta(minutes=2), "Search with a new index")
         await watched.serving.intake.record_changes(
-            [ReportedChange(source="pagerduty", key="1", change=change, received_at=utc_now())]
+            [ReportedChange(source="pagerduty", key="1", change=change, received_at=get_utc_now())]
         )
         assert await watched.half_an_hour_later()
         assert (await watched.record()).diagnosis.hypotheses[0].change == change.reference
@@ -188,7 +190,7 @@ async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_p
         assert len(record.of_kind("diagnosis.made")) == len(await DBOS.list_workflows_async()) == 1
         async with watched.serving.database.read() as unit:
             assert (await load_snapshot(unit, watched.id)).traces != plotted or shop is CALM
-            checked = await last_check(unit, watched.id)
+            checked = await read_last_check(unit, watched.id)
     assert page(watched, record, "now", checked.at).answers.checked.endswith(f"{checked.at:%b %H:%M} UTC")
     assert checked.at > datetime.now(UTC) + timedelta(minutes=60)
     assert summarise.call_count == 3  # after the diagnosis and after each check

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from incident_commander.alerts.declared import declared_alert
+from incident_commander.alerts.declared import build_declared_alert
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis
 from incident_commander.incidents.same_cause import SameCause
@@ -110,7 +110,7 @@ async def test_an_incident_that_a_limited_role_declared_is_never_merged(tmp_path
                 await unit.incidents.add(stored)
                 limited = is_limited and stored.id == declared
                 await unit.alerts.save(
-                    declared_alert("Slow", stored.id, "low", "", "cy", NOON, is_limited=limited), stored.id
+                    build_declared_alert("Slow", stored.id, "low", "", "cy", NOON, is_limited=limited), stored.id
                 )
             made = new_event("inc-1/diagnosis", diagnosis("orders").model_dump(mode="json"))
             await unit.ledger.append(made.model_copy(update={"kind": "diagnosis.made"}))

@@ -10,7 +10,7 @@ from incident_commander.core.practice import Baseline, Course, TrueCause
 from incident_commander.core.provenance import Provenance
 from incident_commander.demo.runs.scoring import compare_run
 from incident_commander.demo.simulator import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
-from incident_commander.demo.simulator.hindsight.courses import Escalation
+from incident_commander.demo.simulator.hindsight.courses import SimulatedEscalation
 from incident_commander.fixes.policy.policy_file import load_policy
 from tests.core.store.databases import NOON, incident
 from tests.demo.simulator.worlds import office
@@ -41,7 +41,7 @@ class Nothing:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
-        escalation: Escalation | None = None,
+        escalation: SimulatedEscalation | None = None,
     ) -> RunOutcome:
         """See Compute."""
         return RunOutcome(cost_usd=1, course=quiet("ours"), untouched=(), happened=())

@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from incident_commander.core.settings import Settings
-from incident_commander.server.composition import Commander, build, running
+from incident_commander.server.composition import Commander, build_commander, open_worker
 
 from ..postgres import PostgresServer, postgres_server
 
@@ -24,7 +24,7 @@ def server(external_programs: None) -> Iterator[PostgresServer]:
 @pytest.fixture
 async def serving(server: PostgresServer, tmp_path: Path) -> AsyncIterator[Commander]:
     settings = Settings(data_dir=tmp_path, database_url=server.database(), workflow_database_url="", notify_urls=[])
-    async with running(build(settings)) as commander:
+    async with open_worker(build_commander(settings)) as commander:
         yield commander
 
 

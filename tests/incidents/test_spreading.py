@@ -8,9 +8,9 @@ from types import SimpleNamespace
 from pydantic import SecretStr
 
 from incident_commander.core.settings import Settings
-from incident_commander.incidents.readings import SharedReading, examine
-from incident_commander.incidents.spreading.terms import Terms, objection
-from incident_commander.incidents.workflows.engine import connections_to
+from incident_commander.incidents.readings import SharedReading, obtain_agent_answer
+from incident_commander.incidents.spreading.terms import Terms, find_worker_objection
+from incident_commander.incidents.workflows.engine import create_workflow_pool
 from incident_commander.incidents.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import LastSeen
 
@@ -53,9 +53,9 @@ async def test_work_that_was_taken_back_from_a_follower_occupies_a_slot_of_the_l
 
 def test_a_follower_may_have_its_own_token_but_not_another_source_or_version():
     leader = terms(loki_url="http://a", loki_token=SecretStr("one"))
-    assert objection(terms(loki_url="http://a", loki_token=SecretStr("two")), (), leader) == ""
-    assert "IC_LOKI_URL" in objection(terms(loki_url="http://b"), (), leader)
-    assert "different version" in objection(leader.updated({"code": "other"}), (), leader)
+    assert find_worker_objection(terms(loki_url="http://a", loki_token=SecretStr("two")), (), leader) == ""
+    assert "IC_LOKI_URL" in find_worker_objection(terms(loki_url="http://b"), (), leader)
+    assert "different version" in find_worker_objection(leader.updated({"code": "other"}), (), leader)
 
 
 def test_a_partly_readable_source_is_accepted_only_if_the_leader_misses_the_same_part():
@@ -63,16 +63,18 @@ def test_a_partly_readable_source_is_accepted_only_if_the_leader_misses_the_same
         return LastSeen("log files").note("degraded", f"{file} is missing")
 
     leader = terms().with_sources([replace(missing("a.log"), detail="This was checked at another time.")])
-    assert objection(terms(), [missing("a.log")], leader) == ""
-    assert "b.log is missing" in objection(terms(), [missing("b.log")], leader)
+    assert find_worker_objection(terms(), [missing("a.log")], leader) == ""
+    assert "b.log is missing" in find_worker_objection(terms(), [missing("b.log")], leader)
 
 
 def test_a_follower_takes_no_work_while_a_source_is_down_or_is_not_connected():
     source = LastSeen("Prometheus")
     leader = terms().with_sources([source.note("ok", "it answers")])
-    assert objection(terms(), [source.state], leader) == ""
-    assert "cannot read Prometheus: it refused" in objection(terms(), [source.note("down", "it refused")], leader)
-    assert "only one of this worker and the leader: Prometheus" in objection(terms(), [], leader)
+    assert find_worker_objection(terms(), [source.state], leader) == ""
+    assert "cannot read Prometheus: it refused" in find_worker_objection(
+        terms(), [source.note("down", "it refused")], leader
+    )
+    assert "only one of this worker and the leader: Prometheus" in find_worker_objection(terms(), [], leader)
 
 
 async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
@@ -85,7 +87,11 @@ async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
         return SimpleNamespace(incident=incident, alerts=(), recalled=None, hints=hints, weights=(), earlier=None)
 
     asked, reading, analysts = [], SharedReading(None, None, None), SimpleNamespace(examine=run)
-    assert [await examine(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [1, 1, 2]
+    assert [await obtain_agent_answer(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [
+        1,
+        1,
+        2,
+    ]
 
 
 async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_puts_urgent_incidents_first():
@@ -101,7 +107,7 @@ async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_
 
 
 def test_a_connection_that_is_in_use_when_the_leader_stops_is_closed_afterwards(postgres):
-    connections = connections_to(postgres.database())
+    connections = create_workflow_pool(postgres.database())
     with connections.connect() as connection:
         driver = connection.connection.driver_connection
         connections.dispose()

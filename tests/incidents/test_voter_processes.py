@@ -14,16 +14,16 @@ import pytest
 
 from incident_commander.core.fixes.ballot import VOTERS, Tally, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.keys import FileKeys, Keyring
-from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
 from incident_commander.fixes.consensus.poll import Poll
-from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
-from incident_commander.incidents.voting.ballots import Question, VoteResult, VotersHere
-from incident_commander.incidents.voting.voter_processes import Command, VoterProcesses, voter_command
+from incident_commander.fixes.consensus.quarantine import decide_quarantines, load_rules
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.incidents.voting.ballots import VoteQuestion, VoteResult, VotersHere
+from incident_commander.incidents.voting.voter_processes import Command, VoterProcesses, create_voter_command_builder
 from incident_commander.incidents.workers import Workers
 
 from ..core.store.databases import sqlite_home
@@ -40,10 +40,10 @@ ABSENT = ("false",)
 
 
 @cache
-def question(lasts: timedelta = PATIENT, faults: tuple[tuple[Voter, VoterFault], ...] = ()) -> Question:
+def question(lasts: timedelta = PATIENT, faults: tuple[tuple[Voter, VoterFault], ...] = ()) -> VoteQuestion:
     """A case whose cause is clear, in a round that is open for so long."""
     case = OVERLOADED.case()
-    plans = propose(case, causes((SEARCH, "overload", 0.9)), load_catalogue()).plans
+    plans = propose_plans(case, causes((SEARCH, "overload", 0.9)), load_catalogue()).plans
     poll = Poll(
         incident_id=case.incident.id,
         round=1,
@@ -52,7 +52,7 @@ def question(lasts: timedelta = PATIENT, faults: tuple[tuple[Voter, VoterFault],
         deadline=case.now + lasts,
         expires_at=case.now + timedelta(minutes=10),
     )
-    return Question(case, plans, poll, faults=dict(faults))
+    return VoteQuestion(case, plans, poll, faults=dict(faults))
 
 
 @pytest.fixture
@@ -67,7 +67,7 @@ def keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def compromised(keys: Path, *how: str, others: Sequence[str] | None = None) -> Command:
     """The first voters are compromised, each in its way; the others are as they should be, or run something else."""
-    honest = voter_command("files", keys)
+    honest = create_voter_command_builder("files", keys)
     ways = dict(zip(VOTERS, how, strict=False))
 
     def command(voter: Voter) -> Sequence[str]:
@@ -79,12 +79,12 @@ def compromised(keys: Path, *how: str, others: Sequence[str] | None = None) -> C
     return command
 
 
-def counted(asked: Question, cast: VoteResult, known: Mapping[Voter, str]) -> Tally:
-    return tally(asked.poll, cast.submissions, rule(), known, asked.poll.opened_at)
+def counted(asked: VoteQuestion, cast: VoteResult, known: Mapping[Voter, str]) -> Tally:
+    return tally_ballots(asked.poll, cast.submissions, load_quorum_rule(), known, asked.poll.opened_at)
 
 
 async def test_voters_in_processes_of_their_own_decide_as_voters_in_one(keys: Path) -> None:
-    apart = VoterProcesses(voter_command("files", keys), keys)
+    apart = VoterProcesses(create_voter_command_builder("files", keys), keys)
     analysts = Workers(1)
     here = VotersHere(analysts, lambda: Keyring.load(FileKeys(keys), keys))
     try:
@@ -127,7 +127,7 @@ async def test_a_compromised_voter_does_not_keep_four_honest_ones_from_deciding(
     assert outcome.certificate is not None
     assert set(outcome.votes[outcome.certificate.plan_digest]) == set(VOTERS) - {BAD}
     assert {each.reason for each in outcome.rejected} == rejected
-    put = quarantines(outcome, load_rules(), question().poll.opened_at)
+    put = decide_quarantines(outcome, load_rules(), question().poll.opened_at)
     assert {each.voter for each in put} == ({BAD} if rejected else set())
 
 
@@ -136,7 +136,7 @@ async def test_two_compromised_voters_keep_the_others_from_deciding_and_decide_n
     outcome = counted(question(), await voters.cast(question()), voters.public_keys())
     assert outcome.certificate is None
     assert outcome.reason == "No plan got more than 3 of 5 votes, and 4 are required."
-    put = quarantines(outcome, load_rules(), question().poll.opened_at)
+    put = decide_quarantines(outcome, load_rules(), question().poll.opened_at)
     assert {each.voter for each in put} == {"detection", "diagnosis"}
 
 
@@ -169,14 +169,14 @@ async def test_a_voter_that_answers_garbage_is_silent_and_on_record(keys: Path, 
 
 async def test_a_voter_that_is_slow_is_late(keys: Path) -> None:
     asked = question(timedelta(seconds=8), ((BAD, "slow"),))
-    others = voter_command("files", keys)
+    others = create_voter_command_builder("files", keys)
     voters = VoterProcesses(lambda voter: others(voter) if voter == BAD else ABSENT, keys, grace_seconds=60)
     outcome = counted(asked, await voters.cast(asked), voters.public_keys())
     assert [(each.sender, each.reason) for each in outcome.rejected] == [(BAD, "late")]
 
 
 async def test_a_voter_that_failed_is_started_again_for_the_next_round(keys: Path) -> None:
-    honest, starts = voter_command("files", keys), 0
+    honest, starts = create_voter_command_builder("files", keys), 0
 
     def command(voter: Voter) -> Sequence[str]:
         nonlocal starts
@@ -220,14 +220,14 @@ print([name for name in opened if name.endswith(".pem")])
     )
     assert done.stdout == "[]\n", done.stderr
     assert {file.suffix for file in (tmp_path / "keys").iterdir()} == {".pem", ".pub"}
-    assert len(known_keys(tmp_path / "keys")) == 5
+    assert len(read_public_keys(tmp_path / "keys")) == 5
 
 
 def test_a_key_that_cannot_be_used_is_told_by_the_voter_whose_it_is(keys: Path) -> None:
     (keys / "prediction.pub").unlink()
     (keys / "prediction.pem").write_text("nothing of the kind")
     with pytest.raises(UnusableKey, match=r"could not make its key: .*prediction\.pem holds no private key"):
-        VoterProcesses(voter_command("files", keys), keys).public_keys()
+        VoterProcesses(create_voter_command_builder("files", keys), keys).public_keys()
 
 
 @pytest.mark.full

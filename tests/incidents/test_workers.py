@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.core.traits import traits_of
+from incident_commander.core.traits import get_environment_traits
 from incident_commander.incidents.workers import Workers
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -112,7 +112,7 @@ def until_it_exists(case) -> None:
 
 async def test_a_real_incident_does_not_wait_behind_practice_runs(tmp_path: Path) -> None:
     def case(run, flag):
-        return SimpleNamespace(incident=SimpleNamespace(traits=traits_of(run)), flag=flag)
+        return SimpleNamespace(incident=SimpleNamespace(traits=get_environment_traits(run)), flag=flag)
 
     workers = Workers(1)
     try:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, tzinfo
 from types import FunctionType, ModuleType, SimpleNamespace
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 
 _MODULES = ("incident_commander.telemetry", "incident_commander.alerts.intake")
 _WITHOUT_TIMEOUTS = {
@@ -45,7 +45,7 @@ def simulated_time(now: Callable[[], float]) -> Iterator[None]:
         id(time.time): now,
         id(time.monotonic): now,
         id(datetime): SimulatedDatetime,
-        id(utc_now): lambda: datetime.fromtimestamp(now(), UTC),
+        id(get_utc_now): lambda: datetime.fromtimestamp(now(), UTC),
     }
     with contextlib.ExitStack() as stack:
         for module in [module for name, module in sys.modules.items() if name.startswith(_MODULES)]:

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.diagnosis import alerting_since
+from incident_commander.fixes.agents.diagnosis import find_first_alert_times
 from incident_commander.incidents.summaries.content.clues import subject_of
-from incident_commander.incidents.summaries.content.summarising import summarise
+from incident_commander.incidents.summaries.content.summarising import summarise_telemetry
 
 from .description import Fault, System
 from .diagnosis_scores import standing_answers
@@ -56,7 +56,7 @@ def first_opened(seen: Sequence[tuple[Answer, Case]], since: float) -> tuple[Ans
 
 
 def clues_of(name: str, fault: Fault, system: System, answer: Answer, case: Case) -> FaultClues:
-    summary = summarise(case.observations, alerting_since(case), answer.diagnosis)
+    summary = summarise_telemetry(case.observations, find_first_alert_times(case), answer.diagnosis)
     subjects = tuple(subject_of(summary.item(each)) for each in summary.clues[:FIRST_CLUES])
     components = (components_of(each or "", system, answer.topology) for each in subjects)
     ranks = (rank for rank, each in enumerate(components, 1) if not each.isdisjoint(fault.components))

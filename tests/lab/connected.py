@@ -15,7 +15,7 @@ from unittest.mock import patch
 import httpx
 
 from incident_commander.core.settings import Settings
-from incident_commander.server.connections import sources_of
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -76,7 +76,7 @@ async def connected(
     async with staged(system, recording, at) as scene:
         file = scene.folder / _TOPOLOGY_FILE
         file.write_text(f"{stated}\n{file.read_text() if file.exists() else ''}")
-        sources = sources_of(scene.settings.model_copy(update={"topology_file": file}), NoTelemetry())
+        sources = create_telemetry_sources(scene.settings.model_copy(update={"topology_file": file}), NoTelemetry())
         try:
             yield sources, scene
         finally:
@@ -94,7 +94,9 @@ async def staged(system: System, recording: Recording, at: float) -> AsyncIterat
         folder = Path(name)
         scene = Scene(recording, RecordedPrometheus(recording), _settings(system, recording, folder), folder)
         scene.move_to(at)
-        await sources_of(scene.settings, NoTelemetry()).close()  # imports the modules whose clocks are replaced
+        await create_telemetry_sources(
+            scene.settings, NoTelemetry()
+        ).close()  # imports the modules whose clocks are replaced
         with (
             simulated_time(lambda: scene.seconds),
             recorded_fleet(system, recording, folder / _HOSTS_FILE, lambda: scene.seconds),

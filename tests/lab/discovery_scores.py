@@ -6,7 +6,7 @@ from itertools import product
 from statistics import fmean
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Topology
 
@@ -128,7 +128,7 @@ def compared(topology: Topology, system: System) -> Graph:
 def merged_at(record: IncidentRecord) -> float | None:
     """Return when an incident was merged into another, in Unix seconds, or None if it was not."""
     changes = record.of_kind("incident.status_changed")
-    merges = (each for each in changes if coded_reason(each.kind, each.payload).code == "merged")
+    merges = (each for each in changes if read_coded_reason(each.kind, each.payload).code == "merged")
     return next((each.occurred_at.timestamp() for each in merges), None)
 
 

@@ -14,8 +14,8 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.ports import Environments
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import Database, migrate
-from incident_commander.fixes.consensus.keys import Keyring, key_source
+from incident_commander.core.store import Database, upgrade_schema
+from incident_commander.fixes.consensus.keys import Keyring, create_key_source
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.voting.ballots import VotersHere
@@ -85,9 +85,9 @@ def logged_errors() -> Iterator[LoggedErrors]:
 async def foundation(settings: Settings, now: Callable[[], datetime], analysts: Workers) -> AsyncIterator[Foundation]:
     """Yield the foundation of a new installation, whose database is open and reads the clock `now`."""
     prepare_data_folder(settings)
-    await asyncio.to_thread(migrate, settings.resolved_database_url())
+    await asyncio.to_thread(upgrade_schema, settings.resolved_database_url())
     database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem", now)
-    keyring = cache(partial(Keyring.load, key_source("files", settings.keys_dir), settings.keys_dir))
+    keyring = cache(partial(Keyring.load, create_key_source("files", settings.keys_dir), settings.keys_dir))
     base = build_foundation(settings, awaited=False)
     await database.open()
     try:

@@ -9,8 +9,8 @@ import numpy as np
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Observations, Service
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.fixes.agents.diagnosis import alerting_since, diagnose, examine
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry, examine, find_first_alert_times
 
 from .description import System
 from .names import components_of
@@ -43,10 +43,10 @@ def violations(system: System, replayed: Replayed) -> list[str]:
 
 
 def _of_look(look: Look, truth: set[str], system: System, chance: random.Random) -> Iterator[str]:
-    seen, alerting = look.case.observations, alerting_since(look.case)
+    seen, alerting = look.case.observations, find_first_alert_times(look.case)
 
     def blamed(changed: Observations, alerts=alerting) -> str | None:
-        return _blamed(diagnose(changed, alerts, look.case.impact).diagnosis)
+        return _blamed(diagnose_from_telemetry(changed, alerts, look.case.impact).diagnosis)
 
     usual = blamed(seen)
     for what, less in _with_less(seen, chance):
@@ -60,7 +60,7 @@ def _of_look(look: Look, truth: set[str], system: System, chance: random.Random)
     if blamed(_with_noise(seen, chance)) != usual:
         yield "noise changes the cause"
     at = max(alerting.values(), default=seen.onset_hint)
-    victims = sorted(set(call_graph(seen).dependents(usual)) - set(alerting))
+    victims = sorted(set(build_call_graph(seen).dependents(usual)) - set(alerting))
     more = replace(seen, alerts=(*seen.alerts, *(AlertSignal("HighErrorRate", name, at) for name in victims)))
     if blamed(more, alerting | dict.fromkeys(victims, at)) != usual:
         yield "more alerts from victims change the cause"

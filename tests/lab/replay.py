@@ -24,8 +24,8 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.diagnosis import justifies
-from incident_commander.incidents.export.incident_case import incident_case
+from incident_commander.fixes.agents.diagnosis import justifies_plan
+from incident_commander.incidents.export.incident_case import collect_incident_case
 from incident_commander.incidents.follow_up import FollowUp
 from incident_commander.incidents.recheck import Recheck
 from incident_commander.incidents.stage_context import Next, StageContext, load_record
@@ -155,7 +155,9 @@ async def exported(system: System, recording: Recording, *, at_first_alert: bool
         if not firing:
             raise ReplayFailed(f"No alert of {recording.name} is firing at that moment, so there is nothing to export.")
         record = min(firing, key=lambda each: each.incident.opened_at.timestamp() < fault["on"])
-        return await incident_case(record, server.environments.connections.environment, datetime.fromtimestamp(at, UTC))
+        return await collect_incident_case(
+            record, server.environments.connections.environment, datetime.fromtimestamp(at, UTC)
+        )
 
 
 def firing_alerts(recording: Recording) -> list[Alert]:
@@ -270,7 +272,7 @@ class _Server:
         answer = Answer(self._scene.seconds, incident_id, await self._topology(), **cost)
         if (found := record.diagnosis) is not None:
             action = record.chosen.action if record.authorisation and record.chosen else None
-            justified = tuple(plan.action for plan in record.plans if justifies(found, plan))
+            justified = tuple(plan.action for plan in record.plans if justifies_plan(found, plan))
             stopped = justified if record.tally and not action else ()
             told = {"diagnosis": found, "explanation": cause_line(record), "action": action, "stopped": stopped}
             self._answers.append(replace(answer, **told))

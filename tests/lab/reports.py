@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 
-from incident_commander.bench.figures import table
+from incident_commander.bench.figures import format_text_table
 from incident_commander.core.telemetry import Topology
 
 from .description import System
@@ -48,7 +48,7 @@ def scores_text(scores: Sequence[Json], unscored: Sequence[str], details: bool) 
         rows.append(_score_row("all", "now", totals_of([result for each in scores for result in each["scenarios"]])))
     listed = ["\n".join(_scenario_lines(each)) for each in scores if details]
     waiting = [f"Not scored, for lack of recordings or a first-contact score: {', '.join(unscored)}."] * bool(unscored)
-    return "\n\n".join((*listed, *([table(_HEADINGS, rows), _LEGEND] if rows else []), *waiting))
+    return "\n\n".join((*listed, *([format_text_table(_HEADINGS, rows), _LEGEND] if rows else []), *waiting))
 
 
 def discovery_text(scores: Sequence[Json], details: bool) -> str:
@@ -58,7 +58,7 @@ def discovery_text(scores: Sequence[Json], details: bool) -> str:
         results = [result for each in scores for result in each["scenarios"]]
         rows.append(_discovery_row("all", discovery_totals(results)))
     listed = [_discovery_details(each) for each in scores if details]
-    return "\n\n".join((*listed, table(_DISCOVERY_HEADINGS, rows)))
+    return "\n\n".join((*listed, format_text_table(_DISCOVERY_HEADINGS, rows)))
 
 
 def clues_text(scores: Sequence[Json], details: bool) -> str:
@@ -77,7 +77,7 @@ def clues_text(scores: Sequence[Json], details: bool) -> str:
         for fault in each["faults"]
     ]
     headings = ("system", "inconclusive faults", "first clue is right", "one of three is right")
-    return "\n".join((*(lines if details else ()), table(headings, rows)))
+    return "\n".join((*(lines if details else ()), format_text_table(headings, rows)))
 
 
 def replay_text(system: System, replayed: Replayed) -> str:
@@ -131,7 +131,7 @@ def _discovery_details(score: Json) -> str:
     return "\n".join(
         (
             score["system"],
-            table(("scenario", "faults", "incidents", "services/programs", "true found", "false"), rows),
+            format_text_table(("scenario", "faults", "incidents", "services/programs", "true found", "false"), rows),
             "",
             f"Services that are no true component: {', '.join(totals['strangers']) or 'none'}",
             f"True dependencies found without assumptions: {_share(totals['observed'])}",

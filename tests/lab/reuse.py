@@ -16,20 +16,20 @@ from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.logs.templates import mining, varying
-from incident_commander.diagnosis.logs.templates.scanning import Scanner
+from incident_commander.diagnosis.logs.templates.scanning import LogTokeniser
 from incident_commander.diagnosis.observations.series.baseline import SplitSeries
-from incident_commander.diagnosis.root_cause.pipeline import Analysis
+from incident_commander.diagnosis.root_cause.pipeline import DiagnosisAnalysis
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.incidents import stages
 from incident_commander.telemetry.log_files import entries, line_levels, seeking
 from incident_commander.telemetry.log_files import service_logs as reading
 from incident_commander.telemetry.log_files.dates import TimeStyle
-from incident_commander.telemetry.log_files.lines import Line
+from incident_commander.telemetry.log_files.lines import ParsedLine
 from incident_commander.telemetry.log_parsing import records
 
 DAY_SECONDS = 86_400
 
-Parse = Callable[[str, float, TimeStyle], Line]
+Parse = Callable[[str, float, TimeStyle], ParsedLine]
 Observed = tuple[Observations, Impact | None]
 Observe = Callable[[Environment, datetime, datetime, Sequence[Alert]], Awaitable[Observed]]
 
@@ -37,18 +37,18 @@ Observe = Callable[[Environment, datetime, datetime, Sequence[Alert]], Awaitable
 @contextlib.contextmanager
 def reused_results() -> Iterator[None]:
     """Cache the functions in the whole process until the block ends. A nested block shares the outer results."""
-    level_in = cache(line_levels.level_in)
+    level_in = cache(line_levels.infer_text_level)
     replacements = (
-        (seeking, "parse", _once_a_day(seeking.parse)),
-        (entries, "level", cache(entries.level)),
+        (seeking, "parse", _once_a_day(seeking.parse_log_line)),
+        (entries, "level", cache(entries.find_line_level)),
         (line_levels, "level_in", level_in),
         (records, "level_in", level_in),
         (reading, "read_line", cache(reading.read_line)),
-        (mining, "Scanner", cache(_caching(mining.Scanner))),
-        (varying, "condensed", cache(varying.condensed)),
+        (mining, "Scanner", cache(_caching(mining.LogTokeniser))),
+        (varying, "condensed", cache(varying.condense_tokens)),
         (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
-        (stages, "observe", _once_at_each_moment(stages.observe)),
-        (diagnosis, "analyse", _once_for_each_reading(diagnosis.analyse)),
+        (stages, "observe", _once_at_each_moment(stages.collect_telemetry)),
+        (diagnosis, "analyse", _once_for_each_reading(diagnosis.analyse_incident)),
     )
     with contextlib.ExitStack() as stack:
         for owner, name, replacement in replacements:
@@ -73,9 +73,9 @@ def _once_at_each_moment(observe: Observe) -> Observe:
 
 def _once_a_day(parse: Parse) -> Parse:
     """Cache the parser of log lines. It needs the current time only to complete a date, such as one without a year."""
-    parsed: dict[tuple[str, float, TimeStyle], Line] = {}
+    parsed: dict[tuple[str, float, TimeStyle], ParsedLine] = {}
 
-    def cached(line: str, near: float, style: TimeStyle) -> Line:
+    def cached(line: str, near: float, style: TimeStyle) -> ParsedLine:
         key = line, near // DAY_SECONDS, style
         if key not in parsed:
             parsed[key] = parse(line, near, style)
@@ -84,8 +84,8 @@ def _once_a_day(parse: Parse) -> Parse:
     return cached
 
 
-def _caching(new_scanner: Callable[[frozenset[str]], Scanner]) -> Callable[[frozenset[str]], Scanner]:
-    def new_caching_scanner(constants: frozenset[str]) -> Scanner:
+def _caching(new_scanner: Callable[[frozenset[str]], LogTokeniser]) -> Callable[[frozenset[str]], LogTokeniser]:
+    def new_caching_scanner(constants: frozenset[str]) -> LogTokeniser:
         scanner = new_scanner(constants)
         scanner.tokens = cache(scanner.tokens)
         return scanner
@@ -93,11 +93,11 @@ def _caching(new_scanner: Callable[[frozenset[str]], Scanner]) -> Callable[[froz
     return new_caching_scanner
 
 
-def _once_for_each_reading(analyse: Callable[..., Analysis]) -> Callable[..., Analysis]:
+def _once_for_each_reading(analyse: Callable[..., DiagnosisAnalysis]) -> Callable[..., DiagnosisAnalysis]:
     """Cache the analysis by the identity of the observations, which cannot be hashed."""
-    calls: list[tuple[Observations, tuple[object, ...], Analysis]] = []
+    calls: list[tuple[Observations, tuple[object, ...], DiagnosisAnalysis]] = []
 
-    def cached(observations: Observations, *others: object) -> Analysis:
+    def cached(observations: Observations, *others: object) -> DiagnosisAnalysis:
         for earlier, earlier_others, analysis in calls:
             if earlier is observations and earlier_others == others:
                 return analysis

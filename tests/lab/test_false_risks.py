@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.core.diagnosis.risk import CapacityPort
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.risks import assess
+from incident_commander.diagnosis.risks import assess_capacity_risk
 from incident_commander.incidents.risks.assessing import needs_second_sighting
 
 from . import archive, systems
@@ -30,7 +30,7 @@ async def test_no_false_risk_is_reported_before_a_fault_begins(name):
                 assert (read.gaps, read.cursor) == ((), "")
                 services |= {each.series.service for each in read.found}
                 resources = max(resources, len(read.found))
-                risks = [risk for each in read.found if (risk := assess(each, scene.now()))]
+                risks = [risk for each in read.found if (risk := assess_capacity_risk(each, scene.now()))]
                 false |= {(scenario, r.id): r for r in risks if r.id in seen or not needs_second_sighting(r)}
                 seen = {each.id for each in risks}
     print(f"\n{name}: {len(false)} false, {len(services)} services, {resources} resources, {seconds / 3600:.1f} hours")

@@ -1,11 +1,11 @@
 """Asks a model endpoint through the AI services, as the application builds them."""
 
-from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.llm.ai_services import AiServices
-from incident_commander.llm.chat import ANSWER, Turn, TurnRequest
-from incident_commander.server.connections import ai_services_of
+from incident_commander.llm.chat import ANSWER, ChatTurn, TurnRequest
+from incident_commander.server.connections import create_ai_services
 
 from .model_server import ModelServer
 
@@ -17,12 +17,12 @@ TOOLS = [
 
 
 def services_of(server: ModelServer, database: Database, **settings: object) -> AiServices:
-    services = ai_services_of(Settings(**server.settings | settings), database)
+    services = create_ai_services(Settings(**server.settings | settings), database)
     assert services is not None
     return services
 
 
-async def turn(services: AiServices, **changes: object) -> Answered[Turn]:
+async def turn(services: AiServices, **changes: object) -> MeteredAnswer[ChatTurn]:
     request = {"system": "Judge.", "messages": [{"role": "user", "content": [{"text": "Why?"}]}], "tools": TOOLS}
     request |= {"max_tokens": 500, "seconds": 60}
     return await services.investigator.chat.turn(ASKED, TurnRequest("investigate", **request | changes))

@@ -4,10 +4,10 @@ from datetime import timedelta
 
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.llm.investigation.briefing.overview import Overview, overview_of
+from incident_commander.llm.investigation.briefing.overview import Overview, build_incident_overview
 from incident_commander.llm.investigation.citations import Section
 from incident_commander.llm.investigation.investigator import Investigator
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 
 from ..fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, errors
 from .scripted import ScriptedChat
@@ -23,8 +23,8 @@ SEEN = (
     .observations
 )
 ALERTING = {GATEWAY: BROKE}
-OVERVIEW = overview_of(SEEN, ALERTING)
-TELEMETRY_TOOLS = telemetry_tools(SEEN, OVERVIEW.onset)
+OVERVIEW = build_incident_overview(SEEN, ALERTING)
+TELEMETRY_TOOLS = build_telemetry_tools(SEEN, OVERVIEW.onset)
 
 
 def overview_with(component: str, *sections: Section) -> Overview:

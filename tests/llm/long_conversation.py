@@ -3,8 +3,8 @@
 import json
 from dataclasses import dataclass, field
 
-from incident_commander.llm.chat import ANSWER, Turn, TurnRequest, digest
-from incident_commander.llm.investigation.strands_loop import run
+from incident_commander.llm.chat import ANSWER, ChatTurn, TurnRequest, compute_cache_key
+from incident_commander.llm.investigation.strands_loop import run_conversation
 from incident_commander.llm.investigation.turns import ToolResult
 
 from .endpoints import ASKED, TOOLS
@@ -30,14 +30,14 @@ class LongConversation:
     is_over: bool = False
 
     async def run(self):
-        await run(self, "word" * 10_000)
+        await run_conversation(self, "word" * 10_000)
         return self.used
 
     async def turn(self, messages):
         self.turns -= 1
         if self.turns < 0:
             self.is_over = True
-            return Turn()
+            return ChatTurn()
         must_use = ANSWER if self.turns < self.forced else ""
         answered = await self.chat.turn(
             ASKED, TurnRequest("investigate", "Judge.", messages, TOOLS, 4000, 300, must_use)
@@ -70,4 +70,4 @@ class PromptCache:
 
 
 def signature(*prefix):
-    return digest(json.dumps(prefix, sort_keys=True, default=str))
+    return compute_cache_key(json.dumps(prefix, sort_keys=True, default=str))

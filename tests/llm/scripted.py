@@ -4,11 +4,11 @@ import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.llm.requests import Answered, Asked
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.provenance import Provenance
-from incident_commander.llm.chat import ANSWER, ToolUse, Turn, TurnRequest
+from incident_commander.llm.chat import ANSWER, ChatTurn, ToolUse, TurnRequest
 
 
 @dataclass(frozen=True)
@@ -110,7 +110,7 @@ class ScriptedChat:
     async def context_tokens(self) -> int:
         return self.context
 
-    async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:
+    async def turn(self, asked: Asked, request: TurnRequest) -> MeteredAnswer[ChatTurn]:
         blocks = [block for message in request.messages for block in message["content"]]
         results = [part for block in blocks for part in block.get("toolResult", {"content": [block]})["content"]]
         text = "\n".join(part["text"] for part in results if "text" in part)
@@ -124,11 +124,11 @@ class ScriptedChat:
             service="Strands",
             provenance=Provenance(kind="live", source="loopback"),
             model="scripted",
-            at=utc_now(),
+            at=get_utc_now(),
             latency_ms=1,
             input_tokens=len(f"{request.system}{request.messages}{request.tools}") // 3,
             output_tokens=len(str(said)) // 3,
         )
-        return Answered(
-            Turn(texts=(said,)) if isinstance(said, str) else Turn(uses=(said,)), usage.provenance, (usage,)
+        return MeteredAnswer(
+            ChatTurn(texts=(said,)) if isinstance(said, str) else ChatTurn(uses=(said,)), usage.provenance, (usage,)
         )

@@ -4,24 +4,29 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
 from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS, LookupFailed, MetricsFound
-from incident_commander.core.aws.lookups.results import AwsLookup, CloudWatchMetric, Findings, nearest_to
+from incident_commander.core.aws.lookups.results import (
+    AwsLookup,
+    CloudWatchMetric,
+    LookupFindings,
+    select_nearest_lookups,
+)
 from incident_commander.core.aws.lookups.results import LookupRequest as Request
 from incident_commander.core.telemetry import AlertSignal
 from incident_commander.core.traits import PRACTICE
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.export.case_secrets import without_any_secret
-from incident_commander.incidents.model.aws_lookups import keep_lookup, load_lookups
-from incident_commander.incidents.model.tools import recorded_tools, tools_for
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
+from incident_commander.incidents.model.aws_lookups import load_lookups, store_aws_lookup
+from incident_commander.incidents.model.tools import build_incident_tools, build_recorded_case_tools
 from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.endpoints.check import MIN_TOKENS_FOR_AWS_TOOLS
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.sizing import Sizing
-from incident_commander.llm.prompts import instructions
+from incident_commander.llm.prompts import load_system_prompt
 from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
-from incident_commander.platforms.aws.tools.tools import aws_tools
+from incident_commander.platforms.aws.tools.tools import create_aws_tools
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.sources import Sources
-from incident_commander.web.views.model.progress import recent_steps
+from incident_commander.web.views.model.progress import describe_recent_steps
 
 from ..fixes.agents.shop import BROKE, GATEWAY, Shop
 from .incident import ALERTING, SEEN, investigated
@@ -38,7 +43,9 @@ CASE = Shop().case()
 class Port:
     id: str = OWN
     region: str = "eu-west-1"
-    findings: Findings | None = field(default_factory=lambda: Findings(records=(STOPPED, "InstanceId=i-9, running")))
+    findings: LookupFindings | None = field(
+        default_factory=lambda: LookupFindings(records=(STOPPED, "InstanceId=i-9, running"))
+    )
 
     @property
     def lookups(self):
@@ -66,7 +73,7 @@ class Port:
 
 def live(*ports, log=None, accounts=(OWN,)):
     lookups = LiveLookups(ports or [Port()], accounts, (OWN, "eu-west-1"), log or LookupLog())
-    return aws_tools(lookups, SEEN.window, BROKE)
+    return create_aws_tools(lookups, SEEN.window, BROKE)
 
 
 async def text_of(tools, name="call_aws", **arguments):
@@ -81,7 +88,7 @@ async def blaming(port, component, quote):
 
 def test_the_tools_are_offered_only_for_a_live_account_and_to_people_who_may_read_all_services():
     def offered(environment, **options):
-        return AWS_TOOLS & {tool.name for tool in tools_for(CASE, environment, BROKE, **options)}
+        return AWS_TOOLS & {tool.name for tool in build_incident_tools(CASE, environment, BROKE, **options)}
 
     without_aws = Sources().live(DenyAll())
     with_aws = replace(without_aws, accounts=(Port(),))
@@ -89,7 +96,7 @@ def test_the_tools_are_offered_only_for_a_live_account_and_to_people_who_may_rea
     assert not offered(without_aws)
     assert not offered(with_aws, within=[GATEWAY])
     assert not offered(replace(with_aws, traits=PRACTICE))
-    assert not AWS_TOOLS & {tool.name for tool in recorded_tools(CASE, BROKE)}
+    assert not AWS_TOOLS & {tool.name for tool in build_recorded_case_tools(CASE, BROKE)}
 
 
 async def test_a_resource_that_only_a_lookup_saw_can_be_the_cause_and_the_step_is_in_plain_words():
@@ -97,14 +104,14 @@ async def test_a_resource_that_only_a_lookup_saw_can_be_the_cause_and_the_step_i
     assert [(cause.service, cause.is_monitored) for cause in done.suggestions] == [("i-0a1b2c3d", False)]
     assert STOPPED in chat.sent[1].lines("lookup of EC2 instances")
     assert "cloudtrail:LookupEvents" in chat.sent[0].text.rpartition("</data>")[2]
-    assert recent_steps(done, 5)[1] == "Looked up EC2 instances in AWS"
+    assert describe_recent_steps(done, 5)[1] == "Looked up EC2 instances in AWS"
 
 
 async def test_a_gap_is_no_evidence_and_a_name_that_an_error_repeats_is_no_component():
     done, chat = await blaming(Port(findings=None), GATEWAY, "AWS denied ec2:DescribeInstances")
     assert not done.suggestions
     assert "could not be read, so it is unknown" in chat.sent[1].text
-    missing = Findings(missing="The instance ID i-0a1b2c3d does not exist")
+    missing = LookupFindings(missing="The instance ID i-0a1b2c3d does not exist")
     done, _ = await blaming(Port(findings=missing), "i-0a1b2c3d", missing.missing)
     assert not done.suggestions
     done, _ = await blaming(Port(findings=missing), GATEWAY, missing.missing)
@@ -147,15 +154,15 @@ async def test_the_metric_that_changed_most_comes_first():
 
 
 async def test_an_exported_case_answers_the_same_calls_and_no_others(database, tmp_path):
-    tools = live(log=LookupLog(lambda lookup: keep_lookup(database, "inc-1", lookup)))
+    tools = live(log=LookupLog(lambda lookup: store_aws_lookup(database, "inc-1", lookup)))
     calls = (("call_aws", INSTANCES), ("read_cloudwatch", {"dimensions": {"DomainName": "search"}, "minutes": 90}))
     results = [await text_of(tools, name, **arguments) for name, arguments in calls]
     async with database.read() as unit:
         seen = replace(CASE.observations, aws_lookups=await load_lookups(unit, "inc-1"))
     alert = CaseAlert(service=GATEWAY, metric="", threshold=None, fired_at=BROKE, severity="", summary="down")
-    write_case(tmp_path / "case", without_any_secret(CaseFolder(alert, seen)))
+    write_case(tmp_path / "case", hide_case_secrets(CaseFolder(alert, seen)))
 
-    recorded = recorded_tools(replace(CASE, observations=read_case(tmp_path / "case").observations), BROKE)
+    recorded = build_recorded_case_tools(replace(CASE, observations=read_case(tmp_path / "case").observations), BROKE)
     assert [await text_of(recorded, name, **arguments) for name, arguments in calls] == results
     unknown = await text_of(recorded, call="ec2:DescribeVolumes")
     assert "was not recorded" in unknown
@@ -165,15 +172,17 @@ async def test_an_exported_case_answers_the_same_calls_and_no_others(database, t
 def test_an_export_has_the_result_from_its_own_time():
     def lookup(minutes):
         request, at = Request(call="ec2:DescribeInstances"), BROKE + timedelta(minutes=minutes)
-        return AwsLookup(request=request, account=OWN, region="eu-west-1", at=at, findings=Findings())
+        return AwsLookup(request=request, account=OWN, region="eu-west-1", at=at, findings=LookupFindings())
 
-    assert nearest_to(BROKE, [lookup(2), lookup(50)]) == (lookup(2),)
-    assert nearest_to(BROKE + timedelta(hours=1), [lookup(2), lookup(50)]) == (lookup(50),)
+    assert select_nearest_lookups(BROKE, [lookup(2), lookup(50)]) == (lookup(2),)
+    assert select_nearest_lookups(BROKE + timedelta(hours=1), [lookup(2), lookup(50)]) == (lookup(50),)
 
 
 def test_the_overview_says_which_resource_an_alarm_watches():
     labels = (("DomainName", "search"), ("metric", "ClusterIndexWritesBlocked"), ("metric_namespace", "AWS/ES"))
-    overview = overview_of(replace(SEEN, alerts=(AlertSignal("blocked", GATEWAY, BROKE, labels=labels),)), ALERTING)
+    overview = build_incident_overview(
+        replace(SEEN, alerts=(AlertSignal("blocked", GATEWAY, BROKE, labels=labels),)), ALERTING
+    )
     (alerts,) = (section for section in overview.sections if section.name == "alerts")
     assert (
         "  It watches the CloudWatch metric AWS/ES ClusterIndexWritesBlocked, with DomainName=search." in alerts.lines
@@ -189,6 +198,6 @@ async def test_a_refused_call_says_so_and_a_request_for_the_list_does_not():
 
 def test_the_context_that_doctor_asks_for_has_room_for_the_tools():
     answer_tool = {"description": "x" * 2_500}  # a little more than the form of a conclusion
-    sizing = Sizing(MIN_TOKENS_FOR_AWS_TOOLS, instructions("investigate"), answer_tool)
-    tools = tools_for(CASE, replace(Sources().live(DenyAll()), accounts=(Port(),)), BROKE)
+    sizing = Sizing(MIN_TOKENS_FOR_AWS_TOOLS, load_system_prompt("investigate"), answer_tool)
+    tools = build_incident_tools(CASE, replace(Sources().live(DenyAll()), accounts=(Port(),)), BROKE)
     assert {tool.name for tool in tools if sizing.add_tool(tool.specification)} >= AWS_TOOLS

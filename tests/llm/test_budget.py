@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.llm.usage import Cost
-from incident_commander.llm.costs.budget import Budget, Limits, OverBudget
+from incident_commander.llm.costs.budget import Budget, BudgetLimits, OverBudget
 
 A, B = IncidentId("inc-a"), IncidentId("inc-b")
 NOON = datetime(2026, 11, 29, 12, tzinfo=UTC)
@@ -35,7 +35,9 @@ def cents(count: int) -> Cost:
 
 
 def budget(spent: Spent, incident: int | None = None, day: int | None = None) -> Budget:
-    limits = Limits(incident_usd=cents(incident).usd if incident else None, day_usd=cents(day).usd if day else None)
+    limits = BudgetLimits(
+        incident_usd=cents(incident).usd if incident else None, day_usd=cents(day).usd if day else None
+    )
     return Budget(limits, spent, lambda: NOON)
 
 

@@ -5,14 +5,14 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.llm.chat import ANSWER, ToolUse, Turn
+from incident_commander.llm.chat import ANSWER, ChatTurn, ToolUse
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.endpoints import endpoint
 from incident_commander.llm.endpoints.check import check_endpoint
 from incident_commander.llm.endpoints.context_size import ContextSize
-from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.endpoints.endpoint import build_model_endpoint
 from incident_commander.llm.endpoints.provider import EndpointProvider
 from incident_commander.llm.endpoints.retries import MAX_RETRIES
 
@@ -87,7 +87,7 @@ async def test_an_investigation_calls_tools_and_sends_no_personal_data(database,
     ],
 )
 def test_a_url_works_as_people_paste_it(api, given, url):
-    assert endpoint_of(Settings(ai=api, ai_base_url=given, ai_model="m", ai_api_key=KEY)).url == url
+    assert build_model_endpoint(Settings(ai=api, ai_base_url=given, ai_model="m", ai_api_key=KEY)).url == url
 
 
 @pytest.mark.parametrize(
@@ -106,14 +106,14 @@ def test_a_url_works_as_people_paste_it(api, given, url):
 )
 def test_a_wrong_setting_is_refused_with_its_remedy(changes, message):
     with pytest.raises(BadSettings, match=message) as raised:
-        endpoint_of(Settings(**{"ai": "openai", "ai_base_url": "http://gpu", "ai_model": "m"} | changes))
+        build_model_endpoint(Settings(**{"ai": "openai", "ai_base_url": "http://gpu", "ai_model": "m"} | changes))
     assert KEY not in str(raised.value)
 
 
 def test_a_missing_package_is_refused_with_the_extra_to_install(monkeypatch):
     monkeypatch.setattr(endpoint, "find_spec", lambda name: None)
     with pytest.raises(BadSettings, match="with the extra `ai`"):
-        endpoint_of(Settings(ai="openai", ai_base_url="http://gpu", ai_model="m"))
+        build_model_endpoint(Settings(ai="openai", ai_base_url="http://gpu", ai_model="m"))
 
 
 async def test_an_azure_deployment_gets_its_version_its_header_and_added_parameters(database):
@@ -205,13 +205,13 @@ async def test_json_outlasts_a_conversation_only_if_tools_are_ignored_in_the_nex
 async def test_untidy_answers_are_read_or_rejected(database, said, read):
     with model_server(lambda sent: said) as server:
         answered = await turn(services_of(server, database, ai_tool_calling="native"))
-    assert answered.value == Turn(uses=(read,) if read else ())
+    assert answered.value == ChatTurn(uses=(read,) if read else ())
 
 
 async def test_an_endless_answer_is_cut_off(database):
     with model_server(lambda sent: "x" * 21_000) as server:
         answered = await turn(services_of(server, database, ai_tool_calling="native"))
-    assert answered.value == Turn(is_cut=True)
+    assert answered.value == ChatTurn(is_cut=True)
 
 
 async def test_chunks_without_a_delta_and_calls_with_one_index_are_read(database):
@@ -246,7 +246,7 @@ async def test_a_failure_has_a_remedy_is_repeated_only_if_brief_and_pauses_the_m
         first, second = await turn(services), await turn(services)
         assert len(server.requests) == (1 + MAX_RETRIES if error.status in (429, 503) else 1)
         row = await check_endpoint(services.endpoint)
-    assert (first.value, second.value, row.result) == (Turn(), Turn(), "down")
+    assert (first.value, second.value, row.result) == (ChatTurn(), ChatTurn(), "down")
     assert all(remedy in each for each in (first.fell_back, second.fell_back, row.detail))
     assert KEY not in f"{first}{second}{row}"
     assert row.detail.isprintable()
@@ -277,7 +277,9 @@ async def test_a_server_that_hangs_breaks_off_or_is_gone_gives_no_answer(databas
 )
 async def test_the_context_size_is_the_setting_or_that_of_the_server(pages, tokens):
     with model_server(hanging, pages=pages) as server:
-        asked, given = (endpoint_of(Settings(**server.settings, ai_context_tokens=each)) for each in (None, 5_000))
+        asked, given = (
+            build_model_endpoint(Settings(**server.settings, ai_context_tokens=each)) for each in (None, 5_000)
+        )
         assert [(await ContextSize(each).get()).tokens for each in (asked, given)] == [tokens, 5_000]
 
 
@@ -326,7 +328,7 @@ async def test_a_model_with_a_price_stops_at_the_budget_in_dollars(database, cou
     ],
 )
 def test_a_list_price_applies_only_at_the_vendors_address(url, model, price):
-    assert load_prices().of_tokens(model, 1_000, 100, utc_now(), url).price == price
+    assert load_prices().of_tokens(model, 1_000, 100, get_utc_now(), url).price == price
 
 
 @pytest.mark.parametrize(
@@ -343,14 +345,14 @@ async def test_the_check_is_ok_only_if_the_model_can_be_used(said, tokens, resul
     with model_server(
         lambda sent: said, pages={"/props": {"default_generation_settings": {"n_ctx": tokens}}}
     ) as server:
-        row = await check_endpoint(EndpointProvider(endpoint_of(Settings(**server.settings)), load_prices()))
+        row = await check_endpoint(EndpointProvider(build_model_endpoint(Settings(**server.settings)), load_prices()))
     assert row.result == result
     assert words in row.detail
 
 
 async def test_an_endpoint_whose_test_fails_no_longer_counts_as_answering():
     with model_server(lambda sent: ToolUse(name="answer", input={"ready": True})) as server:
-        provider = EndpointProvider(endpoint_of(Settings(**server.settings)), load_prices())
+        provider = EndpointProvider(build_model_endpoint(Settings(**server.settings)), load_prices())
         await check_endpoint(provider)
         assert provider.has_answered
     assert (await check_endpoint(provider)).state == "down"

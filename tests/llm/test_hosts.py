@@ -8,11 +8,11 @@ from incident_commander.core.hosts import HostState
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.from_model import possible_fixes
-from incident_commander.incidents.model.tools import case_overview
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.fixes.from_model import list_possible_fixes
+from incident_commander.incidents.model.tools import build_case_overview
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.investigator import Investigator
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 from incident_commander.llm.investigation.tools import ToolError
 from tests.diagnosis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
 from tests.fixes.agents.cases import case_of
@@ -34,16 +34,20 @@ FULL_DISK = {
 
 
 def lines_of(seen, name):
-    return next(each for each in overview_of(seen, {"proxy": ALERT}).sections if each.name.startswith(name)).lines
+    return next(
+        each for each in build_incident_overview(seen, {"proxy": ALERT}).sections if each.name.startswith(name)
+    ).lines
 
 
 async def investigate(seen, script):
-    chat, overview = ScriptedChat(script), overview_of(seen, {"proxy": ALERT})
-    return await Investigator(chat).investigate(ASKED, overview, telemetry_tools(seen, overview.onset)), chat.sent[0]
+    chat, overview = ScriptedChat(script), build_incident_overview(seen, {"proxy": ALERT})
+    return await Investigator(chat).investigate(
+        ASKED, overview, build_telemetry_tools(seen, overview.onset)
+    ), chat.sent[0]
 
 
 async def read_host(seen, within=None, **arguments):
-    (tool,) = telemetry_tools(seen, ALERT, within)
+    (tool,) = build_telemetry_tools(seen, ALERT, within)
     return (await tool.run(arguments)).lines
 
 
@@ -133,9 +137,11 @@ async def test_a_model_can_choose_a_fix_with_the_facts_of_a_host(changes, kind, 
     case = case_of(fixes.observed(fixes.host(changes=changes)))
 
     async def list_fixes(faults):
-        return possible_fixes(case, faults, load_catalogue(), has_executor=True)
+        return list_possible_fixes(case, faults, load_catalogue(), has_executor=True)
 
     script = choosing(lambda sent: answer("cause", sent.lines(EVENTS)[0], kind=kind), action)
-    done = await Investigator(ScriptedChat(script)).investigate(ASKED, case_overview(case), (), list_fixes=list_fixes)
+    done = await Investigator(ScriptedChat(script)).investigate(
+        ASKED, build_case_overview(case), (), list_fixes=list_fixes
+    )
     assert (done.fix.plan.action.host_names, done.fix.withheld) == (("app-1",), "")
     assert done.fix.evidence

@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from incident_commander.llm.model_catalogue import ModelCatalogue, Standing, _Listed
-from incident_commander.llm.permissions import profile_and_model
+from incident_commander.llm.permissions import split_profile_and_model
 
 NOW = datetime(2026, 11, 29, tzinfo=UTC)
 NOVA, PROFILE = "amazon.nova-micro-v1:0", "eu.amazon.nova-micro-v1:0"
@@ -60,4 +60,4 @@ def test_an_arn_is_looked_up_by_its_end_and_a_profile_of_ones_own_is_not() -> No
     ],
 )
 def test_a_profile_is_told_from_a_model(id: str, known: tuple[str, str]) -> None:
-    assert profile_and_model(id) == known
+    assert split_profile_and_model(id) == known

@@ -3,9 +3,9 @@
 import pytest
 from botocore.exceptions import ClientError
 
-from incident_commander.core.aws.sdk.errors import translate
-from incident_commander.llm.endpoints.endpoint import Endpoint
-from incident_commander.llm.endpoints.failures import Refused, explained
+from incident_commander.core.aws.sdk.errors import convert_to_aws_error
+from incident_commander.llm.endpoints.endpoint import ModelEndpoint
+from incident_commander.llm.endpoints.failures import EndpointRefused, explain_endpoint_refusal
 
 
 @pytest.mark.parametrize(
@@ -33,8 +33,8 @@ from incident_commander.llm.endpoints.failures import Refused, explained
     ],
 )
 def test_an_endpoints_refusal(status, message, remedy):
-    endpoint = Endpoint("openai", "http://gpu/v1", "qwen3", key="own-key-123456", is_saved=True)
-    assert remedy in str(explained(Refused(status, message), endpoint)).partition(" It said")[0]
+    endpoint = ModelEndpoint("openai", "http://gpu/v1", "qwen3", key="own-key-123456", is_saved=True)
+    assert remedy in str(explain_endpoint_refusal(EndpointRefused(status, message), endpoint)).partition(" It said")[0]
 
 
 @pytest.mark.parametrize(
@@ -52,9 +52,11 @@ def test_an_endpoints_refusal(status, message, remedy):
 )  # fmt: skip
 def test_a_refusal_by_bedrock(code, message, remedy):
     error = ClientError({"Error": {"Code": code, "Message": message}}, "Converse")
-    assert remedy in str(translate(error, "bedrock-runtime", "Converse"))
+    assert remedy in str(convert_to_aws_error(error, "bedrock-runtime", "Converse"))
 
 
 def test_a_quoted_refusal_ends_with_one_full_stop():
-    failure = explained(Refused(402, "Please purchase credits."), Endpoint("openai", "http://gpu/v1", "qwen3"))
+    failure = explain_endpoint_refusal(
+        EndpointRefused(402, "Please purchase credits."), ModelEndpoint("openai", "http://gpu/v1", "qwen3")
+    )
     assert str(failure).endswith('It said: "Please purchase credits".')

@@ -9,20 +9,22 @@ import pytest
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.provenance import Provenance
 from incident_commander.llm.models import MODELS_FILE, ModelsError, load_models
-from incident_commander.llm.router import Choice, Latencies, ordered
+from incident_commander.llm.router import Latencies, ModelChoice, rank_model_choices
 
-FIT = Choice("fit", Decimal("0.010"), None)
-CHEAP = Choice("cheap", Decimal("0.001"), None)
-NAMELESS = Choice("unpriced", None, None)
+FIT = ModelChoice("fit", Decimal("0.010"), None)
+CHEAP = ModelChoice("cheap", Decimal("0.001"), None)
+NAMELESS = ModelChoice("unpriced", None, None)
 
 
-def order(*choices: Choice, prefer: str = "fitness", left: str | None = None) -> list[str]:
-    chosen = ordered(choices, "price" if prefer == "price" else "fitness", 500, None if left is None else Decimal(left))
+def order(*choices: ModelChoice, prefer: str = "fitness", left: str | None = None) -> list[str]:
+    chosen = rank_model_choices(
+        choices, "price" if prefer == "price" else "fitness", 500, None if left is None else Decimal(left)
+    )
     return [each.model for each in chosen]
 
 
-def timed(choice: Choice, typical_ms: float) -> Choice:
-    return Choice(choice.model, choice.most_usd, typical_ms)
+def timed(choice: ModelChoice, typical_ms: float) -> ModelChoice:
+    return ModelChoice(choice.model, choice.most_usd, typical_ms)
 
 
 def test_the_most_fit_comes_first_or_the_cheapest_and_the_unpriced_after_it() -> None:

@@ -10,7 +10,13 @@ import pytest
 from incident_commander.core.llm.usage import AiService
 from incident_commander.core.settings import Settings
 from incident_commander.llm.retrieval.embedding import TITAN
-from incident_commander.llm.services import SERVICES_FILE, Service, ServicesError, configured, load_services
+from incident_commander.llm.services import (
+    SERVICES_FILE,
+    AiServiceSpec,
+    ServicesError,
+    list_ai_service_states,
+    load_services,
+)
 
 EVERYTHING: dict[str, object] = {
     "ai": "aws",
@@ -23,12 +29,12 @@ EVERYTHING: dict[str, object] = {
 }
 
 
-def named(name: AiService) -> Service:
+def named(name: AiService) -> AiServiceSpec:
     return next(service for service in load_services() if service.name == name)
 
 
 def on(settings: dict[str, object]) -> list[str]:
-    return [state.name for state in configured(settings) if state.on]
+    return [state.name for state in list_ai_service_states(settings) if state.on]
 
 
 def test_there_are_exactly_the_eight_services_of_the_design() -> None:
@@ -37,7 +43,7 @@ def test_there_are_exactly_the_eight_services_of_the_design() -> None:
 
 
 def test_without_settings_every_service_is_off_and_lists_what_it_needs() -> None:
-    states = configured(Settings(_env_file=None).model_dump())
+    states = list_ai_service_states(Settings(_env_file=None).model_dump())
     assert states
     assert not any(state.on for state in states)
     assert all("IC_AI" in state.missing for state in states)
@@ -53,7 +59,7 @@ def test_with_everything_set_all_eight_are_on() -> None:
 
 
 def test_a_service_that_needs_one_setting_lists_only_that_setting() -> None:
-    (state,) = (state for state in configured({"ai": "aws"}) if state.name == "Q Business")
+    (state,) = (state for state in list_ai_service_states({"ai": "aws"}) if state.name == "Q Business")
     assert state.missing == ("IC_Q_BUSINESS_APP_ID",)
 
 
@@ -73,7 +79,7 @@ def test_an_agent_without_an_alias_does_not_enable_memory() -> None:
     ],
 )
 def test_a_partly_configured_service_lists_its_missing_settings(begun: dict[str, str], missing: str) -> None:
-    (memory,) = (state for state in configured({"ai": "aws", **begun}) if state.name == "Agent memory")
+    (memory,) = (state for state in list_ai_service_states({"ai": "aws", **begun}) if state.name == "Agent memory")
     assert memory.missing == (missing,)
 
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from incident_commander.llm.retrieval.vectors import LOCAL_DIMENSIONS, hashed
+from incident_commander.llm.retrieval.vectors import LOCAL_DIMENSIONS, compute_hashed_vectors
 
 TEXTS = (
     "connection pool of orders-db exhausted, checkout times out",
@@ -12,7 +12,7 @@ TEXTS = (
 
 
 def test_texts_that_share_words_are_nearer_than_those_that_do_not() -> None:
-    vectors = hashed(TEXTS)
+    vectors = compute_hashed_vectors(TEXTS)
     near = vectors.rows @ vectors.rows.T
     assert vectors.rows.shape == (3, LOCAL_DIMENSIONS)
     assert np.allclose(np.diag(near), 1)
@@ -21,8 +21,8 @@ def test_texts_that_share_words_are_nearer_than_those_that_do_not() -> None:
 
 
 def test_the_same_text_has_the_same_vector_in_every_process() -> None:
-    assert np.flatnonzero(hashed(["expired"]).rows[0]).tolist() == [165, 506]
+    assert np.flatnonzero(compute_hashed_vectors(["expired"]).rows[0]).tolist() == [165, 506]
 
 
 def test_a_text_without_words_is_near_nothing() -> None:
-    assert not hashed(["", "12 !?"]).rows.any()
+    assert not compute_hashed_vectors(["", "12 !?"]).rows.any()

@@ -9,14 +9,14 @@ from email.utils import format_datetime
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
 from incident_commander.llm.ai_services import AiSettings
-from incident_commander.llm.chat import ANSWER, ToolUse, Turn, TurnRequest
+from incident_commander.llm.chat import ANSWER, ChatTurn, ToolUse, TurnRequest
 from incident_commander.llm.endpoints import retries
 from incident_commander.llm.endpoints.context_size import ContextSize
 from incident_commander.llm.endpoints.dialect import Dialect
-from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.endpoints.endpoint import build_model_endpoint
 from incident_commander.llm.investigation.citations import Section
 from incident_commander.llm.investigation.investigator import Investigator
 from incident_commander.llm.investigation.transcript import AnsweredQuestion
@@ -75,7 +75,7 @@ async def test_retry_after_is_honoured_unless_it_exceeds_the_time_limit(database
     times = []
     script = in_turn(*(HttpError(429, "Slow down", {"Retry-After": each}) for each in ("0.2", "3600")))
     with model_server(script, check=lambda request: times.append(time.monotonic())) as server:
-        assert (await turn(services_of(server, database))).value == Turn()
+        assert (await turn(services_of(server, database))).value == ChatTurn()
     assert len(times) == 2
     assert times[1] - times[0] >= 0.2
 
@@ -91,7 +91,7 @@ async def test_a_question_does_not_wait_for_a_retry_and_does_not_pause_the_model
     request = TurnRequest("answer", "Answer.", [{"role": "user", "content": [{"text": "Why?"}]}], (), 500, 60)
     with model_server(in_turn(HttpError(529, "Overloaded"))) as server:
         services = services_of(server, database)
-        assert (await services.investigator.chat.turn(ASKED, request)).value == Turn()
+        assert (await services.investigator.chat.turn(ASKED, request)).value == ChatTurn()
     assert (len(server.requests), services.resting()) == (1, ())
 
 
@@ -107,7 +107,7 @@ async def test_a_question_does_not_wait_for_a_retry_and_does_not_pause_the_model
 )
 async def test_a_lasting_error_is_not_retried_and_leaves_tool_calling_on(database, error):
     with model_server(in_turn(error)) as server:
-        assert (await turn(services_of(server, database))).value == Turn()
+        assert (await turn(services_of(server, database))).value == ChatTurn()
     assert len(server.requests) == 1
 
 
@@ -130,8 +130,8 @@ def test_the_wait_doubles_with_jitter_and_is_read_in_every_format(monkeypatch):
     waits = {retries.wait_seconds(3, 0, 300) for _ in range(9)}
     assert len(waits) > 1
     assert all(8 <= each <= 12 for each in waits)
-    read = retries.retry_after_seconds
-    assert 0 < read({"retry-after": format_datetime(utc_now() + timedelta(hours=1))}) <= 3600
+    read = retries.parse_retry_after_seconds
+    assert 0 < read({"retry-after": format_datetime(get_utc_now() + timedelta(hours=1))}) <= 3600
     assert (read({"retry-after-ms": "1500", "retry-after": "2"}), read({}, "{'retryDelay': '37s'}")) == (1.5, 37)
     assert [read({"retry-after": each}) for each in ("nan", "-1", "soon")] == [0] * 3
 
@@ -248,7 +248,7 @@ async def test_redacted_thinking_is_returned_to_anthropic(database):
 @pytest.mark.parametrize(("model", "tokens"), [("gemini-2.5-pro", 32_000), ("openai/gpt-4o", 128_000), ("own", 8_192)])
 async def test_a_known_model_on_an_unknown_server_has_its_usual_context(model, tokens):
     with model_server(hanging, pages={}) as server:
-        endpoint = endpoint_of(Settings(**server.settings | {"ai_model": model}))
+        endpoint = build_model_endpoint(Settings(**server.settings | {"ai_model": model}))
         assert (await ContextSize(endpoint).get()).tokens == tokens
 
 

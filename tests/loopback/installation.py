@@ -11,7 +11,7 @@ from pathlib import Path
 from starlette.types import Receive, Scope, Send
 
 from incident_commander.core.settings import Settings
-from incident_commander.server.composition import build, running
+from incident_commander.server.composition import build_commander, open_worker
 
 from .. import http_client
 from ..forked import ForkedGroup
@@ -25,14 +25,14 @@ class Installation:
     """Starts with the server's lifespan, and ends with it."""
 
     def __init__(self, settings: Settings, moto: str) -> None:
-        self._commander = build(settings, sns=SnsOfMoto(moto))
+        self._commander = build_commander(settings, sns=SnsOfMoto(moto))
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] != "lifespan":
             await self._commander.api(scope, receive, send)
             return
         await receive()
-        async with running(self._commander):
+        async with open_worker(self._commander):
             await send({"type": "lifespan.startup.complete"})
             await receive()
         await send({"type": "lifespan.shutdown.complete"})

@@ -11,12 +11,12 @@ import pytest
 from incident_commander.core.base import IncidentId
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.incidents.people import action_items as module
-from incident_commander.incidents.people.action_items import ActionItem, ActionItems, action_items
-from incident_commander.incidents.postmortem import plain
+from incident_commander.incidents.people.action_items import ActionItem, ActionItems, list_action_items
+from incident_commander.incidents.postmortem import escape_markdown
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.oncall.channels.trackers import tracker_of
+from incident_commander.oncall.channels.trackers import create_issue_tracker
 
 from ..core.store.databases import incident, opened
 from ..telemetry.json_server import JsonServer, Reply, Request, json_server
@@ -26,7 +26,7 @@ from ..web.api.served import api_over, client_of
 
 ONE = IncidentId("inc-1")
 TEXT = "Ask @ana why <b>a & b</b> has ``` and {noformat}"
-POSTMORTEM = f"- [ ] {plain(TEXT)}\r\n- [x] Done\n```\n- [ ] Code\n```\n  - [ ] Twice\n- [ ] Twice\n- [ ] \n"
+POSTMORTEM = f"- [ ] {escape_markdown(TEXT)}\r\n- [x] Done\n```\n- [ ] Code\n```\n  - [ ] Twice\n- [ ] Twice\n- [ ] \n"
 GITHUB_ONLY = pytest.mark.parametrize("tracked", ["github"], indirect=True)
 
 
@@ -43,7 +43,7 @@ class Tracked:
         settings = {"gateway": gateway, "github": github, "cloud": {**jira, "jira_user": "ana"}, "data center": jira}[
             kind
         ]
-        self.items = ActionItems(database, tracker_of(Settings(**settings)), "https://ic.example/ops")
+        self.items = ActionItems(database, create_issue_tracker(Settings(**settings)), "https://ic.example/ops")
         self.url = f"{server.url}/{'acme/shop/issues/1' if kind == 'github' else 'browse/OPS-1'}"
         server.answer = self.answer
 
@@ -68,7 +68,7 @@ class Tracked:
         return Reply(status=404)
 
     async def create(self) -> ActionItem:
-        return await self.items.create(ONE, action_items(await load_record(self.database, ONE))[0].id, "Ana")
+        return await self.items.create(ONE, list_action_items(await load_record(self.database, ONE))[0].id, "Ana")
 
 
 @pytest.fixture(params=["github", "cloud", "gateway", "data center"])
@@ -77,7 +77,7 @@ async def tracked(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterat
         async with opened(tmp_path) as database:
             async with database.write() as unit:
                 await unit.incidents.add(incident())
-                await append(unit, ONE, "postmortem.written", "test", {"markdown": POSTMORTEM})
+                await record_manual_change(unit, ONE, "postmortem.written", "test", {"markdown": POSTMORTEM})
             yield Tracked(database, server, request.param)
 
 
@@ -128,7 +128,9 @@ async def test_the_routes_list_and_create_and_a_moved_line_keeps_its_issue(track
         created = (await client.post(f"{path}/{first['id']}/issue", headers=ACTING)).json()
         assert created == {**first, "url": tracked.url}
         async with tracked.database.write() as unit:
-            await append(unit, ONE, "postmortem.edited", "Ana", {"markdown": f"- [ ] Twice\n{POSTMORTEM}"})
+            await record_manual_change(
+                unit, ONE, "postmortem.edited", "Ana", {"markdown": f"- [ ] Twice\n{POSTMORTEM}"}
+            )
         assert (await client.get(path)).json() == {"tracker": "GitHub", "action_items": [second, created]}
 
 
@@ -143,4 +145,4 @@ async def test_the_routes_list_and_create_and_a_moved_line_keeps_its_issue(track
 )
 def test_a_wrong_setting_is_named(settings: dict[str, str], named: str) -> None:
     with pytest.raises(BadSettings, match=named):
-        tracker_of(Settings(**settings))
+        create_issue_tracker(Settings(**settings))

@@ -4,9 +4,9 @@ import httpx
 import pytest
 
 from incident_commander.oncall.channels import Channel, Message
-from incident_commander.oncall.channels.answers import Refusal
+from incident_commander.oncall.channels.answers import MessageRefusal
 from incident_commander.oncall.personal.providers import MailServer
-from incident_commander.oncall.personal.templates import Template
+from incident_commander.oncall.personal.templates import ChannelTemplate
 
 from .. import http_client
 from ..oncall.test_delivery import acknowledgeable, with_ana
@@ -110,13 +110,13 @@ async def test_a_mail_has_every_link_of_a_storm(tmp_path, mailpit):
 async def test_a_mail_that_the_server_rejects_is_not_delivered(mailpit, wrong, code):
     smtp, api = mailpit
     failure = await Channel(mail_url(smtp, **wrong)).send(PAGE)
-    assert (str(code) in failure, isinstance(failure, Refusal), mails(api)) == (True, False, [])
+    assert (str(code) in failure, isinstance(failure, MessageRefusal), mails(api)) == (True, False, [])
 
 
 async def test_the_form_for_a_mail_server_works_with_special_characters_in_the_password(mailpit):
     smtp, api = mailpit
     server = MailServer(*smtp.split(":"), "insecure", "night@example.com", ODD_PASSWORD, "On call <pager@example.com>")
-    channel = Template("Email", server.urls()["email"]).channel("ana+pages@example.com")
+    channel = ChannelTemplate("Email", server.urls()["email"]).channel("ana+pages@example.com")
     assert ((await channel.probe()).proved, await channel.send(PAGE)) == (True, "")
     (mail,) = mails(api)
     assert (mail["From"]["Name"], mail["To"][0]["Address"]) == ("On call", "ana+pages@example.com")

@@ -13,7 +13,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
-from incident_commander.demo.simulator.signals.logs import lines
+from incident_commander.demo.simulator.signals.logs import generate_log_lines
 from incident_commander.demo.simulator.world import DAY_SECONDS, World
 from incident_commander.web.api.incidents.routes import Timeline
 
@@ -39,7 +39,7 @@ class Monitored:
     def __init__(self, world: World, since: float, until: float, moved: float) -> None:
         window = Window(start=datetime.fromtimestamp(since, UTC), end=datetime.fromtimestamp(until, UTC))
         self._moved = moved
-        self._lines = [line for scrape in lines(world.archive, window) for line in scrape]
+        self._lines = [line for scrape in generate_log_lines(world.archive, window) for line in scrape]
         self._series: dict[str, list[MetricSeries]] = defaultdict(list)
         self.own = ""
         for series in world.archive.series(window):

@@ -7,7 +7,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from incident_commander.alerts.naming.identity import service
+from incident_commander.alerts.naming.identity import find_service_in_labels
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Incomplete, Suspect, Window
@@ -63,7 +63,9 @@ async def test_services_calls_metrics_details_rules_and_queries_are_read(kind, t
     fields = {"fingerprint": "f", "name": "Waiting", "severity": "high", "status": "firing", "source": "prometheus"}
     times = {"starts_at": end, "received_at": end, "ends_at": None}
     labels = {"service.name": "fares", "quote.kind": "night"}
-    alert = Alert(**fields, **times, service=service(labels), labels=labels, annotations={}, generator_url=link)
+    alert = Alert(
+        **fields, **times, service=find_service_in_labels(labels), labels=labels, annotations={}, generator_url=link
+    )
 
     with dotted_server(kind, tmp_path, list(pushed(start))) as url:
         async with source_at(url) as source:

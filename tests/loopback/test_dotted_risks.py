@@ -6,8 +6,8 @@ from typing import get_args
 
 import pytest
 
-from incident_commander.core.telemetry import Window, from_epoch
-from incident_commander.diagnosis.risks import assess
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from ..telemetry.prometheus.past import source_at
 from .dotted_servers import Pushed, ServerKind, dotted_server
@@ -35,7 +35,7 @@ def pushed(now):
 @pytest.mark.parametrize("kind", get_args(ServerKind))
 async def test_a_disk_and_a_heap_are_forecast_from_their_newest_values(kind, tmp_path):
     now = int(time.time()) - 60
-    end = from_epoch(now)
+    end = convert_epoch_to_utc(now)
     with dotted_server(kind, tmp_path, pushed(now)) as url:
         async with source_at(url) as source:
             read = await source.capacities(Window(start=end - timedelta(days=14), end=end), 100)
@@ -45,6 +45,6 @@ async def test_a_disk_and_a_heap_are_forecast_from_their_newest_values(kind, tmp
     assert read.gaps == ()
     assert [each.id for each in again] == [each.id for each in read.found]
     assert all(each.series.timestamps[-1] == pytest.approx(now, abs=5) for each in read.found)
-    risks = [assess(each, end + timedelta(seconds=5)) for each in read.found]
+    risks = [assess_capacity_risk(each, end + timedelta(seconds=5)) for each in read.found]
     hours = {(each.service, each.name): (each.expected_at - end) / timedelta(hours=1) for each in risks}
     assert hours == pytest.approx({("files1", "/data"): 40, ("billing", ""): 20}, rel=0.05)

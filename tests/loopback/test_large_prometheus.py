@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.telemetry import json_api
-from incident_commander.telemetry.http_answers import answer_to
+from incident_commander.telemetry.http_answers import send_http_query
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.prometheus.services import inventory, survey
 
@@ -26,11 +26,11 @@ async def test_a_million_series_are_discovered_within_the_stated_limits(server, 
     sizes = []
 
     async def counted(*arguments):
-        answer = await answer_to(*arguments)
+        answer = await send_http_query(*arguments)
         sizes.append(answer.body.count(b'{"metric":'))
         return answer
 
-    monkeypatch.setattr(json_api, "answer_to", counted)
+    monkeypatch.setattr(json_api, "send_http_query", counted)
     monkeypatch.setattr(inventory, "WAIT_SECONDS", 600.0)
     before = own_metric(server, API_REQUESTS)
     source = PrometheusSource(PrometheusAt(server.url))
@@ -40,9 +40,9 @@ async def test_a_million_series_are_discovered_within_the_stated_limits(server, 
         await source.close()
 
     assert found.gaps == ()
-    assert own_metric(server, API_REQUESTS) - before == len(sizes) <= survey.MOST_QUERIES
+    assert own_metric(server, API_REQUESTS) - before == len(sizes) <= survey.MAX_QUERIES
     # The server is too young to have samples at the earlier of the two moments that a query covers.
-    assert sum(map(len, JOBS.values())) <= max(sizes) <= survey.MOST_SERIES
+    assert sum(map(len, JOBS.values())) <= max(sizes) <= survey.MAX_SERIES
     assert {each.name for each in found.services} == {*(f"app{n}" for n in range(200)), "haproxy", "db1", "cache1"}
     assert len(found.machines) == len(JOBS["node"])
     assert {("haproxy", "app150"), ("app150", "app75"), ("app150", "db1")} <= set(found.calls)

@@ -14,7 +14,7 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import Change, MetricSeries, Window
-from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.scenarios import generate_episode, get_scenario
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.demo.simulator.world import DAY_SECONDS, HISTORY_SECONDS, World
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
@@ -86,7 +86,7 @@ async def test_what_a_practice_world_exports_comes_back_as_its_very_series(pract
 def world_of(seconds: float) -> World:
     """The same world, computed here, up to so many seconds after its epoch."""
     company = load_company()
-    world = World(company, draw(company, scenario_named(SCENARIO), SEED))
+    world = World(company, generate_episode(company, get_scenario(SCENARIO), SEED))
     world.advance(seconds)
     return world
 

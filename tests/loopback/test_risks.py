@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.risks import assess
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from ..postgres import postgres_server
 from ..running import free_port, require_program
@@ -45,7 +45,7 @@ async def test_a_disk_descriptors_connections_and_a_certificate_are_reported_wit
                 if passed > scanned + 5:
                     scanned, now = passed, datetime.now(UTC)
                     read = await source.capacities(Window(start=now - timedelta(days=14), end=now), 100)
-                    for risk in filter(None, (assess(each, now) for each in read.found)):
+                    for risk in filter(None, (assess_capacity_risk(each, now) for each in read.found)):
                         reported.setdefault((risk.service, risk.kind), risk)
                 await asyncio.sleep(0.25)
     for key, risk in reported.items():

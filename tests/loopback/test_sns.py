@@ -13,7 +13,7 @@ import boto3  # type: ignore[import-untyped]
 import pytest
 from pydantic import JsonValue
 
-from incident_commander.alerts import alertmanager_configuration
+from incident_commander.alerts import build_alertmanager_sns_config
 
 from .. import http_client
 from ..alerts.alarms import message
@@ -102,7 +102,7 @@ def _titled(topic: Topic, name: str) -> list[dict[str, JsonValue]]:
 @contextmanager
 def _alertmanager(folder: Path, topic: Topic) -> Iterator[str]:
     """An Alertmanager with the configuration that the door shows, but for where the topic is; its URL."""
-    shown = alertmanager_configuration()
+    shown = build_alertmanager_sns_config()
     shown = shown.replace("arn:aws:sns:eu-west-1:111122223333:alerts", topic.arn)
     keys = f"{{region: {REGION}, access_key: test, secret_key: test}}"
     shown = shown.replace("sigv4: {region: eu-west-1}", f"sigv4: {keys}\n        api_url: {topic.moto}")

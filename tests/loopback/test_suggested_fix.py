@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.core.llm.investigation import ModelInvestigation, model_investigations_in
+from incident_commander.core.llm.investigation import ModelInvestigation, extract_model_investigations
 from incident_commander.web.api.incidents.routes import IncidentPage
 
 from .. import http_client
@@ -35,7 +35,7 @@ def reading_the_help_text(sent: Sent):
 
 def suggesting(url: str) -> ModelInvestigation | None:
     (incident,) = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json()).incidents
-    return next((each for each in model_investigations_in(timeline(url, incident)) if each.suggestions), None)
+    return next((each for each in extract_model_investigations(timeline(url, incident)) if each.suggestions), None)
 
 
 def test_it_is_suggested_after_a_crash_ordered_fixed_and_verified(tmp_path: Path) -> None:

@@ -11,10 +11,10 @@ from incident_commander.core.fixes.plan import Action, ApprovalRequest, Plan
 from incident_commander.core.incident import Incident, IncidentStatus
 from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store.repositories.paging import Fact
-from incident_commander.oncall.decisions.history import History
-from incident_commander.oncall.decisions.updates import decide
-from incident_commander.oncall.incident_text import body_of, subject_of
+from incident_commander.core.store.repositories.paging import PagingEvent
+from incident_commander.oncall.decisions.history import PagingHistory
+from incident_commander.oncall.decisions.updates import decide_on_update
+from incident_commander.oncall.incident_text import format_incident_body, format_incident_subject
 
 BEGAN = datetime(2026, 12, 18, 3, 11, tzinfo=UTC)
 CHECKOUT, ORDERS = ServiceName("checkout"), ServiceName("orders")
@@ -61,7 +61,7 @@ class Outage:
     incident: Incident = OPENED
     events: list[Event] = field(default_factory=list)
     known: NotifiedState | None = None
-    history: History = field(default_factory=History)
+    history: PagingHistory = field(default_factory=PagingHistory)
     heard: list[str] = field(default_factory=list)
 
     @property
@@ -79,7 +79,7 @@ class Outage:
                 previous_hash=Digest("0" * 64), hash=Digest("0" * 64),
             )
         )  # fmt: skip
-        self.history.add(Fact(self.incident.id, number, kind, "test", at(seconds), payload or {}))
+        self.history.add(PagingEvent(self.incident.id, number, kind, "test", at(seconds), payload or {}))
 
     def alerts(self, seconds: float, severity: Severity = "critical", service: ServiceName = CHECKOUT) -> None:
         """An alert joins."""
@@ -112,13 +112,13 @@ class Outage:
     def hear(self, seconds: float) -> list[str]:
         """The subjects of the updates that people get at a time."""
         active = sorted(self.history.firing.values(), key=lambda each: SEVERITIES.index(each.condition.severity))
-        decision = decide(self.known, self.incident, self.history, active, at(seconds))
+        decision = decide_on_update(self.known, self.incident, self.history, active, at(seconds))
         self.known = decision.known
         if decision.change is None:
             return []
-        self.heard.append(subject_of(decision.change, self.record, decision.known.severity))
+        self.heard.append(format_incident_subject(decision.change, self.record, decision.known.severity))
         return self.heard[-1:]
 
     def says(self, seconds: float, *alerts: Alert) -> str:
         """The message's text at a time."""
-        return body_of(self.record, alerts, PAGE, at(seconds))
+        return format_incident_body(self.record, alerts, PAGE, at(seconds))

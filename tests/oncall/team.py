@@ -8,23 +8,28 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
-from incident_commander.alerts import Intake, merge, split
+from incident_commander.alerts import Intake, merge_into_incident, split_off_incident
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, Alert
 from incident_commander.core.base import Fingerprint
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append
-from incident_commander.core.store.responders import requests_of
-from incident_commander.incidents.people.assignment import acknowledge, hand_over, release, take
-from incident_commander.incidents.people.edits import snooze
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.responders import load_responder_requests
+from incident_commander.incidents.people.assignment import (
+    acknowledge_own_share,
+    record_acknowledgement,
+    record_handover,
+    withdraw_assignment,
+)
+from incident_commander.incidents.people.edits import snooze_incident
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.requests import SnoozeAsked
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
-from incident_commander.oncall.channels import Channel, Message, channels_of
-from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.oncall.channels import Channel, Message, create_channels
+from incident_commander.oncall.decisions.teams import Responder, load_responder_share
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.routes.directory import Account
+from incident_commander.oncall.routes.directory import PagingAccount
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import load_routing
 from incident_commander.oncall.service import Notifications
@@ -89,7 +94,7 @@ class Team:
 
     def start(self):
         """Start paging as a new process does, which knows only what is in the database."""
-        always = channels_of(self._always, "")
+        always = create_channels(self._always, "")
         routing = Routing(always)
         if self.file.exists():
             file = load_routing(self.file)
@@ -139,27 +144,29 @@ class Team:
         return await self.settle()
 
     async def acknowledge(self, key, by="ana"):
-        await take(self.database, (await self.incident(key)).id, by, by)
+        await record_acknowledgement(self.database, (await self.incident(key)).id, by, by)
         return await self.settle()
 
     async def acknowledge_for_team(self, key, by):
         routing = self.notifications.routing
-        await acknowledge(self.database, routing, (await self.incident(key)).id, Responder.person(routing, by))
+        await acknowledge_own_share(
+            self.database, routing, (await self.incident(key)).id, Responder.person(routing, by)
+        )
         return await self.settle()
 
     async def acknowledge_within_role(self, key, responder):
-        await acknowledge(self.database, self.notifications.routing, (await self.incident(key)).id, responder)
+        await acknowledge_own_share(self.database, self.notifications.routing, (await self.incident(key)).id, responder)
         return await self.settle()
 
     async def give_roles(self, **roles):
         """Give each of these people an account with a role such as `responder:shop`."""
-        accounts = [Account(name, Rights.of([role], {})) for name, role in roles.items()]
+        accounts = [PagingAccount(name, Rights.of([role], {})) for name, role in roles.items()]
         await self.notifications.routing.replace_accounts(accounts)
 
     async def hand_over(self, key, to, by):
         routing, incident = self.notifications.routing, (await self.incident(key)).id
-        share = await share_of(self.database, routing, incident, Responder.person(routing, by))
-        await hand_over(self.database, routing, incident, to, by, share=share)
+        share = await load_responder_share(self.database, routing, incident, Responder.person(routing, by))
+        await record_handover(self.database, routing, incident, to, by, share=share)
         return await self.settle()
 
     async def add_responder(self, key, name, by="ana", message=""):
@@ -171,10 +178,10 @@ class Team:
         """The state of each request for a responder in an alert's incident, by the name that was asked."""
         incident = await self.incident(key)
         async with self.database.read() as unit:
-            return {each.name: each.state for each in (await requests_of(unit, incident.id)).values()}
+            return {each.name: each.state for each in (await load_responder_requests(unit, incident.id)).values()}
 
     async def release(self, key, by="manager"):
-        await release(self.database, (await self.incident(key)).id, by)
+        await withdraw_assignment(self.database, (await self.incident(key)).id, by)
         return await self.settle()
 
     async def close(self, key, **how):
@@ -183,19 +190,21 @@ class Team:
 
     async def merge(self, into, merged):
         ids = (await self.incident(into)).id, (await self.incident(merged)).id
-        await merge(self.database, await self.intake.live_context(), *ids, "ana", "the same")
+        await merge_into_incident(self.database, await self.intake.live_context(), *ids, "ana", "the same")
         return await self.settle()
 
     async def split(self, key):
         context = await self.intake.live_context()
-        await split(self.database, context, (await self.incident(key)).id, [Fingerprint(key)], "ana", "another")
+        await split_off_incident(
+            self.database, context, (await self.incident(key)).id, [Fingerprint(key)], "ana", "another"
+        )
         return await self.settle()
 
     async def pause(self, key, how, by, minutes):
         """Snooze or silence the whole incident of an alert."""
         incident, until = (await self.incident(key)).id, self.now + timedelta(minutes=minutes)
         if how == "snooze":
-            await snooze(self.database, incident, by, SnoozeAsked.model_construct(until=until))
+            await snooze_incident(self.database, incident, by, SnoozeAsked.model_construct(until=until))
         else:
             asked = IncidentSilenceAsked.model_construct(ends_at=until, reason="known")
             await silence_incident(self.database, incident, by, asked)
@@ -248,7 +257,7 @@ class Team:
                 ended_at = self.now if status == "closed" else None
                 await unit.incidents.update(incident.updated({"status": status, "ended_at": ended_at}))
                 change = {"from": incident.status, "to": status, "reason": "so"}
-                await append(unit, incident.id, "incident.status_changed", "response", change)
+                await record_manual_change(unit, incident.id, "incident.status_changed", "response", change)
         return bool(changes)
 
 

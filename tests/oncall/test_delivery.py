@@ -9,8 +9,8 @@ from apprise.plugins.pushover import NotifyPushover
 
 from incident_commander.core.store import Outbox
 from incident_commander.oncall.channels import Channel, channel
-from incident_commander.oncall.delivery.batch import message_of
-from incident_commander.oncall.delivery.publishing import of_installation
+from incident_commander.oncall.delivery.batch import combine_notifications
+from incident_commander.oncall.delivery.publishing import build_installation_notice
 from incident_commander.oncall.pager_testing import TooManyTests
 
 from ..telemetry.json_server import Reply, json_server
@@ -50,7 +50,7 @@ def acknowledgeable(texts):
 
 @pytest.fixture
 def server(monkeypatch):
-    monkeypatch.setattr(channel, "_LONGEST_PAUSE_SECONDS", 0)
+    monkeypatch.setattr(channel, "_MAX_PAUSE_SECONDS", 0)
     with json_server() as running:
         yield running
 
@@ -215,8 +215,9 @@ async def test_pushover_stops_repeating_only_for_the_team_that_has_acknowledged(
 
 def test_combined_notices_are_not_called_incidents():
     shifts, gap = (
-        of_installation(each, "text", "medium", (), MONDAY_NOON) for each in ("Your shifts have changed", "A gap")
+        build_installation_notice(each, "text", "medium", (), MONDAY_NOON)
+        for each in ("Your shifts have changed", "A gap")
     )
     incident = shifts.updated({"incident_id": "inc-1"})
-    assert message_of([shifts, gap]).subject == "Your shifts have changed, and 1 other notice"
-    assert message_of([shifts, incident]).subject == "MEDIUM: 1 incident (1 need you) and 1 notice"
+    assert combine_notifications([shifts, gap]).subject == "Your shifts have changed, and 1 other notice"
+    assert combine_notifications([shifts, incident]).subject == "MEDIUM: 1 incident (1 need you) and 1 notice"

@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.alerts import parse_generic
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.ending import how_it_ended
+from incident_commander.incidents.ending import determine_final_status
 from incident_commander.incidents.expiry import Expiry
 
 from ..trial_mode import set_trial_mode
@@ -58,7 +58,7 @@ async def test_an_alert_expires_only_after_its_page_was_acknowledged(tmp_path, h
         ]
         async with shop.database.read() as unit:
             record = IncidentRecord(await shop.incident(key), tuple(await unit.ledger.of_kinds(["alert.expired"])))
-        assert "its sender did not report that the problem is over" in how_it_ended(record)[1]
+        assert "its sender did not report that the problem is over" in determine_final_status(record)[1]
 
 
 async def test_each_repeat_renews_an_alert_and_one_after_its_end_pages_again(tmp_path):

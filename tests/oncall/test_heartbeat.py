@@ -2,7 +2,7 @@
 
 from pydantic import SecretStr
 
-from incident_commander.oncall.heartbeat import Heartbeat
+from incident_commander.oncall.heartbeat import LeaderHeartbeat
 
 from ..telemetry.json_server import Reply, json_server
 from .team import team
@@ -13,7 +13,9 @@ async def test_it_stops_while_a_page_and_its_fallback_fail_or_the_database_is_aw
         monitor.answer = lambda _: Reply({})
         async with team(tmp_path, '[[routes]]\nnotify = "ana"') as shop:
             rows = {}
-            heartbeat = Heartbeat(SecretStr(f"{monitor.url}/s3cret"), shop.intake, shop.notifications.problem, rows)
+            heartbeat = LeaderHeartbeat(
+                SecretStr(f"{monitor.url}/s3cret"), shop.intake, shop.notifications.problem, rows
+            )
 
             async def beats():
                 before = len(monitor.requests)

@@ -8,9 +8,9 @@ import httpx
 import pytest
 from apprise import Apprise
 
-from incident_commander.incidents.people.assignment import hand_over
+from incident_commander.incidents.people.assignment import record_handover
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
-from incident_commander.oncall.channels.message import fitted
+from incident_commander.oncall.channels.message import fit_message_to_service
 from incident_commander.oncall.routes.routing_file import load_routing
 from incident_commander.web.api import ApiServices, build_api
 
@@ -153,7 +153,7 @@ async def test_a_paged_person_chooses_between_their_own_team_and_all_teams(shop)
 async def test_the_link_comes_before_the_other_links_of_a_message(shop):
     await shop.fire("Errors")
     message = next(each.message for each in shop.attempts if each.to == "ana")
-    _, body = fitted(message, Apprise.instantiate("json://localhost"))
+    _, body = fit_message_to_service(message, Apprise.instantiate("json://localhost"))
     assert re.findall(r"http\S+", body)[0] == link_of(shop, "ana")
 
 
@@ -190,7 +190,7 @@ async def test_an_unknown_host_name_gets_only_what_the_link_grants(shop):
 async def test_the_card_shows_a_handover_with_its_reason(shop):
     await shop.fire("Errors")
     key = (await shop.incident("Errors")).id
-    await hand_over(shop.database, shop.notifications.routing, key, "ben", "ana", "It is the <b>database")
+    await record_handover(shop.database, shop.notifications.routing, key, "ben", "ana", "It is the <b>database")
     shown = (await shop.client.get(link_of(shop, "ana"))).text
     assert "ana handed this incident over to ben" in shown
     assert "It is the &lt;b&gt;database" in shown

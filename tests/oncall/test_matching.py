@@ -9,13 +9,13 @@ from pydantic import ValidationError
 
 from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.fixes.manual import Silence
-from incident_commander.core.oncall.matchers import LabelMatcher, expression, parse_matchers
-from incident_commander.oncall.health import notification_rows
+from incident_commander.core.oncall.matchers import LabelMatcher, compile_full_match, parse_matchers
+from incident_commander.oncall.health import build_notification_health_rows
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing_file import Route, RoutingError, load_routing
-from incident_commander.oncall.silenced import covers, silence_warning
+from incident_commander.oncall.silenced import check_legacy_silence, covers_alert
 from incident_commander.oncall.silences import BadPattern, SilencedAlerts, is_silenced
-from incident_commander.web.views.pages.silence_preview import preview
+from incident_commander.web.views.pages.silence_preview import preview_silence
 
 from .team import MONDAY_NOON, PEOPLE, team
 
@@ -53,7 +53,7 @@ def test_a_matcher_means_the_same_in_routes_mutes_and_silences(matchers, matchin
     silence = SilencedAlerts(matchers=matchers).draft()
     for written in (*matching, *others):
         routes = (Route(matchers=matchers, notify=notify).covers(alert(written), MONDAY_NOON) for notify in ("ana", ()))
-        assert {*routes, covers(silence, alert(written))} == {written in matching}, written
+        assert {*routes, covers_alert(silence, alert(written))} == {written in matching}, written
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_a_matcher_means_the_same_in_routes_mutes_and_silences(matchers, matchin
 def test_a_pattern_for_another_environment_never_mutes_a_production_alert(pattern, namespace):
     mute, silence = Route(environments=pattern, notify=()), SilencedAlerts(environment=pattern).draft()
     for labels, is_muted in ((f"namespace={namespace} env=prod", False), (f"namespace={namespace}", True)):
-        assert mute.covers(alert(labels), MONDAY_NOON) == covers(silence, alert(labels)) == is_muted
+        assert mute.covers(alert(labels), MONDAY_NOON) == covers_alert(silence, alert(labels)) == is_muted
 
 
 def test_a_production_alert_can_still_be_muted_by_its_own_cluster_or_namespace():
@@ -90,9 +90,9 @@ def test_a_production_alert_can_still_be_muted_by_its_own_cluster_or_namespace()
 )
 def test_a_new_silence_is_read_like_a_route_and_a_stored_one_covers_no_more_than_before(conditions, labels):
     stored = Silence(id="old", starts_at=MONDAY_NOON, ends_at=MONDAY_NOON, by="Ada", reason="work", **conditions)
-    assert covers(SilencedAlerts(**conditions).draft(), alert(labels))
-    assert not covers(stored, alert(labels))
-    assert bool(silence_warning(stored)) == (labels.startswith("service="))
+    assert covers_alert(SilencedAlerts(**conditions).draft(), alert(labels))
+    assert not covers_alert(stored, alert(labels))
+    assert bool(check_legacy_silence(stored)) == (labels.startswith("service="))
 
 
 @pytest.mark.parametrize(("key", "pattern"), [("services", "Checkout"), ("environments", "prod")])
@@ -141,7 +141,9 @@ def test_a_better_service_name_is_routed_under_both_names_but_widens_no_mute():
 )
 async def test_a_pattern_that_cannot_match_gets_a_warning_that_says_what_to_write(tmp_path, condition, advice):
     async with team(tmp_path, f'[[routes]]\n{condition}\nnotify = "ben"\n{EVERYTHING_ELSE}') as shop:
-        (row,) = (each for each in notification_rows(shop.notifications.routing, {}) if each.state == "degraded")
+        (row,) = (
+            each for each in build_notification_health_rows(shop.notifications.routing, {}) if each.state == "degraded"
+        )
         assert f"replace it with matchers = '{advice}'" in row.detail
 
 
@@ -165,7 +167,7 @@ def test_an_invalid_matcher_is_refused_with_its_line(tmp_path, written, message)
 
 
 def test_an_expression_that_would_backtrack_for_years_is_answered():
-    assert not expression("(a+)+b")("a" * 10_000)
+    assert not compile_full_match("(a+)+b")("a" * 10_000)
 
 
 @settings(derandomize=True, max_examples=150, deadline=None)
@@ -221,12 +223,14 @@ async def test_the_preview_lists_the_firing_alerts_that_the_viewer_may_see(tmp_p
         for key, service in (("a", "pay-api"), ("b", "pay-api"), ("c", "pay-db"), ("d", "wiki"), ("e", "pay-db")):
             await shop.post(key, service=service, alertname="Errors", pod=key)
         await shop.resolve("e")
-        assert await preview(shop.database, {"service": "pay-*"}, None) == (
+        assert await preview_silence(shop.database, {"service": "pay-*"}, None) == (
             "This silence covers 3 firing alerts:",
             ["Errors on pay-api (2)", "Errors on pay-db"],
         )
-        assert (await preview(shop.database, {"matchers": "alertname=Errors"}, ("wiki",)))[1] == ["Errors on wiki"]
-        assert "is not a matcher" in (await preview(shop.database, {"matchers": "team"}, None))[0]
+        assert (await preview_silence(shop.database, {"matchers": "alertname=Errors"}, ("wiki",)))[1] == [
+            "Errors on wiki"
+        ]
+        assert "is not a matcher" in (await preview_silence(shop.database, {"matchers": "team"}, None))[0]
 
 
 OFFICE_HOURS = """

@@ -5,7 +5,7 @@ from incident_commander.core.fixes.plan import Receipt
 from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Gap
-from incident_commander.oncall.delivery.batch import message_of
+from incident_commander.oncall.delivery.batch import combine_notifications
 
 from .outage import CHECKOUT, ORDERS, PAGE, SCALE, Outage, alert, at, diagnosis
 
@@ -125,7 +125,7 @@ def test_a_list_has_each_incident_once_the_worst_first_and_ends_last() -> None:
         )  # fmt: skip
         return first.model_copy(update={"incident_id": incident_id, **changes})
 
-    message = message_of(
+    message = combine_notifications(
         [
             waiting("1", "over", ending=True, severity="critical"),
             waiting("2", "older"),

@@ -19,15 +19,15 @@ from incident_commander.alerts import Intake, parse_alertmanager
 from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
-from incident_commander.oncall.channels import channels_of
-from incident_commander.oncall.channels.pagerduty import alert_keys
+from incident_commander.oncall.channels import create_channels
+from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_keys
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.oncall.delivery import attempts, pacing
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.web.api.pagerduty_webhook import pagerduty_webhook_router
+from incident_commander.web.api.pagerduty_webhook import build_pagerduty_webhook_router
 from incident_commander.web.api.problems import map_errors
 
 from ..alerts.worlds import Worlds
@@ -53,7 +53,7 @@ class Linked:
         self.manual = ManualControl(database, AsyncMock())
 
     async def look(self) -> None:
-        watcher = Watcher(self.database, Routing(channels_of([CHANNEL], "")), "", lambda: None)
+        watcher = Watcher(self.database, Routing(create_channels([CHANNEL], "")), "", lambda: None)
         await watcher.look()
 
     async def sent(self) -> list[str]:
@@ -78,13 +78,13 @@ class Linked:
             return await unit.incidents.get(ONE)
 
     async def post(self, body: bytes, secret: bytes = b"secret") -> httpx.Response:
-        keys = partial(alert_keys, self.server.url, SecretStr("token"))
+        keys = partial(fetch_pagerduty_alert_keys, self.server.url, SecretStr("token"))
         webhooks = PagerDutyWebhooks(
             self.database, self.manual, [SecretStr(""), SecretStr("secret")], keys, Routing(())
         )
         app = FastAPI()
         map_errors(app)
-        app.include_router(pagerduty_webhook_router(Mock(pagerduty_webhooks=webhooks)))
+        app.include_router(build_pagerduty_webhook_router(Mock(pagerduty_webhooks=webhooks)))
         headers = {"X-PagerDuty-Signature": f"v1=00,v1={hmac.new(secret, body, 'sha256').hexdigest()}"}
         async with client_of(app) as client:
             return await client.post("/api/pagerduty/webhook", content=body, headers=headers)
@@ -111,7 +111,7 @@ async def linked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterat
 async def test_taking_acknowledges_once_and_an_incident_that_comes_back_pages_again(linked: Linked) -> None:
     await breaks(linked.database, ONE)
     await linked.look()
-    await take(linked.database, ONE, "Ben", "Ben")
+    await record_acknowledgement(linked.database, ONE, "Ben", "Ben")
     assert await linked.sent() == ["trigger", "acknowledge"]
     assert await linked.ignores(event("acknowledged", INTEGRATION))
     await linked.manual.close(ONE, "Ben", "done")
@@ -144,7 +144,7 @@ async def test_a_failed_trigger_is_repeated_before_an_acknowledgement_and_never_
     monkeypatch.setattr(attempts, "FIRST_RETRY", timedelta(seconds=300 if closed else 0.1))
     linked.server.answer = lambda _: Reply(status=500 if len(linked.server.requests) == 1 else 202)
     await breaks(linked.database, ONE)
-    await take(linked.database, ONE, "Ben", "Ben")
+    await record_acknowledgement(linked.database, ONE, "Ben", "Ben")
     await linked.look()
     if closed:
         await linked.manual.close(ONE, "Ben", "done")
@@ -172,7 +172,7 @@ async def test_late_foreign_and_unsigned_events_change_nothing(linked: Linked) -
     await linked.manual.close(ONE, "Ben", "done")
     await linked.manual.reopen(ONE, "Ben", "it is back")
     timed_out = event("unacknowledged", None)
-    await take(linked.database, ONE, "Ben", "Ben")
+    await record_acknowledgement(linked.database, ONE, "Ben", "Ben")
     merged = event("resolved", resolve_reason={"type": "merge_resolve_reason"})
     for body in (resolved, timed_out, merged, event("annotated"), event("resolved", incident_key="other")):
         assert await linked.ignores(body)
@@ -224,6 +224,6 @@ async def test_a_typed_reason_is_not_mistaken_for_a_change_in_pagerduty(linked: 
     await breaks(linked.database, ONE)
     await linked.look()
     late = event("unacknowledged")
-    await take(linked.database, ONE, "Ben", "Ben", "acknowledged in PagerDuty")
+    await record_acknowledgement(linked.database, ONE, "Ben", "Ben", "acknowledged in PagerDuty")
     assert await linked.sent() == ["trigger", "acknowledge"]
     assert await linked.ignores(late)

@@ -7,7 +7,7 @@ from itertools import pairwise
 import pytest
 
 from incident_commander.incidents.people import edits
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.requests import EditAsked, SnoozeAsked
 from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
 
@@ -152,7 +152,7 @@ async def test_acknowledging_again_before_paging_has_looked_counts(tmp_path):
     async with team(tmp_path, CHAIN) as shop:
         await shop.fire("Slow", "medium")
         await shop.acknowledge("Slow")
-        await take(shop.database, await shop.post("Errors"), "ana", "ana")
+        await record_acknowledgement(shop.database, await shop.post("Errors"), "ana", "ana")
         await shop.settle()
         assert (await shop.wait(600), (await shop.incident("Slow")).taken_by) == ([], "ana")
 
@@ -161,9 +161,9 @@ async def test_a_severity_that_a_person_sets_decides_who_is_paged(tmp_path):
     async with team(tmp_path, WARNINGS_TO_CHAT + CHAIN) as shop:
         incident = await shop.post("Slow", "medium")
         await shop.settle()
-        await edits.edit(shop.database, incident, "cy", EditAsked(severity="critical"))
+        await edits.edit_incident(shop.database, incident, "cy", EditAsked(severity="critical"))
         assert await shop.settle() == ["ana: CRITICAL, now worse, needs you"]
-        await edits.edit(shop.database, incident, "cy", EditAsked(severity="low"))
+        await edits.edit_incident(shop.database, incident, "cy", EditAsked(severity="low"))
         assert await shop.wait(600) == []
 
 
@@ -309,7 +309,7 @@ async def test_a_snooze_ends_when_another_team_is_affected(tmp_path):
     async with team(tmp_path, DATABASES + CHAIN) as shop:
         incident = await shop.post("Errors")
         await shop.settle()
-        await edits.snooze(
+        await edits.snooze_incident(
             shop.database, incident, "ana", SnoozeAsked.model_construct(until=shop.now + timedelta(hours=1))
         )
         assert await shop.wait(600) == await shop.fire("Latency", "medium") == []
@@ -379,7 +379,9 @@ async def test_the_title_follows_the_alerts_that_fire_now(tmp_path):
         assert (await shop.incident("Slow")).title == "Slow on checkout"
         await shop.fire("Latency", "high")
         assert (await shop.incident("Slow")).title == "Latency on checkout"
-        await edits.edit(shop.database, (await shop.incident("Slow")).id, "cy", EditAsked(title="Black Friday"))
+        await edits.edit_incident(
+            shop.database, (await shop.incident("Slow")).id, "cy", EditAsked(title="Black Friday")
+        )
         await shop.resolve("Latency")
         assert (await shop.incident("Slow")).title == "Black Friday"
 
@@ -458,7 +460,7 @@ async def test_after_a_snoozed_incident_has_ended_only_the_same_alert_stays_snoo
     async with team(tmp_path, CHAIN) as shop:
         incident = await shop.post("Errors")
         await shop.settle()
-        await edits.snooze(
+        await edits.snooze_incident(
             shop.database, incident, "ana", SnoozeAsked.model_construct(until=shop.now + timedelta(hours=1))
         )
         await shop.resolve("Errors")

@@ -14,7 +14,7 @@ from incident_commander.oncall.channels import BadChannel, Message
 from incident_commander.oncall.channels.web_push import Subscription
 from incident_commander.oncall.pager_testing import TooManyTests
 from incident_commander.oncall.personal.service import LastChannel, PersonalChannels
-from incident_commander.oncall.personal.templates import Template
+from incident_commander.oncall.personal.templates import ChannelTemplate
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import load_routing
 
@@ -281,7 +281,7 @@ def test_a_subscription_needs_valid_keys(key):
 )
 def test_a_template_needs_one_placeholder_in_the_place_of_a_recipient(url):
     with pytest.raises(BadChannel) as refused:
-        Template("SMS", url).check()
+        ChannelTemplate("SMS", url).check()
     assert "secret" not in str(refused.value)
 
 
@@ -290,7 +290,7 @@ def test_a_template_needs_one_placeholder_in_the_place_of_a_recipient(url):
 )
 @pytest.mark.parametrize("more", ["/x", "?verify=no", "&cc=x", "#x", ",x", " x", "\n", "%2Fx", "@example.org"])
 def test_a_recipient_cannot_add_anything_to_the_url(placeholder, valid, more):
-    template = Template("Text", f"json://example.com/{placeholder}")
+    template = ChannelTemplate("Text", f"json://example.com/{placeholder}")
     template.channel(valid)
     with pytest.raises(BadChannel, match="is not valid for Text"):
         template.channel(valid + more)
@@ -305,7 +305,7 @@ def test_a_recipient_cannot_add_anything_to_the_url(placeholder, valid, more):
     ],
 )
 def test_the_service_gets_the_recipient_as_its_only_target(url, recipient):
-    template = Template("Text", url)
+    template = ChannelTemplate("Text", url)
     template.check()
     (target,) = template.channel(recipient)._plugin.targets
     assert recipient in str(target)

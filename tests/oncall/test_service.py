@@ -15,7 +15,7 @@ from incident_commander.core.base import IncidentId, JsonObject, RunId
 from incident_commander.core.event import EventKind, NewEvent, Update
 from incident_commander.core.oncall.notification import Notification
 from incident_commander.core.store import Database, Outbox
-from incident_commander.oncall.channels import channels_of
+from incident_commander.oncall.channels import create_channels
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
@@ -64,7 +64,7 @@ async def ends(database: Database, incident_id: str) -> None:
 @contextlib.asynccontextmanager
 async def notifying(database: Database, *urls: str) -> AsyncIterator[Notifications]:
     """A process that notifies by these addresses."""
-    routing = Routing(channels_of([url.replace("http://", "json://") for url in urls], ""))
+    routing = Routing(create_channels([url.replace("http://", "json://") for url in urls], ""))
     service = Notifications(database, routing, "https://ic.example/ops", timedelta(seconds=0.3), 0.01)
     running = asyncio.create_task(service.run())
     try:
@@ -124,7 +124,7 @@ async def test_what_has_gathered_comes_as_one_message_apart_from_what_is_urgent(
     names = [f"inc-{number}" for number in range(7)]
     async with opened(tmp_path) as database:
         url = f"{receiver.url}/".replace("http://", "json://")
-        watcher = Watcher(database, Routing(channels_of([url], "")), "https://ic.example/ops", lambda: None)
+        watcher = Watcher(database, Routing(create_channels([url], "")), "https://ic.example/ops", lambda: None)
         for name in (*names, "urgent"):
             await breaks(database, name, "critical" if name == "urgent" else "medium")
         await watcher.look()

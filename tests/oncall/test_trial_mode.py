@@ -8,11 +8,11 @@ import pytest
 
 from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.record import IncidentRecord
-from incident_commander.oncall.decisions.upcoming import upcoming_page
+from incident_commander.oncall.decisions.upcoming import predict_next_page
 from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.trial_mode import withheld_rows
+from incident_commander.web.views.trial_mode import build_withheld_page_rows
 
 from ..trial_mode import set_trial_mode
 from ..web.api.operations import MockedOperations
@@ -58,7 +58,10 @@ async def record_of(shop, key):
 
 
 async def withheld(shop, key):
-    return [(row.who, row.at[-12:-7], row.why.split(" for ")[0]) for row in withheld_rows(await record_of(shop, key))]
+    return [
+        (row.who, row.at[-12:-7], row.why.split(" for ")[0])
+        for row in build_withheld_page_rows(await record_of(shop, key))
+    ]
 
 
 def told(messages):
@@ -91,7 +94,7 @@ async def test_an_alert_pages_nobody_and_its_incident_shows_each_step(tmp_path):
         assert rows[-1] == ("ben", "12:25", "Step 2, round 3")
         record = await record_of(shop, "Errors")
         assert not record.of_kind("update.published")
-        assert await upcoming_page(shop.database, shop.notifications.routing, record.incident.id) is None
+        assert await predict_next_page(shop.database, shop.notifications.routing, record.incident.id) is None
         assert await shop.notifications.oldest_page_seconds() == 0
         assert await shop.resolve("Errors") == []
         shop.start()
@@ -302,5 +305,5 @@ async def test_the_timeline_does_not_say_that_a_responder_was_called(tmp_path):
         incident = await shop.incident("errors")
         async with shop.database.read() as unit:
             events = await unit.ledger.of_incident(incident.id)
-    rows = timeline_rows(IncidentRecord(incident, tuple(events)))
+    rows = build_timeline_rows(IncidentRecord(incident, tuple(events)))
     assert [each.title for each in rows if "responder" in each.title] == ["Needs a responder"]

@@ -13,7 +13,7 @@ import httpx
 import pytest
 
 from incident_commander.core.ports import ActionFailed
-from incident_commander.fixes.policy.gate import Stopped, Unauthorised, Uncertified
+from incident_commander.fixes.policy.gate import StoppedByKillSwitch, Unauthorised, Uncertified
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.server.connections import executor_of
 
@@ -90,7 +90,7 @@ async def test_the_gate_refuses_without_a_certificate_a_policy_or_with_the_kill_
         (Uncertified, None, sites.certify(sites.RESTART), place),
         (Unauthorised, None, sites.certify(plan), replace(place, policy=DenyAll())),
         (Unauthorised, None, sites.certify(plan), replace(place, policy=sites.says("needs_approval"))),
-        (Stopped, stopped, sites.certify(plan), place),
+        (StoppedByKillSwitch, stopped, sites.certify(plan), place),
     ):
         with pytest.raises(error):
             await sites.gate(register).execute(plan, certificate, incident, site, "key")

@@ -12,10 +12,10 @@ import pytest
 from incident_commander.alerts import Intake
 from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_LABELS
 from incident_commander.alerts.sources import plugins as endpoints
-from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown, SourceUnavailable
 from incident_commander.diagnosis.root_cause import plugin_rules
-from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
 from incident_commander.fixes import plugins as executors
 from incident_commander.plugins import (
     ActionExecutor,
@@ -31,7 +31,7 @@ from incident_commander.plugins import (
     Window,
     testing,
 )
-from incident_commander.server.connections import executor_of, sources_of
+from incident_commander.server.connections import create_telemetry_sources, executor_of
 from incident_commander.telemetry import plugins as readers
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.api import ApiServices, build_api
@@ -78,7 +78,7 @@ async def api(settings, folder):
 
     async with opened(folder) as database:
         parts = Intake(database, Worlds(), nobody), database, MockedOperations(database), authenticator()
-        services = ApiServices(*parts, plugin_endpoints=endpoints.plugin_endpoints(settings))
+        services = ApiServices(*parts, plugin_endpoints=endpoints.build_plugin_endpoints(settings))
         async with client_of(build_api(services)) as client:
             yield client, database
 
@@ -96,7 +96,7 @@ async def assert_requests_become_alerts(settings, folder):
 async def test_a_request_that_a_plugin_cannot_read_opens_a_critical_incident(install, settings, broken, tmp_path):
     install("alert_sources", AlertSource(tool="Acme", example={}, read=broken))
     await assert_requests_become_alerts(settings(), tmp_path)
-    assert [row.state for row in plugin_rows(settings())] == ["degraded"]
+    assert [row.state for row in build_plugin_health_rows(settings())] == ["degraded"]
     assert broken.calls <= 1 if broken.hangs else broken.calls == 2
 
 
@@ -129,16 +129,16 @@ async def test_an_endpoint_has_the_limits_the_errors_and_the_reference_of_ours(i
     own, ours = (paths[f"/api/alerts/{name}"]["post"] for name in ("acme", "generic"))
     assert own["responses"] == ours["responses"]
     assert own["requestBody"]["content"]["application/json"]["schema"]["examples"] == [{"alerts": 1}]
-    assert [row.state for row in plugin_rows(settings())] == ["ok"]
+    assert [row.state for row in build_plugin_health_rows(settings())] == ["ok"]
 
 
 async def test_telemetry_that_cannot_be_read_is_a_gap_without_the_options(install, settings, broken):
     install("telemetry_sources", TelemetrySource(connect=lambda _: SimpleNamespace(logs=broken)))
     given = settings(plugin_options={"acme": {"token": TOKEN}})
-    sources = sources_of(given, NoTelemetry())
+    sources = create_telemetry_sources(given, NoTelemetry())
     with pytest.raises(SourceUnavailable, match="the plugin acme could not read the logs") as raised:
         await sources.live(None).logs.logs(WINDOW)
-    (row,), (state,) = plugin_rows(given), await sources.check()
+    (row,), (state,) = build_plugin_health_rows(given), await sources.check()
     assert (row.state, state.state) == ("degraded", "down")
     assert TOKEN not in f"{row.detail} {state.detail} {raised.value}"
 
@@ -146,9 +146,10 @@ async def test_telemetry_that_cannot_be_read_is_a_gap_without_the_options(instal
 def test_a_rule_that_fails_leaves_the_diagnosis_as_it_is(install, settings, broken):
     install("evidence_rules", EvidenceRule(weight=4, find=broken))
     assert (
-        analyse(SEEN, ALERTING, None, settings().plugin_choice()).evidence.rows == analyse(SEEN, ALERTING).evidence.rows
+        analyse_incident(SEEN, ALERTING, None, settings().plugin_choice()).evidence.rows
+        == analyse_incident(SEEN, ALERTING).evidence.rows
     )
-    assert [row.state for row in plugin_rows(settings())] == ["degraded"]
+    assert [row.state for row in build_plugin_health_rows(settings())] == ["degraded"]
 
 
 def test_a_rule_counts_once_for_a_cause_with_its_own_weight_unless_it_is_disabled(install, settings):
@@ -157,12 +158,14 @@ def test_a_rule_counts_once_for_a_cause_with_its_own_weight_unless_it_is_disable
     against = [replace(finding, strength=-0.5)]
     install("evidence_rules", EvidenceRule(weight=2, find=lambda _: many))
     install("evidence_rules", EvidenceRule(weight=1, find=lambda _: against), "doubt", "doubt")
-    causes = analyse(SEEN, ALERTING, None, settings().plugin_choice()).ranking.hypotheses
+    causes = analyse_incident(SEEN, ALERTING, None, settings().plugin_choice()).ranking.hypotheses
     evidence = [(h.service, e.rule, e.weight) for h in causes for e in (*h.evidence, *h.against) if ":" in e.rule]
     assert evidence == [("orders", "plugin:acme", 2.0), ("orders", "plugin:doubt", -0.5)]
     assert causes[0].fault == "disk_full"
     disabled = settings(disabled_plugins=["acme"]).plugin_choice()
-    assert analyse(SEEN, ALERTING, None, disabled).evidence.rows == analyse(SEEN, ALERTING).evidence.rows
+    assert (
+        analyse_incident(SEEN, ALERTING, None, disabled).evidence.rows == analyse_incident(SEEN, ALERTING).evidence.rows
+    )
 
 
 def controller(**methods):

@@ -10,10 +10,10 @@ from typer.testing import CliRunner
 
 from incident_commander import plugins
 from incident_commander.core.extensions import entry_points, loading
-from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.plugins import ActionExecutor, AlertSource, TelemetrySource, testing
-from incident_commander.server.cli import command_line
-from incident_commander.server.composition import build
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.composition import build_commander
 
 from ..running import REPOSITORY
 
@@ -39,7 +39,7 @@ HEAVY_RULE = "from incident_commander.plugins import EvidenceRule\nPLUGIN = Evid
 )
 def test_a_plugin_that_cannot_be_loaded_is_down(install, settings, group, plugin, name, problem):
     install(group, plugin, name)
-    (row,) = plugin_rows(settings())
+    (row,) = build_plugin_health_rows(settings())
     assert row.state == "down"
     assert row.detail.startswith("This plugin of acme-plugin 2.0 was not loaded")
     assert problem in row.detail
@@ -48,28 +48,28 @@ def test_a_plugin_that_cannot_be_loaded_is_down(install, settings, group, plugin
 def test_an_import_that_hangs_is_given_up(install, settings, monkeypatch):
     monkeypatch.setattr(loading, "LOAD_SECONDS", 0.05)
     install("evidence_rules", "import threading\nthreading.Event().wait()")
-    (row,) = plugin_rows(settings())
+    (row,) = build_plugin_health_rows(settings())
     assert (row.state, "did not return within" in row.detail) == ("down", True)
 
 
 def test_of_two_plugins_with_one_name_the_first_enabled_package_is_used(install, settings):
     install("alert_sources", SOURCE, package="a-plugin")
     install("alert_sources", SOURCE, package="b-plugin")
-    first, second = plugin_rows(settings())
+    first, second = build_plugin_health_rows(settings())
     assert (first.state, second.state) == ("ok", "down")
     assert "the package a-plugin has a plugin with the same name" in second.detail
-    assert [row.state for row in plugin_rows(settings(disabled_plugins=["A_Plugin"]))] == ["off", "ok"]
+    assert [row.state for row in build_plugin_health_rows(settings(disabled_plugins=["A_Plugin"]))] == ["off", "ok"]
 
 
 @pytest.mark.parametrize("name", ["acme", "acme-plugin"])
 def test_a_disabled_plugin_is_not_imported(install, settings, tmp_path, name):
     install("alert_sources", f"open({str(tmp_path / 'imported')!r}, 'w').close()")
-    assert [row.state for row in plugin_rows(settings(disabled_plugins=[name]))] == ["off"]
+    assert [row.state for row in build_plugin_health_rows(settings(disabled_plugins=[name]))] == ["off"]
     assert not (tmp_path / "imported").exists()
 
 
 def test_options_for_a_plugin_that_is_not_installed_are_reported(settings):
-    (row,) = plugin_rows(settings(plugin_options={"acme": {}}))
+    (row,) = build_plugin_health_rows(settings(plugin_options={"acme": {}}))
     assert (row.state, row.detail) == ("degraded", "The settings name plugins that are not installed: acme.")
 
 
@@ -78,7 +78,7 @@ def test_doctor_lists_the_plugins_and_fails_for_a_broken_one(install, monkeypatc
     install("alert_sources", SOURCE)
     install("evidence_rules", "raise SystemExit(3)", package="broken")
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
-    result = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json"])
+    result = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--json"])
     rows = {row["name"]: row["result"] for row in json.loads(result.stdout)["checks"] if "plugin" in row["name"]}
     assert rows == {"plugin acme (alert source)": "valid", "plugin acme (evidence rule)": "down"}
     assert result.exit_code == 1
@@ -86,14 +86,14 @@ def test_doctor_lists_the_plugins_and_fails_for_a_broken_one(install, monkeypatc
 
 def test_stale_metadata_of_our_own_package_is_ignored(install, settings):
     install("alert_sources", "raise ImportError", name="removed", package="incident-commander")
-    assert plugin_rows(settings()) == ()
+    assert build_plugin_health_rows(settings()) == ()
 
 
 def test_it_refuses_to_start_without_the_list_of_built_in_entry_points(settings, monkeypatch, tmp_path):
     monkeypatch.setattr(entry_points, "PYPROJECT", tmp_path / "pyproject.toml")
-    entry_points.built_in_references.cache_clear()
+    entry_points.list_built_in_references.cache_clear()
     with pytest.raises(entry_points.BuiltInsMissing, match="install the package again"):
-        build(settings())
+        build_commander(settings())
 
 
 @pytest.mark.usefixtures("processes")

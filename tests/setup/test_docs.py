@@ -6,22 +6,22 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
 
-from incident_commander.alerts import alertmanager_configuration
-from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
+from incident_commander.alerts import build_alertmanager_sns_config
+from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, list_change_event_types
 from incident_commander.alerts.sources.eventbridge import ALARMS
-from incident_commander.core.aws.permission import policy_document
+from incident_commander.core.aws.permission import build_iam_policy
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.models import load_models
 from incident_commander.llm.services import load_services
 from incident_commander.oncall.routes.routing_file import load_routing
 from incident_commander.platforms.aws.actions import load_resources
-from incident_commander.platforms.aws.resource_types import all_reads
+from incident_commander.platforms.aws.resource_types import list_resource_reads
 from incident_commander.platforms.aws.telemetry import load_readings
 from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
-from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.platforms.aws.telemetry.place import derive_iam_action
 from incident_commander.telemetry.prometheus import load_queries
 from incident_commander.telemetry.topology_file import TopologyFile
 
@@ -41,7 +41,7 @@ def test_the_policy_shown_is_a_valid_policy(tmp_path: Path) -> None:
 
 
 def test_the_quorum_described_is_the_one_installed() -> None:
-    installed = rule()
+    installed = load_quorum_rule()
     text = " ".join((REPOSITORY / "docs" / "concepts/voting.md").read_text().split())
     assert f"n = {installed.n} and f = {installed.f}, so a certificate needs {installed.required} votes." in text
 
@@ -91,12 +91,12 @@ def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> 
         path.read_text() for path in (REPOSITORY / "incident_commander/platforms/aws/telemetry").rglob("*.py")
     )
     calls = re.findall(r'"([a-z0-9]+)",\s*"((?:List|Get|Batch|Describe|Start|Stop|Filter|Lookup)[A-Za-z]+)"', code)
-    described = (read.call for read in all_reads())
-    needed = {iam_action(call) for call in (*map(":".join, calls), *described)} - {"sts:GetCallerIdentity"}
+    described = (read.call for read in list_resource_reads())
+    needed = {derive_iam_action(call) for call in (*map(":".join, calls), *described)} - {"sts:GetCallerIdentity"}
     assert {*READING.actions, *READING_APIS.actions} == needed | {
-        action for read in all_reads() for action in read.actions
+        action for read in list_resource_reads() for action in read.actions
     }
-    assert json.loads(policy) == policy_document((READING, READING_APIS))
+    assert json.loads(policy) == build_iam_policy((READING, READING_APIS))
 
 
 def test_every_file_that_a_document_links_to_is_there() -> None:
@@ -109,9 +109,9 @@ def test_every_file_that_a_document_links_to_is_there() -> None:
 
 def test_the_alert_docs_show_the_alertmanager_configuration_and_the_supported_events() -> None:
     text = (REPOSITORY / "docs" / "integrations/aws-alerts.md").read_text()
-    assert f"```yaml\n{alertmanager_configuration()}```" in text
+    assert f"```yaml\n{build_alertmanager_sns_config()}```" in text
     (pattern,) = re.findall(r"```json\n(\{\s*\"detail-type\".*?)```", text, flags=re.DOTALL)
-    assert json.loads(pattern) == {"detail-type": [*ALARMS, *change_kinds()], "detail": WITHOUT_DATA_EVENTS}
+    assert json.loads(pattern) == {"detail-type": [*ALARMS, *list_change_event_types()], "detail": WITHOUT_DATA_EVENTS}
 
 
 def test_every_way_to_fail_is_described() -> None:

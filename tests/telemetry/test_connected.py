@@ -12,8 +12,8 @@ from typer.testing import CliRunner
 
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Window
-from incident_commander.server.cli import command_line
-from incident_commander.server.connections import sources_of
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.datadog.readings import load_readings
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -54,7 +54,7 @@ def test_doctor_has_a_row_for_each(server: JsonServer, monkeypatch: pytest.Monke
         "IC_OPENSEARCH_BASIC_AUTH": "ada:hidden",
     }.items():
         monkeypatch.setenv(name, value)
-    said = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json"]).output
+    said = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--json"]).output
     place = server.url.removeprefix("http://")
     rows = {row["name"]: row for row in json.loads(said)["checks"]}
     assert rows[f"Datadog {place}"]["state"] == "ok"
@@ -64,7 +64,7 @@ def test_doctor_has_a_row_for_each(server: JsonServer, monkeypatch: pytest.Monke
 
 async def test_an_incident_is_read_from_both(server: JsonServer) -> None:
     settings = Settings(datadog_api_key="key", datadog_app_key="app", datadog_url=server.url, opensearch_url=server.url)  # type: ignore[arg-type]
-    sources = sources_of(settings, NoTelemetry())
+    sources = create_telemetry_sources(settings, NoTelemetry())
     now = datetime.now(UTC)
     window = Window(start=now - timedelta(hours=1), end=now)
     (metrics,), (logs,) = sources.metrics, [sources.live(None).logs]  # type: ignore[arg-type]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.meaning.errors import infer_error_kind
 
 from .log_files.logs import read
 
@@ -61,7 +61,7 @@ async def test_a_full_disk_is_one_error_in_a_containers_log(tmp_path: Path, prog
     if not shutil.which(command[0]) or sys.platform != "linux":
         pytest.skip(f"this test needs {command[0]} and Linux's /dev/full")
     records = await read(tmp_path, docker_log(command, tmp_path / name, source))
-    kinds = sorted((record.level, kind_of_error(record.message)) for record in records)
+    kinds = sorted((record.level, infer_error_kind(record.message)) for record in records)
     assert kinds == [("ERROR", "out_of_space"), ("INFO", None)]
 
 

@@ -7,7 +7,7 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Gap, Topology
-from incident_commander.server.connections import sources_of
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.merging import MergedTopology
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.topology_file import TopologyFile
@@ -50,7 +50,7 @@ async def test_a_source_that_is_down_stays_a_gap(tmp_path: Path) -> None:
 
 
 async def test_the_setting_connects_the_file(tmp_path: Path) -> None:
-    sources = sources_of(Settings(topology_file=file(tmp_path, WRITTEN)), NoTelemetry())
+    sources = create_telemetry_sources(Settings(topology_file=file(tmp_path, WRITTEN)), NoTelemetry())
     (state,) = await sources.check()
     assert (state.name, state.state) == ("topology file topology.toml", "ok")
     assert state.detail.startswith("5 calls between 6 services")

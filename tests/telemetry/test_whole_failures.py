@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.base import ServiceName
-from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.meaning.errors import infer_error_kind
 from incident_commander.telemetry.case_folder.logs import read_logs
-from incident_commander.telemetry.log_files.entries import entries_of
-from incident_commander.telemetry.log_files.lines import parse
+from incident_commander.telemetry.log_files.entries import group_log_entries
+from incident_commander.telemetry.log_files.lines import parse_log_line
 from incident_commander.telemetry.log_files.seeking import Log
-from incident_commander.telemetry.log_parsing.continuations import with_headers_joined
+from incident_commander.telemetry.log_parsing.continuations import join_header_lines
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.log_parsing.search_words import PATTERN
 from incident_commander.telemetry.opensearch.documents import record_of
@@ -70,7 +70,7 @@ def from_case(folder: Path, *documents: dict[str, str]) -> list[tuple[str, str]]
 
 @pytest.mark.parametrize(("level", "line"), LEVELS)
 def test_a_line_has_the_same_level_in_every_source(level: str, line: str, tmp_path: Path) -> None:
-    (entry,) = entries_of([parse(docker(line)[0], AT.timestamp())], 0, 1e10)
+    (entry,) = group_log_entries([parse_log_line(docker(line)[0], AT.timestamp())], 0, 1e10)
     indexed = record_of({"@timestamp": STAMP, "service": "web", "message": line}, None, "")
     assert indexed is not None
     levels = entry.level, read_line(line, AT, WEB).level, indexed.level, from_case(tmp_path, {"log": line})[0][0]
@@ -120,7 +120,9 @@ def test_a_split_line_is_read_once_wherever_the_file_is_cut(runtime: Callable[..
     content = "".join(f"{line}\n" for line in lines).encode()
     log = Log(lambda length, offset: content[offset : offset + length], len(content), AT.timestamp())
     for cut in (0, len(first) + 1, content.index(rest[3].encode())):
-        entries = [each for span in ((0, cut), (cut, log.size)) for each in entries_of(log.lines(*span), 0, 1e10)]
+        entries = [
+            each for span in ((0, cut), (cut, log.size)) for each in group_log_entries(log.lines(*span), 0, 1e10)
+        ]
         assert sorted(each.level for each in entries) == ["ERROR", "INFO", "INFO"]
         (error,) = (read_line(each.text, AT, WEB) for each in entries if each.level == "ERROR")
         assert error.message == f"not saved: shop.SaveException: not saved: java.io.IOException: {FULL}"
@@ -136,7 +138,7 @@ def test_a_split_line_is_joined_in_a_case_folder_and_readable_in_parts_elsewhere
     line = json.dumps({"level": "ERROR", "message": "not saved", "stack_trace": JAVA})
     parts = line[:16_384], line[16_384:]
     ((level, message),) = from_case(tmp_path, {"logtag": "P", "log": parts[0]}, {"logtag": "F", "log": parts[1]})
-    assert (level, kind_of_error(message)) == ("ERROR", "out_of_space")
+    assert (level, infer_error_kind(message)) == ("ERROR", "out_of_space")
     first, last = (read_line(part, AT, WEB) for part in parts)
     assert (first.level, first.message) == ("ERROR", "not saved: shop.SaveException: not saved")
     assert FULL in last.message[:400]
@@ -149,14 +151,14 @@ async def test_a_trace_is_one_error_with_its_reason(
 ) -> None:
     lines = f"{STAMP} ERROR not saved{' at all' * 120}\n{TRACES[runtime]}".split("\n")
     (record,) = await read(tmp_path, "\n".join(part for line in lines for part in wrapped(line)))
-    assert (record.level, kind_of_error(record.message)) == ("ERROR", "out_of_space")
+    assert (record.level, infer_error_kind(record.message)) == ("ERROR", "out_of_space")
 
 
 @pytest.mark.parametrize("runtime", TRACES)
 def test_a_trace_from_a_log_store_gives_its_reason(runtime: str) -> None:
     entry = f"ERROR not saved\n{TRACES[runtime]}"
     for written in (entry, entry.replace("\n", "#012").replace("\t", "#011")):
-        assert kind_of_error(read_line(written, AT, WEB).message) == "out_of_space"
+        assert infer_error_kind(read_line(written, AT, WEB).message) == "out_of_space"
 
 
 @pytest.mark.parametrize(
@@ -172,7 +174,7 @@ async def test_a_header_and_its_message_are_one_entry(tmp_path: Path, header: st
     expected = [(level, f"{header} {message.strip()}")] * 2
     for content in (f"{STAMP} {header}\n{message}\n", f"{cri(header)[0]}\n{cri(message)[0]}\n"):
         assert [(each.level, each.message) for each in await read(tmp_path, content * 2)] == expected
-    from_pod = (read_line(line, at, WEB) for at, line in with_headers_joined([(AT, header), (AT, message)] * 2))
+    from_pod = (read_line(line, at, WEB) for at, line in join_header_lines([(AT, header), (AT, message)] * 2))
     assert [(each.level, each.message) for each in from_pod] == expected
 
 
@@ -195,13 +197,13 @@ def test_a_reason_is_found_behind_a_long_url() -> None:
         f'Get "https://store.test/{"a1/" * 700}": x509: certificate has expired or is not yet valid: {"later " * 90}'
     )
     for line in (f"ERROR {error}", json.dumps({"msg": "not pulled", "error": error})):
-        assert kind_of_error(read_line(line, AT, WEB).message) == "certificate"
+        assert infer_error_kind(read_line(line, AT, WEB).message) == "certificate"
 
 
 def test_an_image_that_cannot_be_resolved_is_a_dns_failure_only_if_the_lookup_failed() -> None:
     error = 'failed to resolve reference "store.test/shop:7": '
-    assert kind_of_error(f"{error}dial tcp 10.0.0.2:443: connect: connection refused") == "refused"
-    assert kind_of_error(f"{error}lookup store.test: no such host") == "name_not_found"
+    assert infer_error_kind(f"{error}dial tcp 10.0.0.2:443: connect: connection refused") == "refused"
+    assert infer_error_kind(f"{error}lookup store.test: no such host") == "name_not_found"
 
 
 @pytest.mark.parametrize(
@@ -211,5 +213,5 @@ def test_an_image_that_cannot_be_resolved_is_a_dns_failure_only_if_the_lookup_fa
 def test_a_hostile_line_is_read(part: str) -> None:
     """A pattern that backtracks would take minutes."""
     line = f"{STAMP} 500 error " + part * (65_000 // len(part))
-    (entry,) = entries_of([parse(line, AT.timestamp())], 0, 1e10)
-    kind_of_error(read_line(entry.text, AT, WEB).message)
+    (entry,) = group_log_entries([parse_log_line(line, AT.timestamp())], 0, 1e10)
+    infer_error_kind(read_line(entry.text, AT, WEB).message)

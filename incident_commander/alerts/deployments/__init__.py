@@ -8,9 +8,9 @@ from pydantic import JsonValue
 from incident_commander.core.change import ReportedChange
 
 from . import argocd, github, gitlab
-from .deployment import Ignored, as_change
+from .deployment import Ignored, convert_deployment_to_change
 
-__all__ = ["Ignored", "deployment_tool", "parse_deployment"]
+__all__ = ["Ignored", "detect_deployment_tool", "parse_deployment"]
 
 _TOOLS = (github, gitlab, argocd)
 
@@ -31,10 +31,10 @@ def parse_deployment(
         return None
     for tool in _TOOLS:
         if (read := tool.read(body, headers, received_at)) is not None:
-            return read if isinstance(read, Ignored) else as_change(read, service, received_at)
+            return read if isinstance(read, Ignored) else convert_deployment_to_change(read, service, received_at)
     return None
 
 
-def deployment_tool(body: Mapping[str, JsonValue]) -> str:
+def detect_deployment_tool(body: Mapping[str, JsonValue]) -> str:
     """Return the name of the tool that sent a deployment webhook, or an empty string for any other body."""
     return next((tool.NAME for tool in _TOOLS if tool.is_deployment(body)), "")

@@ -12,9 +12,9 @@ from incident_commander.core.change import ChangeSource, Progress, ReportedChang
 from incident_commander.core.telemetry import Change
 
 from ..parsing.bad_alert import BadAlert
-from ..parsing.fields import as_text, shorten, starts_or_received
+from ..parsing.fields import convert_json_to_text, read_start_time, truncate_alert_text
 
-_MOST_CHARACTERS = 1024
+_MAX_FIELD_LENGTH = 1024
 """The maximum length of one field of a deployment."""
 _OUTCOMES: Mapping[Progress, str] = {
     "requested": "was requested", "waiting": "is waiting for approval", "running": "started",
@@ -30,7 +30,7 @@ class Ignored:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Deployment:
+class ReportedDeployment:
     """The information that one webhook contains about a deployment.
 
     Attributes:
@@ -59,12 +59,12 @@ class Deployment:
     content: str = ""
 
 
-def as_change(deployment: Deployment, service: str, received_at: datetime) -> ReportedChange:
+def convert_deployment_to_change(deployment: ReportedDeployment, service: str, received_at: datetime) -> ReportedChange:
     """Convert a deployment into a change.
 
     A non-empty `service` overrides the deployment's service. Raises BadAlert if neither is set.
     """
-    name = text_at(service) or deployment.service
+    name = read_json_text(service) or deployment.service
     if not name:
         remedy = "add ?service=NAME to the address of the webhook"
         raise BadAlert("body", deployment.project, "the deployment does not say what was deployed", remedy)
@@ -79,7 +79,7 @@ def as_change(deployment: Deployment, service: str, received_at: datetime) -> Re
             reference=deployment.revision or deployment.id,
             summary=f"{outcome}: {name} {deployment.revision[:12]}".rstrip() + where,
             author=deployment.author,
-            detail=shorten("\n".join(f"{field}={text}" for field, text in fields if text)),
+            detail=truncate_alert_text("\n".join(f"{field}={text}" for field, text in fields if text)),
             environment=deployment.stage,
         ),
         source=deployment.source,
@@ -91,19 +91,23 @@ def as_change(deployment: Deployment, service: str, received_at: datetime) -> Re
     )
 
 
-def value_at(document: JsonValue, *path: str) -> JsonValue:
+def get_json_value(document: JsonValue, *path: str) -> JsonValue:
     """Return the value at a path of keys in a JSON document, or None if there is none."""
     for key in path:
         document = document.get(key) if isinstance(document, dict) else None
     return document
 
 
-def text_at(document: JsonValue, *path: str) -> str:
+def read_json_text(document: JsonValue, *path: str) -> str:
     """Return the string or number at a path of keys as one line of text, or an empty string if there is none."""
-    value = value_at(document, *path)
-    return "" if isinstance(value, dict | list) else " ".join(shorten(as_text(value), _MOST_CHARACTERS).split())
+    value = get_json_value(document, *path)
+    return (
+        ""
+        if isinstance(value, dict | list)
+        else " ".join(truncate_alert_text(convert_json_to_text(value), _MAX_FIELD_LENGTH).split())
+    )
 
 
-def time_at(document: JsonValue, key: str, received_at: datetime) -> datetime:
+def read_json_time(document: JsonValue, key: str, received_at: datetime) -> datetime:
     """Return the time in a field, or `received_at` if the field is missing or invalid."""
-    return starts_or_received(value_at(document, key), key, received_at, [])
+    return read_start_time(get_json_value(document, key), key, received_at, [])

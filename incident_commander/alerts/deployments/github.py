@@ -8,9 +8,9 @@ from pydantic import JsonValue
 
 from incident_commander.core.change import Progress
 
-from ..naming.stages import PREVIEW, PRODUCTION, stage_named
-from ..parsing.bad_alert import shown
-from .deployment import Deployment, Ignored, text_at, time_at, value_at
+from ..naming.stages import PREVIEW, PRODUCTION, infer_environment_stage
+from ..parsing.bad_alert import format_rejected_value
+from .deployment import Ignored, ReportedDeployment, get_json_value, read_json_text, read_json_time
 
 NAME = "GitHub"
 
@@ -18,7 +18,7 @@ _STATES: Mapping[str, Progress] = {
     "": "requested", "pending": "requested", "queued": "requested", "waiting": "waiting", "in_progress": "running",
     "success": "succeeded", "failure": "failed", "error": "failed",
 }  # fmt: skip
-_LONGEST_RUN = timedelta(minutes=30)
+_MAX_RUN_DURATION = timedelta(minutes=30)
 """A deployment that took longer than this probably spent some of the time waiting for an approval."""
 
 
@@ -27,7 +27,9 @@ def is_deployment(body: Mapping[str, JsonValue]) -> bool:
     return _has_deployment(body) or {"zen", "hook_id"} <= body.keys()
 
 
-def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: datetime) -> Deployment | Ignored | None:
+def read(
+    body: dict[str, JsonValue], headers: Mapping[str, str], received_at: datetime
+) -> ReportedDeployment | Ignored | None:
     """Parse a GitHub webhook. Return None if the request is not from GitHub."""
     event = headers.get("x-github-event", "")
     if not event and not is_deployment(body):
@@ -36,36 +38,40 @@ def read(body: dict[str, JsonValue], headers: Mapping[str, str], received_at: da
         return Ignored("The webhook works. It needs the events 'Deployments' and 'Deployment statuses'.")
     # Other events, such as `workflow_job`, contain a deployment too.
     if event not in ("", "deployment", "deployment_status") or not isinstance(body.get("deployment"), dict):
-        return Ignored(f"GitHub's event {shown(event)} does not report a deployment.")
+        return Ignored(f"GitHub's event {format_rejected_value(event)} does not report a deployment.")
     deployment, status = body["deployment"], body.get("deployment_status")
-    if (progress := _STATES.get(state := text_at(status, "state"))) is None:
-        return Ignored(f"The state {shown(state)} does not say that something was deployed.")
-    environment = text_at(status, "environment") or text_at(deployment, "environment")
+    if (progress := _STATES.get(state := read_json_text(status, "state"))) is None:
+        return Ignored(f"The state {format_rejected_value(state)} does not say that something was deployed.")
+    environment = read_json_text(status, "environment") or read_json_text(deployment, "environment")
     place, project = _place_and_project(environment)
     payload = _payload(deployment)
-    commit, ref = text_at(deployment, "sha"), text_at(deployment, "ref")
-    links = (text_at(status, "log_url"), text_at(status, "target_url"), text_at(body, "workflow_run", "html_url"))
-    repository = text_at(body, "repository", "html_url")
-    return Deployment(
+    commit, ref = read_json_text(deployment, "sha"), read_json_text(deployment, "ref")
+    links = (
+        read_json_text(status, "log_url"),
+        read_json_text(status, "target_url"),
+        read_json_text(body, "workflow_run", "html_url"),
+    )
+    repository = read_json_text(body, "repository", "html_url")
+    return ReportedDeployment(
         source="github",
-        project=repository or text_at(body, "repository", "full_name"),
-        id=text_at(deployment, "id") or f"{environment} {commit}",
+        project=repository or read_json_text(body, "repository", "full_name"),
+        id=read_json_text(deployment, "id") or f"{environment} {commit}",
         progress=progress,
         at=_began(deployment, status, progress, received_at),
-        service=text_at(payload, "service")
+        service=read_json_text(payload, "service")
         or project
-        or text_at(body, "repository", "name")
-        or text_at(body, "repository", "full_name").rpartition("/")[2],
+        or read_json_text(body, "repository", "name")
+        or read_json_text(body, "repository", "full_name").rpartition("/")[2],
         environment=environment,
         stage=_stage(deployment, place),
         revision=commit or ref,
-        author=text_at(deployment, "creator", "login") or text_at(body, "sender", "login"),
+        author=read_json_text(deployment, "creator", "login") or read_json_text(body, "sender", "login"),
         link=next(filter(None, links), f"{repository}/commit/{commit}" if repository and commit else ""),
         details=(
             ("commit", commit),
-            ("version", text_at(payload, "version")),
+            ("version", read_json_text(payload, "version")),
             ("ref", ref),
-            ("description", text_at(deployment, "description")),
+            ("description", read_json_text(deployment, "description")),
         ),
         # GitHub Actions always reports that a queued job has started. Other tools may report only the outcome.
         started=False if state == "queued" and body.get("workflow_run") else None,
@@ -81,7 +87,7 @@ def _payload(deployment: JsonValue) -> JsonValue:
 
     GitHub forwards it unchanged, so it may be an object, a JSON string or any other text.
     """
-    payload = value_at(deployment, "payload")
+    payload = get_json_value(deployment, "payload")
     if isinstance(payload, str):
         try:
             payload = json.loads(payload)
@@ -96,18 +102,20 @@ def _place_and_project(environment: str) -> tuple[str, str]:
     The project is empty unless the repository has several projects.
     """
     place, _, project = environment.partition(" \N{EN DASH} ")
-    return (place, project) if stage_named(place) else (environment, "")
+    return (place, project) if infer_environment_stage(place) else (environment, "")
 
 
 def _began(deployment: JsonValue, status: JsonValue, progress: Progress, received_at: datetime) -> datetime:
     """Estimate when the deployment began, using only this webhook."""
-    created = time_at(deployment, "created_at", received_at)
-    reported = time_at(status, "created_at", received_at) if status else created
-    return reported if progress == "running" or reported - created > _LONGEST_RUN else min(created, reported)
+    created = read_json_time(deployment, "created_at", received_at)
+    reported = read_json_time(status, "created_at", received_at) if status else created
+    return reported if progress == "running" or reported - created > _MAX_RUN_DURATION else min(created, reported)
 
 
 def _stage(deployment: JsonValue, environment: str) -> str:
-    if value_at(deployment, "production_environment") is True:
+    if get_json_value(deployment, "production_environment") is True:
         return PRODUCTION
     # `production_environment` is false by default for every name but `production`, so false says nothing.
-    return stage_named(environment) or (PREVIEW if value_at(deployment, "transient_environment") is True else "")
+    return infer_environment_stage(environment) or (
+        PREVIEW if get_json_value(deployment, "transient_environment") is True else ""
+    )

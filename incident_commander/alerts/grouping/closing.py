@@ -8,8 +8,8 @@ from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.event import NewEvent
 from incident_commander.core.store import StoredAlert, Unit
 
-from ..senders import resolving_sender_of
-from .events import alert_key, alert_payload
+from ..senders import identify_resolving_sender
+from .events import build_alert_event_key, build_alert_payload
 
 _ENDPOINTS_THAT_RESOLVE = frozenset({"alertmanager", "prometheus", "sns", "eventbridge"})
 _TOOLS_THAT_RESOLVE = frozenset({"azure", "opsgenie", "better stack", "pingdom", "uptime-kuma"})
@@ -31,9 +31,11 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
     """
     firing = await unit.alerts.firing_of(incident_id)
     doubtful = [stored for stored in firing if every or not will_be_resolved(stored)]
-    resolving = set() if every else await resolving_senders(unit, [stored.alert for stored in doubtful])
+    resolving = set() if every else await find_resolving_senders(unit, [stored.alert for stored in doubtful])
     ending = [
-        stored for stored in doubtful if _is_stated(stored.alert) or resolving_sender_of(stored.alert) not in resolving
+        stored
+        for stored in doubtful
+        if _is_stated(stored.alert) or identify_resolving_sender(stored.alert) not in resolving
     ]
     reason = (
         f"{by} closed the incident and marked its alerts as resolved."
@@ -46,13 +48,13 @@ async def end_alerts(unit: Unit, incident_id: IncidentId, by: str, now: datetime
         await unit.alerts.save(alert, incident_id, tuple(each.updated({"status": "expired"}) for each in stored.doors))
         unit.ledger.queue(
             NewEvent(
-                key=alert_key(incident_id, "alert.expired", alert, stored.doors),
+                key=build_alert_event_key(incident_id, "alert.expired", alert, stored.doors),
                 incident_id=incident_id,
                 kind="alert.expired",
                 actor=by,
                 clock="wall",
                 occurred_at=now,
-                payload=alert_payload(alert, reason) | {"reason_code": ""},
+                payload=build_alert_payload(alert, reason) | {"reason_code": ""},
             )
         )
     return len(ending) < len(firing)
@@ -71,12 +73,12 @@ def _is_stated(alert: Alert) -> bool:
     return alert.resolves is not None or alert.expires_after_seconds is not None
 
 
-async def resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str]:
+async def find_resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str]:
     """Return the senders of the given alerts, keeping only senders that have previously resolved an alert.
 
-    Each sender is identified by the name that `resolving_sender_of` returns.
+    Each sender is identified by the name that `identify_resolving_sender` returns.
     """
-    senders = {resolving_sender_of(alert): alert.source for alert in alerts}
+    senders = {identify_resolving_sender(alert): alert.source for alert in alerts}
     found = {sender for sender in senders if await unit.senders.has_resolved(sender)}
     # Resolutions that earlier versions received are only in the ledger.
     resolved = {
@@ -86,4 +88,4 @@ async def resolving_senders(unit: Unit, alerts: Sequence[Alert]) -> set[str]:
     }
     await unit.alerts.prefetch(resolved)
     stored = [stored for each in resolved for stored in await unit.alerts.by_fingerprint(each)]
-    return found | {resolving_sender_of(each.alert) for each in stored}
+    return found | {identify_resolving_sender(each.alert) for each in stored}

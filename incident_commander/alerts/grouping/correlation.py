@@ -17,15 +17,24 @@ from typing import NamedTuple
 
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.incident import Incident
-from incident_commander.core.store import Counts, GroupingDecision, Tie
+from incident_commander.core.store import GroupingDecision, SenderCounts, Tie
 from incident_commander.core.telemetry import Topology
 
 from ..naming.aws_resources import AwsResources
-from ..naming.identity import Identity, are_stages_apart, identity_reading, words_of
-from ..naming.known_names import KnownNames, earlier_names
-from .relations import RELATIONS, Kind, Subject, is_elsewhere, kind_of, name_of, relation_by, value_of
+from ..naming.identity import AlertIdentity, are_stages_apart, extract_name_words, load_identity_rules
+from ..naming.known_names import KnownNames, list_earlier_service_names
+from .relations import (
+    RELATIONS,
+    GroupingSubject,
+    Kind,
+    get_grouping_key_kind,
+    get_grouping_key_name,
+    get_grouping_key_value,
+    infer_relation,
+    is_elsewhere,
+)
 
-ENOUGH = 4.0
+MIN_SCORE_TO_JOIN = 4.0
 """The minimum score that an alert needs to join an incident."""
 
 SAME_SERVICE_WITHIN = timedelta(minutes=60)
@@ -99,7 +108,7 @@ This number is the prior for estimating a value's rarity when a sender has had o
 
 
 @dataclass(frozen=True, slots=True)
-class Match:
+class IncidentMatch:
     """The incident that an alert belongs to, with the reason.
 
     Attributes:
@@ -157,7 +166,7 @@ class CallPaths:
         ) | {each.name for each in topology.former_names if each.was_listed and each.is_joined}
         self.aws = AwsResources(topology)
         self.names = KnownNames(topology)
-        self._aliases = earlier_names(topology)
+        self._aliases = list_earlier_service_names(topology)
         self._neighbours: dict[str, list[_Hop]] = {}
         self._from: dict[str, Mapping[str, tuple[str, ...]]] = {}
         assumed = {(each.service, each.value): each.is_assumed for each in topology.inferred if each.about == "call"}
@@ -174,7 +183,7 @@ class CallPaths:
             self._from[service] = self._ways(service)
         return self._from[service]
 
-    def names_near(self, about: Identity) -> Iterator[str]:
+    def names_near(self, about: AlertIdentity) -> Iterator[str]:
         """Yield the names under which an incident may have the services within reach of an alert, nearest first."""
         own_aliases = self._aliases.get(about.service or "", ())
         # These names are looked up in every namespace, where the alert's own service may have a namesake.
@@ -197,9 +206,13 @@ class CallPaths:
         return ways | by_resource | by_alias
 
 
-def best_match(
-    new: Subject, ties: Sequence[Tie], paths: CallPaths, counts: Counts, decisions: Sequence[GroupingDecision] = ()
-) -> Match | None:
+def find_best_incident_match(
+    new: GroupingSubject,
+    ties: Sequence[Tie],
+    paths: CallPaths,
+    counts: SenderCounts,
+    decisions: Sequence[GroupingDecision] = (),
+) -> IncidentMatch | None:
     """Return the incident that has the most in common with an alert, or None if no incident scores high enough.
 
     Open incidents are preferred. Among ended incidents, the most recently ended is preferred.
@@ -222,7 +235,9 @@ def best_match(
     return max(matches, key=lambda match: (match.ended_at, match.weight), default=None)
 
 
-def leading_keys(new: Subject, counts: Counts, decisions: Sequence[GroupingDecision]) -> dict[str, datetime | None]:
+def select_lookup_keys(
+    new: GroupingSubject, counts: SenderCounts, decisions: Sequence[GroupingDecision]
+) -> dict[str, datetime | None]:
     """Return the grouping keys by which candidate incidents are looked up. Keys that most incidents share are excluded.
 
     Returns:
@@ -231,23 +246,23 @@ def leading_keys(new: Subject, counts: Counts, decisions: Sequence[GroupingDecis
     learnt = {decision.relation for decision in decisions if decision.together}
     leading: dict[str, datetime | None] = dict.fromkeys(new.keys.asked)
     for each in new.keys.own:
-        if kind_of(each) in _STRONG or (learnt and relation_by(each, new.about.names) in learnt):
+        if get_grouping_key_kind(each) in _STRONG or (learnt and infer_relation(each, new.about.names) in learnt):
             leading[each] = None
     most: dict[Kind, float] = {}
-    for bits, each in sorted((_bits(each, counts), each) for each in counted(new.keys.own)):
-        most[kind_of(each)] = bits
-        if sum(most.values()) + _CLOSE >= ENOUGH:
+    for bits, each in sorted((_bits(each, counts), each) for each in select_rarity_weighted_keys(new.keys.own)):
+        most[get_grouping_key_kind(each)] = bits
+        if sum(most.values()) + _CLOSE >= MIN_SCORE_TO_JOIN:
             leading.setdefault(each, new.alert.starts_at - RELATED_WITHIN)
     return leading
 
 
-def _is_apart(tie: Tie, new: Subject, decisions: Sequence[GroupingDecision]) -> bool:
+def _is_apart(tie: Tie, new: GroupingSubject, decisions: Sequence[GroupingDecision]) -> bool:
     """Return whether earlier manual decisions prevent this shared key from grouping the alert with an incident.
 
     This is the case if people have separated the alert's rule from every rule in `tie.rules`. A decision counts only if
     the separated alerts were at least as closely related as this key implies.
     """
-    distance = RELATIONS.index(relation_by(tie.key, new.about.names))
+    distance = RELATIONS.index(infer_relation(tie.key, new.about.names))
     apart = {
         decision.other_than(new.alert.name)
         for decision in decisions
@@ -256,7 +271,7 @@ def _is_apart(tie: Tie, new: Subject, decisions: Sequence[GroupingDecision]) -> 
     return bool(apart) and apart.issuperset(tie.rules)
 
 
-def same_environment(about: Identity, incident: Incident, *, same_namespace: bool) -> bool:
+def same_environment(about: AlertIdentity, incident: Incident, *, same_namespace: bool) -> bool:
     """Return whether an alert and an incident might be in the same environment.
 
     Production is assumed if no label specifies an environment.
@@ -267,7 +282,7 @@ def same_environment(about: Identity, incident: Incident, *, same_namespace: boo
     return len(stages) == 1 or same_namespace
 
 
-def are_places_apart(about: Identity, incident: Incident) -> bool:
+def are_places_apart(about: AlertIdentity, incident: Incident) -> bool:
     """Return whether an alert and an incident specify different environments, clusters, accounts or tenants."""
     return any(incident.scope.get(kind, name) != name for kind, name in about.scope.items())
 
@@ -277,10 +292,10 @@ class _Weighing:
 
     def __init__(
         self,
-        new: Subject,
+        new: GroupingSubject,
         ties: Sequence[Tie],
         ways: Mapping[str, tuple[str, ...]],
-        counts: Counts,
+        counts: SenderCounts,
         decisions: Sequence[GroupingDecision],
     ) -> None:
         self._alert, self._about, self._own = new.alert, new.about, new.keys.own
@@ -288,26 +303,26 @@ class _Weighing:
         self._joined = {each.other_than(new.alert.name): each for each in decisions if each.together}
         self._incident = ties[0].incident
 
-    def match(self) -> Match | None:
+    def match(self) -> IncidentMatch | None:
         incident = self._incident
         if any(are_stages_apart(name, other) for name in self._about.names for other in incident.services):
             return None
-        same_namespace = any(kind_of(tie.key) == "namespace" for tie in self._ties)
+        same_namespace = any(get_grouping_key_kind(tie.key) == "namespace" for tie in self._ties)
         if not same_environment(self._about, incident, same_namespace=same_namespace):
             return None
         strong = [evidence for tie in self._ties for evidence in (self._strong(tie), self._learnt(tie)) if evidence]
         found = max(strong, key=lambda evidence: (evidence.weight, -evidence.gap), default=None) or self._by_values()
-        if found is None or found.weight < ENOUGH:
+        if found is None or found.weight < MIN_SCORE_TO_JOIN:
             return None
-        when = f"within {in_words(found.gap)} of" if found.gap >= timedelta(seconds=1) else "at the same time as"
+        when = f"within {format_time_gap(found.gap)} of" if found.gap >= timedelta(seconds=1) else "at the same time as"
         reason = f"{found.words} This alert started {when} {found.tie.rules[-1]}."
         after_end = COMES_AND_GOES if self._alert.name in found.tie.rules else _NOT_OVER
-        return Match(incident, reason, found.weight, None if found.tie.open else after_end)
+        return IncidentMatch(incident, reason, found.weight, None if found.tie.open else after_end)
 
     def _learnt(self, tie: Tie) -> _Evidence | None:
         """Score a shared key based on earlier manual decisions to group alerts of the same two rules."""
         decision = next((self._joined[rule] for rule in tie.rules if rule in self._joined), None)
-        if decision is None or not tie.open or relation_by(tie.key, self._about.names) != decision.relation:
+        if decision is None or not tie.open or infer_relation(tie.key, self._about.names) != decision.relation:
             return None
         words = (
             f"{decision.by} grouped this alert with {decision.other_than(self._alert.name)} before ({decision.reason})."
@@ -316,7 +331,7 @@ class _Weighing:
 
     def _strong(self, tie: Tie) -> _Evidence | None:
         """Score a shared key that is enough for a match on its own. Return None if the key is weak or too old."""
-        kind, value = kind_of(tie.key), value_of(tie.key)
+        kind, value = get_grouping_key_kind(tie.key), get_grouping_key_value(tie.key)
         gap = self._gap(tie)
         if kind == "rule":
             return _Evidence(_SAME_RULE_SCORE, f"The same rule fired for {value}.", tie, gap)
@@ -399,8 +414,8 @@ class _Weighing:
         best: dict[Kind, tuple[float, Tie]] = {}
         namesake = self._words_of_namesake()
         for tie in self._ties:
-            kind = kind_of(tie.key)
-            if kind == "word" and value_of(tie.key) in namesake:
+            kind = get_grouping_key_kind(tie.key)
+            if kind == "word" and get_grouping_key_value(tie.key) in namesake:
                 continue
             if kind in _EXPECTED and self._gap(tie) <= RELATED_WITHIN and tie.key in self._own:
                 bits = _bits(tie.key, self._counts)
@@ -412,7 +427,7 @@ class _Weighing:
         if best.keys() == {"label"} and self._are_strangers(best["label"][1]):
             weight -= _STRANGERS
         nearest = min((tie for _, tie in best.values()), key=self._gap)
-        words = " and ".join(_shared(kind, tie.key) for kind, (_, tie) in best.items())
+        words = " and ".join(_describe_shared_key(kind, tie.key) for kind, (_, tie) in best.items())
         return self._near(weight, f"The alerts share {words}.", nearest, self._gap(nearest))
 
     def _words_of_namesake(self) -> frozenset[str]:
@@ -422,11 +437,13 @@ class _Weighing:
         service, return an empty set.
         """
         same = [
-            tie.key for tie in self._ties if kind_of(tie.key) == "service" and value_of(tie.key) in self._about.names
+            tie.key
+            for tie in self._ties
+            if get_grouping_key_kind(tie.key) == "service" and get_grouping_key_value(tie.key) in self._about.names
         ]
         if not same or any(not is_elsewhere(each, self._about) for each in same):
             return frozenset()
-        return frozenset(word for each in same for word in words_of(value_of(each)))
+        return frozenset(word for each in same for word in extract_name_words(get_grouping_key_value(each)))
 
     def _are_strangers(self, tie: Tie) -> bool:
         """Return whether the alert and the incident are about different resources, although they share a label.
@@ -440,17 +457,17 @@ class _Weighing:
         return max(tie.first_at - self._alert.starts_at, self._alert.starts_at - tie.last_at, timedelta())
 
 
-def counted(keys: Iterable[str]) -> Collection[str]:
+def select_rarity_weighted_keys(keys: Iterable[str]) -> Collection[str]:
     """Return the keys that are weighted by their rarity."""
-    return [each for each in keys if kind_of(each) in _EXPECTED]
+    return [each for each in keys if get_grouping_key_kind(each) in _EXPECTED]
 
 
-def _bits(value: str, counts: Counts) -> float:
+def _bits(value: str, counts: SenderCounts) -> float:
     """Return the rarity of a value among the sender's alerts, in bits."""
-    kind = kind_of(value)
+    kind = get_grouping_key_kind(value)
     if kind == "label" and counts.incidents < LEARNT_INCIDENTS:
         return 0.0
-    if kind == "word" and value_of(value) in identity_reading().common_words:
+    if kind == "word" and get_grouping_key_value(value) in load_identity_rules().common_words:
         return 0.0
     return max(0.0, log2((counts.incidents + _EXPECTED[kind]) / (counts.values.get(value, 0) + 1)))
 
@@ -459,12 +476,12 @@ def _closeness(gap: timedelta) -> float:
     return _CLOSE * max(0.0, 1 - gap / RELATED_WITHIN)
 
 
-def _shared(kind: Kind, tie: str) -> str:
-    value = value_of(tie)
-    return f"the word {value!r} in their names" if kind == "word" else f"the {name_of(tie)} {value!r}"
+def _describe_shared_key(kind: Kind, tie: str) -> str:
+    value = get_grouping_key_value(tie)
+    return f"the word {value!r} in their names" if kind == "word" else f"the {get_grouping_key_name(tie)} {value!r}"
 
 
-def in_words(gap: timedelta) -> str:
+def format_time_gap(gap: timedelta) -> str:
     """Format a duration for display, such as `90 s` or `12 min`."""
     seconds = round(gap.total_seconds())
     return f"{seconds} s" if seconds < 120 else f"{round(seconds / 60)} min"

@@ -20,14 +20,14 @@ from incident_commander.core.traits import Traits
 
 from ..words.severity import has_assumed_severity
 from .correlation import CallPaths
-from .merging import deliveries
+from .merging import count_alert_deliveries
 
 _PATHS: LRUCache[int, CallPaths] = LRUCache(4)
 """The paths of the latest topologies, by their identity. Every request needs them, and a topology rarely changes."""
 
 
 @dataclass(frozen=True)
-class Context:
+class GroupingContext:
     """The state of the live environment, or of a practice run, at the time when an alert is received.
 
     Attributes:
@@ -53,7 +53,7 @@ class Context:
 class AlertEvents:
     """Appends events within one transaction."""
 
-    def __init__(self, unit: Unit, context: Context) -> None:
+    def __init__(self, unit: Unit, context: GroupingContext) -> None:
         self._unit = unit
         self._context = context
 
@@ -88,7 +88,7 @@ class AlertEvents:
             was_escalating: Whether the alert was moved here from an incident that nobody had acknowledged.
             code: The code of the reason, for the kinds of events that have one.
         """
-        payload = alert_payload(alert, reason, source)
+        payload = build_alert_payload(alert, reason, source)
         if code is not None:
             payload["reason_code"] = code
         if scope is not None and self._context.traits.staffed:
@@ -99,7 +99,13 @@ class AlertEvents:
             payload["changes"] = list(changes)
         if whole:
             payload["alert"] = alert.model_dump(mode="json")
-        self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload, originals=alert.originals)
+        self.append(
+            build_alert_event_key(incident_id, kind, alert, doors),
+            kind,
+            incident_id,
+            payload,
+            originals=alert.originals,
+        )
 
     def declared(self, incident_id: IncidentId, alert: Alert, doors: tuple[EndpointReport, ...]) -> None:
         """Record who declared an incident, given the alert that represents their declaration."""
@@ -109,7 +115,7 @@ class AlertEvents:
             "severity": alert.severity,
             "text": alert.annotations.get("description", ""),
         }
-        key = alert_key(incident_id, "incident.declared", alert, doors)
+        key = build_alert_event_key(incident_id, "incident.declared", alert, doors)
         self.append(key, "incident.declared", incident_id, payload, alert.annotations[DECLARED_BY])
 
     def reopened(self, incident: Incident, cause: Alert, reason: str) -> None:
@@ -157,19 +163,21 @@ class AlertEvents:
         self._unit.ledger.queue(event, originals)
 
 
-def alert_key(incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]) -> str:
+def build_alert_event_key(
+    incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]
+) -> str:
     """Return the unique key of an event about an alert.
 
     Each delivery leaves at most one event, and an expiry lies between two deliveries. If a person moves an alert away
     and it later returns to the incident, its deliveries are counted from one again, so the key also has the time of
     the first delivery. Nobody can move the alerts of a practice run.
     """
-    key = f"{incident_id}/{kind}/{alert.fingerprint}/{deliveries(doors)}"
+    key = f"{incident_id}/{kind}/{alert.fingerprint}/{count_alert_deliveries(doors)}"
     since = min((each.first_received_at for each in doors), default=None) if alert.traits.staffed else None
     return f"{key}/{since.timestamp():.0f}" if since else key
 
 
-def alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonObject:
+def build_alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonObject:
     """Return the payload fields that all events about an alert share."""
     return {
         "name": alert.name,

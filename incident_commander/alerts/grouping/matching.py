@@ -8,32 +8,43 @@ from itertools import islice
 from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, REPLACED_SERVICE, Alert
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.incident import Incident
-from incident_commander.core.store import Counts, GroupingDecision, Unit
+from incident_commander.core.store import GroupingDecision, SenderCounts, Unit
 from incident_commander.core.store.repositories.ties import EXACT_WITHIN
 from incident_commander.core.traits import Traits
 
 from ..declared import may_join
-from ..naming.identity import Identity, identify
-from ..senders import sender_of
-from .correlation import COMES_AND_GOES_WITHIN, CallPaths, Match, are_places_apart, best_match, counted, leading_keys
-from .relations import Subject, key, keys_of, kind_of
+from ..naming.identity import AlertIdentity, identify_from_labels
+from ..senders import identify_alert_sender
+from .correlation import (
+    COMES_AND_GOES_WITHIN,
+    CallPaths,
+    IncidentMatch,
+    are_places_apart,
+    find_best_incident_match,
+    select_lookup_keys,
+    select_rarity_weighted_keys,
+)
+from .relations import GroupingSubject, build_grouping_key, compute_grouping_keys, get_grouping_key_kind
 
-_MOST_NEIGHBOURS = 200
-_NO_COUNTS = Counts(0, {})
+_MAX_NEIGHBOURS = 200
+_NO_COUNTS = SenderCounts(0, {})
 
 
-def subject(sent: Alert, paths: CallPaths) -> Subject:
+def identify_alert_subject(sent: Alert, paths: CallPaths) -> GroupingSubject:
     """Identify the service or resource that an alert is about, using the same names as the telemetry."""
-    read = identify(sent.labels)
-    about = identify(sent.labels, paths.services) if paths.services else read
+    read = identify_from_labels(sent.labels)
+    about = identify_from_labels(sent.labels, paths.services) if paths.services else read
     if ("TableName" in sent.labels or "ApiName" in sent.labels) and paths.aws.service_of(sent.labels, None):
         about = read  # the topology of earlier versions seldom had tables and APIs, so they went by the alarm's tag
     if sent.service not in (None, read.service):
         # Its sender or the settings use another name for the service than the labels.
         names = tuple(dict.fromkeys((str(sent.service), *about.names)))
-        about = Identity(names, about.namespace, about.node, about.environment, about.scope)
+        about = AlertIdentity(names, about.namespace, about.node, about.environment, about.scope)
     labels, before = sent.labels, about.service
-    if sent.earlier_labels and (former := identify(sent.earlier_labels, paths.services).service) in paths.services:
+    if (
+        sent.earlier_labels
+        and (former := identify_from_labels(sent.earlier_labels, paths.services).service) in paths.services
+    ):
         labels = labels | {FORMER_SERVICE: former}
     joined = paths.names.joined_service(about, sent.labels)
     about, is_discovered = paths.names.locate(about, sent.labels)
@@ -49,8 +60,8 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
         labels = _with_original_service(labels, before, original) | {DISCOVERED_SERVICE: about.service or ""}
     named = {"labels": labels, "service": about.service, "namespace": about.namespace, "environment": about.environment}
     alert = sent.updated(named)
-    neighbours = islice(paths.names_near(about), _MOST_NEIGHBOURS)
-    return Subject(alert, about, keys_of(alert, about, neighbours))
+    neighbours = islice(paths.names_near(about), _MAX_NEIGHBOURS)
+    return GroupingSubject(alert, about, compute_grouping_keys(alert, about, neighbours))
 
 
 def _with_earlier_name(
@@ -68,7 +79,7 @@ def _with_original_service(labels: dict[str, str], before: str | None, original:
     return {FORMER_SERVICE: before or "", REPLACED_SERVICE: original or ""} | labels
 
 
-RuleMatches = dict[tuple[object, ...], Match]
+RuleMatches = dict[tuple[object, ...], IncidentMatch]
 """A cache that maps an alert's rule and affected resource to the open incident that it matched.
 
 It is valid only while the same `Unit` is used.
@@ -88,7 +99,7 @@ class Grouping:
         self._matches = {} if matches is None else matches
         self._last_stored: dict[IncidentId, object] = {}
 
-    async def prefetch(self, subjects: Sequence[Subject]) -> Sequence[Subject]:
+    async def prefetch(self, subjects: Sequence[GroupingSubject]) -> Sequence[GroupingSubject]:
         """Load the data for matching these alerts in a few queries.
 
         Return the alerts whose rule is not in any incident yet.
@@ -100,21 +111,26 @@ class Grouping:
         ended_after = self._ended_after(min(subjects, key=lambda new: new.alert.starts_at))
         await ties.read_keys((each for new in distinct for each in new.keys.decisive), ended_after)
         known: dict[IncidentId, Incident] = {}
-        unknown: list[Subject] = []
+        unknown: list[GroupingSubject] = []
         for new in distinct:
             if found := await self._candidates(new, dict.fromkeys(new.keys.decisive)):
                 known |= found
             else:
                 unknown.append(new)
         await ties.read_incidents(known, {each for new in distinct for each in new.keys.own})
-        for sender in {sender_of(new.alert) for new in unknown} if self._traits.learns else ():
-            values = {each for new in unknown if sender_of(new.alert) == sender for each in counted(new.keys.own)}
+        for sender in {identify_alert_sender(new.alert) for new in unknown} if self._traits.learns else ():
+            values = {
+                each
+                for new in unknown
+                if identify_alert_sender(new.alert) == sender
+                for each in select_rarity_weighted_keys(new.keys.own)
+            }
             await self._unit.senders.counts(sender, values)
-        leading = [each for new in unknown for each in leading_keys(new, await self._counts(new), ())]
+        leading = [each for new in unknown for each in select_lookup_keys(new, await self._counts(new), ())]
         await ties.read_keys(leading, ended_after)
         return unknown
 
-    async def match(self, new: Subject) -> Match | None:
+    async def match(self, new: GroupingSubject) -> IncidentMatch | None:
         """Return the incident that an alert belongs to. The incident is open, or ended recently enough to be reopened.
 
         In an alert storm most alerts have the rule and subject of an open incident, so these matches are cached.
@@ -129,14 +145,16 @@ class Grouping:
             self._matches[question] = same
             return same
         # Alerts that people grouped although they share only the time are found by their rules.
-        joined = dict.fromkeys(key("name", each.other_than(new.alert.name)) for each in decisions if each.together)
+        joined = dict.fromkeys(
+            build_grouping_key("name", each.other_than(new.alert.name)) for each in decisions if each.together
+        )
         counts = await self._counts(new)
-        leading = leading_keys(new, counts, decisions) | joined
+        leading = select_lookup_keys(new, counts, decisions) | joined
         return await self._weigh(
             new, leading, dict.fromkeys((*new.keys.own, *new.keys.asked, *joined)), counts, decisions
         )
 
-    async def remember(self, new: Subject, incident_id: IncidentId, *, opened: bool) -> None:
+    async def remember(self, new: GroupingSubject, incident_id: IncidentId, *, opened: bool) -> None:
         """Store the keys of an alert that joined an incident, so that later alerts can be matched to it."""
         alert = new.alert
         if self._last_stored.get(incident_id) == (stored := (new.keys.own, alert.name, alert.starts_at)):
@@ -144,19 +162,21 @@ class Grouping:
         self._last_stored[incident_id] = stored
         keys = new.keys.own
         if alert.is_limited_declaration:  # its author must not be able to attract the alerts of other services
-            keys = tuple(own for own in keys if kind_of(own) in ("rule", "service"))
+            keys = tuple(own for own in keys if get_grouping_key_kind(own) in ("rule", "service"))
         brought = await self._unit.ties.add(incident_id, keys, alert.name, alert.starts_at, first=opened)
         if brought and self._traits.learns:
-            await self._unit.senders.count(sender_of(alert), counted(brought), new_incident=opened)
+            await self._unit.senders.count(
+                identify_alert_sender(alert), select_rarity_weighted_keys(brought), new_incident=opened
+            )
 
     async def _weigh(
         self,
-        new: Subject,
+        new: GroupingSubject,
         leading: Mapping[str, datetime | None],
         keys: Collection[str],
-        counts: Counts,
+        counts: SenderCounts,
         decisions: Sequence[GroupingDecision],
-    ) -> Match | None:
+    ) -> IncidentMatch | None:
         """Return the best match among the incidents that have one of the `leading` keys.
 
         Each incident is scored on all of `keys`.
@@ -165,9 +185,13 @@ class Grouping:
         candidates = [incident for incident in related.values() if await may_join(self._unit, new.alert, incident)]
         if not candidates:
             return None
-        return best_match(new, await self._unit.ties.between(candidates, keys), self._paths, counts, decisions)
+        return find_best_incident_match(
+            new, await self._unit.ties.between(candidates, keys), self._paths, counts, decisions
+        )
 
-    async def _candidates(self, new: Subject, leading: Mapping[str, datetime | None]) -> dict[IncidentId, Incident]:
+    async def _candidates(
+        self, new: GroupingSubject, leading: Mapping[str, datetime | None]
+    ) -> dict[IncidentId, Incident]:
         ties, ended_after = self._unit.ties, self._ended_after(new)
         await ties.read_keys(leading, ended_after)
         return {
@@ -177,12 +201,14 @@ class Grouping:
             if not are_places_apart(new.about, incident)
         }
 
-    async def _counts(self, new: Subject) -> Counts:
+    async def _counts(self, new: GroupingSubject) -> SenderCounts:
         if not self._traits.learns:
             return _NO_COUNTS
-        return await self._unit.senders.counts(sender_of(new.alert), counted(new.keys.own))
+        return await self._unit.senders.counts(
+            identify_alert_sender(new.alert), select_rarity_weighted_keys(new.keys.own)
+        )
 
-    def _ended_after(self, new: Subject) -> datetime | None:
+    def _ended_after(self, new: GroupingSubject) -> datetime | None:
         """Return the cut-off time for reopening: this alert can reopen only incidents that ended after it.
 
         Return None if incidents in this environment cannot be reopened.
@@ -190,7 +216,7 @@ class Grouping:
         return new.alert.starts_at - COMES_AND_GOES_WITHIN if self._traits.followed_up else None
 
 
-def _question(new: Subject) -> tuple[object, ...]:
+def _question(new: GroupingSubject) -> tuple[object, ...]:
     """Return the cache key for a match by rule and subject.
 
     The start time is rounded in the same way as in the stored grouping keys.

@@ -20,7 +20,7 @@ class Merged:
     changes: tuple[str, ...]
 
 
-def merge(known: StoredAlert, delivery: Alert) -> Merged:
+def merge_with_stored_alert(known: StoredAlert, delivery: Alert) -> Merged:
     """Merge a newly received alert with its stored copy.
 
     The latest report takes precedence, regardless of its sender. If one sender resolves an alert, it is therefore
@@ -45,7 +45,7 @@ def merge(known: StoredAlert, delivery: Alert) -> Merged:
     return Merged(alert, reports, _changes(known, delivery, again=again))
 
 
-def overtaken(known: Sequence[StoredAlert], delivery: Alert) -> str:
+def explain_outdated_alert(known: Sequence[StoredAlert], delivery: Alert) -> str:
     """Return the reason why a received alert is out of date, or an empty string if it is current.
 
     AWS may deliver a message several times and in any order, so an older message must not override a newer message.
@@ -57,7 +57,7 @@ def overtaken(known: Sequence[StoredAlert], delivery: Alert) -> str:
     return ""
 
 
-def deliveries(reports: tuple[EndpointReport, ...]) -> int:
+def count_alert_deliveries(reports: tuple[EndpointReport, ...]) -> int:
     """Return the total number of times that an alert was received from all senders."""
     return sum(report.deliveries for report in reports)
 

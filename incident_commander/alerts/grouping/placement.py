@@ -15,18 +15,18 @@ from incident_commander.core.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, 
 from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.store import EndpointReport, StoredAlert, Unit
 
-from ..heartbeats import is_trial, meant_for_alerting, take_heartbeat
-from ..naming.known_names import keeping_name, sent_labels, without_replaced_service
-from ..parsing.labels import earlier_fingerprint, fingerprint, fingerprint_at
-from ..senders import resolving_sender_of, sender_of
-from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, in_words
-from .events import AlertEvents, Context
-from .matching import Grouping, RuleMatches, subject
-from .merging import merge, overtaken
-from .recognition import also_resolved, stored_as
-from .relations import Subject
-from .start import Onset, common_start, restarted
-from .titles import unique_title
+from ..heartbeats import classify_control_alert, is_trial, take_heartbeat
+from ..naming.known_names import keep_stored_service_name, remove_replaced_service_label, select_sent_labels
+from ..parsing.labels import compute_family_fingerprint, compute_fingerprint, compute_legacy_fingerprint
+from ..senders import identify_alert_sender, identify_resolving_sender
+from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, format_time_gap
+from .events import AlertEvents, GroupingContext
+from .matching import Grouping, RuleMatches, identify_alert_subject
+from .merging import explain_outdated_alert, merge_with_stored_alert
+from .recognition import find_other_resolved_alerts, find_stored_fingerprint
+from .relations import GroupingSubject
+from .start import Onset, compute_incident_start, move_incident_start
+from .titles import build_unique_title
 
 HEARD_BEFORE_END = timedelta(minutes=1)
 """How long before an alert's end time its sender may fall silent without preventing the alert from expiring.
@@ -60,42 +60,42 @@ class AlertOutcome(Value):
 _SAME_ALERT = "The same alert fired again."
 
 
-class Placement:
+class AlertPlacement:
     """Processes the alerts of one environment within a transaction."""
 
-    def __init__(self, unit: Unit, context: Context, matches: RuleMatches | None = None) -> None:
+    def __init__(self, unit: Unit, context: GroupingContext, matches: RuleMatches | None = None) -> None:
         self._unit = unit
         self._context = context
         self._events = AlertEvents(unit, context)
         self._grouping = Grouping(unit, context.run, context.traits, context.paths, matches)
 
-    def read(self, sent: Alert) -> Subject:
+    def read(self, sent: Alert) -> GroupingSubject:
         """Mask an alert, identify what it is about, and convert its times to the incident's clock."""
         alert = self._unit.masked_values.mask(sent)
-        return subject(without_replaced_service(self._on_clock(alert)), self._context.paths)
+        return identify_alert_subject(remove_replaced_service_label(self._on_clock(alert)), self._context.paths)
 
-    async def prefetch(self, subjects: Sequence[Subject]) -> None:
+    async def prefetch(self, subjects: Sequence[GroupingSubject]) -> None:
         """Load the data that is needed to process these alerts, using only a few queries."""
         await self._unit.alerts.prefetch(one for new in subjects for one in _possible_fingerprints(new.alert))
         may_open = await self._grouping.prefetch([new for new in subjects if new.alert.status == "firing"])
-        titles = [await unique_title(new.alert, new.about, _never_taken) for new in may_open]
+        titles = [await build_unique_title(new.alert, new.about, _never_taken) for new in may_open]
         await self._unit.incidents.read_titles(titles)
 
-    async def take(self, new: Subject) -> AlertOutcome:
+    async def take(self, new: GroupingSubject) -> AlertOutcome:
         alert = new.alert
         if self._context.traits.own_monitoring and not alert.is_declared:
-            await self._unit.senders.heard(sender_of(alert), self._context.now)
+            await self._unit.senders.heard(identify_alert_sender(alert), self._context.now)
         if (recognition := alert.as_sent.recognition) is not None:
-            alert = alert.updated({"fingerprint": await stored_as(self._unit, recognition)})
+            alert = alert.updated({"fingerprint": await find_stored_fingerprint(self._unit, recognition)})
         known = await self._known(alert)
         if known:
             alert = alert.updated({"fingerprint": known[0].alert.fingerprint})
         if alert is not new.alert:
             new = replace(new, alert=alert)
-        if late := overtaken(known, alert):
+        if late := explain_outdated_alert(known, alert):
             standing = next((stored.incident_id for stored in known if stored.incident_id), None)
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=standing, became="recorded", reason=late)
-        if (kind := meant_for_alerting(alert)) and not any(stored.incident_id for stored in known):
+        if (kind := classify_control_alert(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
         return await (self._fires(new, known) if alert.status == "firing" else self._resolves(alert, known))
@@ -103,33 +103,36 @@ class Placement:
     async def place(self, alert: Alert) -> AlertOutcome:
         """Process an internally created alert, whose times are already on the incident's clock."""
         alert = self._unit.masked_values.mask(alert)
-        new, known = subject(alert, self._context.paths), await self._unit.alerts.by_fingerprint(alert.fingerprint)
+        new, known = (
+            identify_alert_subject(alert, self._context.paths),
+            await self._unit.alerts.by_fingerprint(alert.fingerprint),
+        )
         return await (self._fires(new, known) if alert.status == "firing" else self._is_over(new.alert, known))
 
     async def _known(self, alert: Alert) -> Sequence[StoredAlert]:
         """Return the stored copies of an alert, including copies stored under an earlier version's fingerprint."""
         for before in alert.earlier_fingerprints:
-            if await firing_alert(self._unit, before):
+            if await find_firing_alert(self._unit, before):
                 return await self._unit.alerts.by_fingerprint(before)
         known = await self._unit.alerts.by_fingerprint(alert.fingerprint)
         if known:
             return known
-        sent = sent_labels(alert.as_sent)
-        earlier = earlier_fingerprint(sent)
-        if alert.fingerprint == earlier or alert.fingerprint != fingerprint(sent):
+        sent = select_sent_labels(alert.as_sent)
+        earlier = compute_legacy_fingerprint(sent)
+        if alert.fingerprint == earlier or alert.fingerprint != compute_fingerprint(sent):
             return ()
         return await self._unit.alerts.by_fingerprint(earlier)
 
     async def _record_only(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Store an alert that only monitors or controls the alerting system, without opening an incident."""
         stored = next(iter(known), None)
-        await self._unit.alerts.save(alert, None, merge(stored, alert).doors if stored else ())
+        await self._unit.alerts.save(alert, None, merge_with_stored_alert(stored, alert).doors if stored else ())
         reason = "This alert only monitors or controls alerting, so it needs no response."
         return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
 
     async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource, by: str = "") -> IncidentId | None:
         """Acknowledge a firing alert and its incident. `by` is the person who acknowledged the alert, if known."""
-        stored = await firing_alert(self._unit, fingerprint)
+        stored = await find_firing_alert(self._unit, fingerprint)
         if stored is None or stored.incident_id is None:
             return None
         alert = stored.alert
@@ -172,7 +175,7 @@ class Placement:
 
         If so, also record the sender's silence on the incident's timeline.
         """
-        sender, ends_at = sender_of(stored.alert), stored.alert.ends_at
+        sender, ends_at = identify_alert_sender(stored.alert), stored.alert.ends_at
         heard_at = await self._unit.senders.heard_at(sender)
         if ends_at is None or (heard_at is not None and heard_at >= ends_at - HEARD_BEFORE_END):
             return False
@@ -203,7 +206,7 @@ class Placement:
             }
         )
 
-    async def _fires(self, new: Subject, known: Sequence[StoredAlert]) -> AlertOutcome:
+    async def _fires(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         alert, before = new.alert, ""
         came_back: tuple[StoredAlert, Incident] | None = None
         for stored in known:
@@ -271,7 +274,7 @@ class Placement:
     async def _resolves(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Resolve the stored alerts that a resolution message refers to."""
         recognition = alert.as_sent.recognition
-        others = await also_resolved(self._unit, recognition, known) if recognition else []
+        others = await find_other_resolved_alerts(self._unit, recognition, known) if recognition else []
         is_known = any(stored.alert.status == "firing" for stored in known)
         outcomes = [await self._is_over(alert, known)] if is_known or not others else []
         for stored in others:
@@ -280,7 +283,7 @@ class Placement:
             outcomes.append(await self._is_over(alert.updated({**own, "labels": {}}), [stored]))
         if alert.source == "generic" and self._context.traits.own_monitoring:
             for each in (alert, *(stored.alert for stored in (*known[:1], *others))):
-                await self._unit.senders.note_resolution(resolving_sender_of(each))
+                await self._unit.senders.note_resolution(identify_resolving_sender(each))
         return outcomes[0]
 
     async def _is_over(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
@@ -290,7 +293,7 @@ class Placement:
             reason = "This alert was never received as firing."
             await self._unit.alerts.save(alert, None)
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
-        merged = merge(stored, keeping_name(alert, stored.alert))
+        merged = merge_with_stored_alert(stored, keep_stored_service_name(alert, stored.alert))
         if firing is None:
             # Already over: the delivery is counted, and the first end is kept.
             await self._unit.alerts.save(stored.alert, stored.incident_id, merged.doors)
@@ -313,7 +316,7 @@ class Placement:
         self, stored: StoredAlert, into: Incident | None, reason: str, code: ReasonCode = ""
     ) -> IncidentId:
         """Add an alert to `into` after its removal from another incident. If `into` is None, open a new incident."""
-        new = subject(stored.alert, self._context.paths)
+        new = identify_alert_subject(stored.alert, self._context.paths)
         if into is None:
             outcome = await self._open(new, reason, stored, code)
         else:
@@ -321,7 +324,7 @@ class Placement:
         return outcome.incident_id or IncidentId("")
 
     async def _open(
-        self, new: Subject, reason: str, stored: StoredAlert | None = None, code: ReasonCode = ""
+        self, new: GroupingSubject, reason: str, stored: StoredAlert | None = None, code: ReasonCode = ""
     ) -> AlertOutcome:
         alert, about, run = new.alert, new.about, self._context.run
 
@@ -330,7 +333,7 @@ class Placement:
 
         incident = Incident(
             id=IncidentId(f"inc-{secrets.token_hex(6)}"),
-            title=await unique_title(alert, about, is_taken),
+            title=await build_unique_title(alert, about, is_taken),
             status="open",
             severity=alert.severity,
             services=(alert.service,) if alert.service else (),
@@ -365,7 +368,7 @@ class Placement:
         return AlertOutcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="opened", reason=reason)
 
     async def _reopen(self, incident: Incident, alert: Alert, meaning: str) -> Incident:
-        since = in_words(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
+        since = format_time_gap(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
         reason = f"{alert.name} fired {since} after the incident ended. {meaning}"
         self._events.reopened(incident, alert, reason)
         reopened = incident.reopened()
@@ -376,7 +379,7 @@ class Placement:
 
     async def _join(
         self,
-        new: Subject,
+        new: GroupingSubject,
         incident: Incident,
         reason: str,
         stored: StoredAlert | None = None,
@@ -405,7 +408,7 @@ class Placement:
 
     async def _keep(
         self,
-        new: Subject,
+        new: GroupingSubject,
         incident: Incident,
         reason: str,
         stored: StoredAlert | None,
@@ -414,7 +417,7 @@ class Placement:
         opened: bool,
         code: ReasonCode,
     ) -> None:
-        merged = merge(stored, new.alert) if stored else None
+        merged = merge_with_stored_alert(stored, new.alert) if stored else None
         alert, reports = (merged.alert, merged.doors) if merged else (new.alert, (EndpointReport.of(new.alert),))
         await self._unit.alerts.save(alert, incident.id, reports)
         if opened or not alert.is_limited_declaration:  # it would extend the time in which other services can join
@@ -436,7 +439,7 @@ class Placement:
         )
 
     async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> AlertOutcome:
-        merged = merge(stored, keeping_name(alert, stored.alert))
+        merged = merge_with_stored_alert(stored, keep_stored_service_name(alert, stored.alert))
         await self._unit.alerts.save(merged.alert, incident.id, merged.doors)
         reason = " ".join(merged.changes) or "The alert was sent again without changes."
         if incident.no_news_since is not None:
@@ -448,7 +451,7 @@ class Placement:
         return AlertOutcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
 
     async def _widen(
-        self, incident: Incident, alert: Alert, new: Subject | None = None, moved: StoredAlert | None = None
+        self, incident: Incident, alert: Alert, new: GroupingSubject | None = None, moved: StoredAlert | None = None
     ) -> tuple[str, ...]:
         """Update an incident's severity, services and start time to take an alert into account.
 
@@ -489,22 +492,22 @@ class Placement:
         if alert.starts_at >= incident.began_at and not is_worse(alert.severity, incident.severity):
             return incident
         own = Onset(alert.starts_at, alert.severity)
-        start = common_start((own, Onset(incident.began_at, incident.severity)))
+        start = compute_incident_start((own, Onset(incident.began_at, incident.severity)))
         if start <= incident.began_at or not joins or not self._context.traits.followed_up:
             return incident.updated({"began_at": min(start, incident.began_at)})
         alerts = await self._unit.alerts.stored_of_incident(incident.id)
-        start = common_start((own, *(Onset(each.alert.starts_at, each.alert.severity) for each in alerts)))
+        start = compute_incident_start((own, *(Onset(each.alert.starts_at, each.alert.severity) for each in alerts)))
         alerts += (moved,) if moved else ()
-        return restarted(incident, start, alerts, self._events) if start > incident.began_at else incident
+        return move_incident_start(incident, start, alerts, self._events) if start > incident.began_at else incident
 
-    async def _title(self, new: Subject, incident: Incident) -> str:
+    async def _title(self, new: GroupingSubject, incident: Incident) -> str:
         async def is_taken(title: str) -> bool:
             return title != incident.title and await self._unit.incidents.is_titled(title, incident.practice_run)
 
-        return await unique_title(new.alert, new.about, is_taken)
+        return await build_unique_title(new.alert, new.about, is_taken)
 
 
-async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | None:
+async def find_firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | None:
     """Return the stored alert with this fingerprint if it is firing in an incident. Otherwise, return None."""
     known = await unit.alerts.by_fingerprint(fingerprint)
     return next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
@@ -512,8 +515,10 @@ async def firing_alert(unit: Unit, fingerprint: Fingerprint) -> StoredAlert | No
 
 def _possible_fingerprints(alert: Alert) -> tuple[Fingerprint, ...]:
     alert = alert.as_sent
-    own = (alert.fingerprint, earlier_fingerprint(sent_labels(alert)))
-    return (*own, sent.family, fingerprint_at(sent.family, sent.place)) if (sent := alert.recognition) else own
+    own = (alert.fingerprint, compute_legacy_fingerprint(select_sent_labels(alert)))
+    return (
+        (*own, sent.family, compute_family_fingerprint(sent.family, sent.place)) if (sent := alert.recognition) else own
+    )
 
 
 def _earlier_names(incident: Incident, alert: Alert) -> dict[str, object]:

@@ -11,18 +11,18 @@ from incident_commander.core.alert import Alert, Recognition
 from incident_commander.core.base import Fingerprint
 from incident_commander.core.store import StoredAlert, Unit
 
-from ..parsing.labels import family_prefixes, fingerprint_at, short_host
-from ..sources.extra_labels import place_of, told_besides
+from ..parsing.labels import compute_family_fingerprint, list_family_prefixes, remove_host_domain
+from ..sources.extra_labels import find_identifying_fields, select_location_fields
 
 
-async def stored_as(unit: Unit, sent: Recognition) -> Fingerprint:
+async def find_stored_fingerprint(unit: Unit, sent: Recognition) -> Fingerprint:
     """Return the fingerprint under which an alert is stored.
 
     Alerts that differ only in their location, such as their host, form a family. If several hosts use one ID, the first
     host's alert is stored under the family's fingerprint, and the alert of each other host gets its own fingerprint. An
     alert that an earlier version stored also keeps the family's fingerprint.
     """
-    own = fingerprint_at(sent.family, sent.place)
+    own = compute_family_fingerprint(sent.family, sent.place)
     if await unit.alerts.by_fingerprint(own):
         return own
     first = next(iter(await unit.alerts.by_fingerprint(sent.family)), None)
@@ -32,7 +32,7 @@ async def stored_as(unit: Unit, sent: Recognition) -> Fingerprint:
     return sent.family if first and is_earlier and _agree(_place(first.alert), sent.place) else own
 
 
-async def also_resolved(unit: Unit, sent: Recognition, known: Sequence[StoredAlert]) -> list[StoredAlert]:
+async def find_other_resolved_alerts(unit: Unit, sent: Recognition, known: Sequence[StoredAlert]) -> list[StoredAlert]:
     """Return the firing alerts that a resolution ends even though they are stored under a different fingerprint.
 
     Args:
@@ -45,7 +45,7 @@ async def also_resolved(unit: Unit, sent: Recognition, known: Sequence[StoredAle
     if has_fired and sent.place and not sent.by_id:
         return []
     family = [each for each in await unit.alerts.by_fingerprint(sent.family) if each.alert.status == "firing"]
-    family += await unit.alerts.firing_with(family_prefixes(sent.family, sent.place))
+    family += await unit.alerts.firing_with(list_family_prefixes(sent.family, sent.place))
     others = {
         each.alert.fingerprint: each
         for each in family
@@ -60,13 +60,16 @@ async def also_resolved(unit: Unit, sent: Recognition, known: Sequence[StoredAle
 
 def _place(alert: Alert) -> Mapping[str, str]:
     sent = alert.as_sent
-    return sent.recognition.place if sent.recognition else place_of(told_besides(sent.labels))
+    return sent.recognition.place if sent.recognition else select_location_fields(find_identifying_fields(sent.labels))
 
 
 def _agree(one: Mapping[str, str], other: Mapping[str, str]) -> bool:
     """Return whether two locations agree on all fields that both specify. A host matches with or without its domain."""
     return all(
         one[kind] == other[kind]
-        or (kind == "host" and (short_host(one[kind]) == other[kind] or short_host(other[kind]) == one[kind]))
+        or (
+            kind == "host"
+            and (remove_host_domain(one[kind]) == other[kind] or remove_host_domain(other[kind]) == one[kind])
+        )
         for kind in one.keys() & other.keys()
     )

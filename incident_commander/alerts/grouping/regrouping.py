@@ -12,21 +12,21 @@ from incident_commander.core.alert import is_worse
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
-from incident_commander.core.reason_codes import CodedReason, ReasonCode, coded_reason
+from incident_commander.core.reason_codes import CodedReason, ReasonCode, read_coded_reason
 from incident_commander.core.store import Database, GroupingDecision, Relation, StoredAlert, Unit
 from incident_commander.core.store.repositories.pins import copy_pins
 from incident_commander.core.store.responders import copy_requests
 
 from ..words.severity import UNSTATED
 from .correlation import CallPaths
-from .events import AlertEvents, Context
-from .matching import subject
-from .placement import Placement
-from .relations import RELATIONS, Subject, relation_by
-from .start import Onset, common_start, restarted
-from .upkeep import tie
+from .events import AlertEvents, GroupingContext
+from .matching import identify_alert_subject
+from .placement import AlertPlacement
+from .relations import RELATIONS, GroupingSubject, infer_relation
+from .start import Onset, compute_incident_start, move_incident_start
+from .upkeep import store_grouping_keys
 
-_MOST_PAIRS = 100
+_MAX_RULE_PAIRS = 100
 """The maximum number of alert rule pairs that are stored for one manual grouping decision.
 
 This allows ten rules in each of the two groups of alerts. More rules than that indicate an alert storm.
@@ -34,17 +34,17 @@ This allows ten rules in each of the two groups of alerts. More rules than that 
 
 _REPORTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
 _OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
-_MOST_LEFT_OVER, _ARRIVALS_READ = 20, 200
-"""Older alerts that outlast an outage move to a new incident only if at most `_MOST_LEFT_OVER` are firing."""
+_MAX_LEFTOVER_ALERTS, _ARRIVALS_READ = 20, 200
+"""Older alerts that outlast an outage move to a new incident only if at most `_MAX_LEFTOVER_ALERTS` are firing."""
 
 
 class CannotRegroup(Exception):
     """Raised when alerts cannot be regrouped as requested. The message gives the reason."""
 
 
-async def merge(
+async def merge_into_incident(
     database: Database,
-    context: Context,
+    context: GroupingContext,
     into: IncidentId,
     merged: IncidentId,
     by: str,
@@ -71,7 +71,7 @@ async def merge(
     assumptions = _Assumptions(merged)
     while True:
         async with database.write() as unit:
-            await _unfinished(unit, into)
+            await _require_open_incident(unit, into)
             other = await _real(unit, merged)
             batch = await assumptions.restored(unit, await unit.alerts.stored_of_incident(merged))
             if learn and batch:
@@ -86,9 +86,9 @@ async def merge(
                 return await unit.incidents.get(into)
 
 
-async def move(
+async def move_to_incident(
     database: Database,
-    context: Context,
+    context: GroupingContext,
     incident_id: IncidentId,
     fingerprint: Fingerprint,
     to: IncidentId,
@@ -107,7 +107,7 @@ async def move(
     if incident_id == to:
         raise CannotRegroup(f"the alert is in incident {to!r} already")
     async with database.write() as unit:
-        await _unfinished(unit, to)
+        await _require_open_incident(unit, to)
         source = await _real(unit, incident_id)
         moved, staying = await _taken_out(unit, incident_id, [fingerprint])
         joining = await unit.alerts.stored_of_incident(to)
@@ -118,9 +118,9 @@ async def move(
         return await unit.incidents.get(to)
 
 
-async def split(
+async def split_off_incident(
     database: Database,
-    context: Context,
+    context: GroupingContext,
     incident_id: IncidentId,
     fingerprints: Collection[Fingerprint],
     by: str,
@@ -148,7 +148,7 @@ async def split(
         return await unit.incidents.get(to)
 
 
-async def split_left_over(unit: Unit, context: Context, incidents: Collection[IncidentId]) -> bool:
+async def split_left_over(unit: Unit, context: GroupingContext, incidents: Collection[IncidentId]) -> bool:
     """Move old, less severe alerts out of a merged incident when nothing else is firing, so that the incident can end.
 
     Args:
@@ -159,7 +159,7 @@ async def split_left_over(unit: Unit, context: Context, incidents: Collection[In
     """
     any_moved = False
     for key, count in (await unit.alerts.counts(incidents) if incidents else {}).items():
-        if not 0 < count.firing < count.total or count.firing > _MOST_LEFT_OVER:
+        if not 0 < count.firing < count.total or count.firing > _MAX_LEFTOVER_ALERTS:
             continue
         source = await unit.incidents.get(key)
         if not (left := await _Assumptions(key).restored(unit, await _left_over(unit, source))):
@@ -189,13 +189,13 @@ async def _left_over(unit: Unit, incident: Incident) -> Sequence[StoredAlert]:
     ):
         return ()
     arrivals = await unit.ledger.newest_of(incident.id, ("alert.grouped",), _ARRIVALS_READ)
-    codes = (coded_reason(event.kind, event.payload).code for event in arrivals)
+    codes = (read_coded_reason(event.kind, event.payload).code for event in arrivals)
     # An outage that returns may join the incident of the alerts that outlasted it, and must be able to end again.
     by_hand = any(code in ("outlasted_outage", "merged_by_person") for code in codes)
     return firing if by_hand else ()
 
 
-async def _keep_silenced(unit: Unit, context: Context, incident: Incident, until: datetime) -> None:
+async def _keep_silenced(unit: Unit, context: GroupingContext, incident: Incident, until: datetime) -> None:
     """Close an incident that was split from a closed one, so that it opens when the silence of its alerts ends."""
     await unit.incidents.update(
         incident.updated({"status": "closed", "ended_at": context.now, "silenced_until": until})
@@ -215,7 +215,7 @@ async def _real(unit: Unit, incident_id: IncidentId) -> Incident:
     return incident
 
 
-async def _unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
+async def _require_open_incident(unit: Unit, incident_id: IncidentId) -> Incident:
     incident = await _real(unit, incident_id)
     if incident.ended_at is not None:
         raise CannotRegroup(f"incident {incident_id!r} has ended and cannot accept alerts; choose an open one")
@@ -265,18 +265,18 @@ class _Assumptions:
 
 
 async def _move_to(
-    unit: Unit, context: Context, stored: StoredAlert, to: IncidentId | None, reason: str, code: ReasonCode = ""
+    unit: Unit, context: GroupingContext, stored: StoredAlert, to: IncidentId | None, reason: str, code: ReasonCode = ""
 ) -> IncidentId:
     """Move an alert to the incident `to`, or to a new incident if `to` is None."""
     if stored.incident_id is not None:
         await unit.alerts.remove(stored.alert.fingerprint, stored.incident_id)
     into = None if to is None else await unit.incidents.get(to)
-    return await Placement(unit, context).regroup(stored, into, reason, code)
+    return await AlertPlacement(unit, context).regroup(stored, into, reason, code)
 
 
 async def _record_moved(
     unit: Unit,
-    context: Context,
+    context: GroupingContext,
     source: Incident,
     moved: Sequence[StoredAlert],
     to: IncidentId,
@@ -305,17 +305,19 @@ async def _record_moved(
     await unit.ties.remove(source.id)
     if any_left and not outlasted and any(stored.alert.starts_at <= source.began_at for stored in moved):
         left = await unit.alerts.stored_of_incident(source.id)
-        start = common_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)
+        start = compute_incident_start(Onset(each.alert.starts_at, each.alert.severity) for each in left)
         if source.began_at < start <= (source.ended_at or context.now):
-            await unit.incidents.update(restarted(source, start, left, events))
+            await unit.incidents.update(move_incident_start(source, start, left, events))
     if not any_left:
         coded = CodedReason("last_alert_moved", successor=to)
         await _close(unit, context, source, f"{by} moved its last alert to {to}: {reason}", by, coded)
     elif source.ended_at is None:
-        await tie(unit, [source.id], context)
+        await store_grouping_keys(unit, [source.id], context)
 
 
-async def _close(unit: Unit, context: Context, incident: Incident, reason: str, by: str, coded: CodedReason) -> None:
+async def _close(
+    unit: Unit, context: GroupingContext, incident: Incident, reason: str, by: str, coded: CodedReason
+) -> None:
     await unit.ties.remove(incident.id)
     await copy_pins(unit, incident.id, IncidentId(coded.successor))
     if incident.ended_at is None:
@@ -328,7 +330,7 @@ async def _close(unit: Unit, context: Context, incident: Incident, reason: str, 
 
 async def _learn(
     unit: Unit,
-    context: Context,
+    context: GroupingContext,
     moved: Sequence[StoredAlert],
     others: Sequence[StoredAlert],
     *,
@@ -341,22 +343,22 @@ async def _learn(
     Each stored decision includes how the two alerts were related, and whether they belong together.
     """
     pairs = list(product(_one_of_each_rule(moved, context.paths), _one_of_each_rule(others, context.paths)))
-    for one, other in pairs[:_MOST_PAIRS]:
+    for one, other in pairs[:_MAX_RULE_PAIRS]:
         rules, relation = (one.alert.name, other.alert.name), _relation(one, other)
         decision = GroupingDecision(rules, relation, together=together, by=by, reason=reason, at=context.now)
         await unit.grouping_decisions.save(decision)
 
 
-def _one_of_each_rule(alerts: Iterable[StoredAlert], paths: CallPaths) -> list[Subject]:
+def _one_of_each_rule(alerts: Iterable[StoredAlert], paths: CallPaths) -> list[GroupingSubject]:
     # Nothing is learnt from a limited role's declaration, whose title may be the name of another team's rule.
     learnable = (stored.alert for stored in alerts if not stored.alert.is_limited_declaration)
-    return list({alert.name: subject(alert, paths) for alert in learnable}.values())
+    return list({alert.name: identify_alert_subject(alert, paths) for alert in learnable}.values())
 
 
-def _relation(one: Subject, other: Subject) -> Relation:
+def _relation(one: GroupingSubject, other: GroupingSubject) -> Relation:
     """Return the closest relation between two alerts."""
     shared = set(one.keys.own).intersection((*other.keys.own, *other.keys.asked)) | set(one.keys.asked).intersection(
         other.keys.own
     )
-    found = {relation_by(key, {*one.about.names} & {*other.about.names}) for key in shared}
+    found = {infer_relation(key, {*one.about.names} & {*other.about.names}) for key in shared}
     return min(found, key=RELATIONS.index, default="time")

@@ -10,13 +10,13 @@ from functools import cached_property, lru_cache
 from typing import Literal, get_args
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.alarm_rule import find_child_alarms
 from incident_commander.core.store import Relation
 
 from ..heartbeats import is_trial
-from ..naming.identity import Identity, is_read, says_something, usual_label, words_of
-from ..parsing.labels import earlier_fingerprint
-from ..words.severity import severity_words
+from ..naming.identity import AlertIdentity, extract_name_words, has_real_value, is_read, normalise_label_name
+from ..parsing.labels import compute_legacy_fingerprint
+from ..words.severity import load_severity_words
 
 Kind = Literal[
     "rule", "service", "machine", "runs on", "alarm", "part", "group", "member", "namespace", "word", "label", "name",
@@ -29,8 +29,8 @@ _SEPARATOR = "\x1f"
 _DECISIVE = tuple(kind + _SEPARATOR for kind in ("rule", "alarm", "part"))
 _ANYWHERE = "*"
 """The wildcard that matches a service in any namespace."""
-_MOST_WORDS = 4
-_MOST_LABELS = 6
+_MAX_WORDS = 4
+_MAX_GROUPING_LABELS = 6
 _LASTS = re.compile(r"(?:\d+(?:ms|[smhdw]))+")
 """Matches a duration in Prometheus syntax, such as `5m` or `1h30m`."""
 _RANDOM = re.compile(r"[0-9a-f]{8,}(?:-[0-9a-f]{4,})*|\d+(?:\.\d+)?", re.IGNORECASE)
@@ -60,15 +60,15 @@ class Keys:
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class GroupingSubject:
     """An alert together with the resource that it is about and its grouping keys."""
 
     alert: Alert
-    about: Identity
+    about: AlertIdentity
     keys: Keys
 
 
-def key(kind: Kind, *parts: str) -> str:
+def build_grouping_key(kind: Kind, *parts: str) -> str:
     """Build a grouping key from parts such as `service`, `payments` and `payments-api`.
 
     The separator is a control character that does not occur in senders' text.
@@ -76,33 +76,33 @@ def key(kind: Kind, *parts: str) -> str:
     return _SEPARATOR.join((kind, *parts))
 
 
-def kind_of(tie: str) -> Kind:
+def get_grouping_key_kind(tie: str) -> Kind:
     kind: Kind = tie.split(_SEPARATOR, 1)[0]  # type: ignore[assignment]
     return kind
 
 
-def name_of(tie: str) -> str:
+def get_grouping_key_name(tie: str) -> str:
     """Return the label's name for a `label` key, and the kind for any other key."""
     kind, *parts = tie.split(_SEPARATOR)
     return parts[0] if kind == "label" else kind
 
 
-def value_of(tie: str) -> str:
+def get_grouping_key_value(tie: str) -> str:
     """Return the value of a grouping key, such as the name of a service."""
     return tie.rsplit(_SEPARATOR, 1)[-1]
 
 
-def is_elsewhere(tie: str, about: Identity) -> bool:
+def is_elsewhere(tie: str, about: AlertIdentity) -> bool:
     """Return whether a key matches a service by name alone, even though the alert specifies a namespace."""
-    return about.namespace is not None and tie.startswith(key("service", _ANYWHERE, ""))
+    return about.namespace is not None and tie.startswith(build_grouping_key("service", _ANYWHERE, ""))
 
 
-def relation_by(tie: str, names: Collection[str]) -> Relation:
+def infer_relation(tie: str, names: Collection[str]) -> Relation:
     """Return the relation that a shared key implies. `names` holds the names of the alert's service."""
-    kind = kind_of(tie)
+    kind = get_grouping_key_kind(tie)
     if kind in ("alarm", "part", "group", "member"):
         return "alarm"
-    if kind == "rule" or (kind == "service" and value_of(tie) in names):
+    if kind == "rule" or (kind == "service" and get_grouping_key_value(tie) in names):
         return "service"
     if kind in ("machine", "runs on"):
         return "machine"
@@ -111,27 +111,29 @@ def relation_by(tie: str, names: Collection[str]) -> Relation:
     return "time" if kind == "name" else "surroundings"
 
 
-def keys_of(alert: Alert, about: Identity, neighbours: Iterable[str] = ()) -> Keys:
+def compute_grouping_keys(alert: Alert, about: AlertIdentity, neighbours: Iterable[str] = ()) -> Keys:
     """Compute the grouping keys of an alert.
 
     Args:
         neighbours: The services that are within a few hops of the alert's service in the call graph.
     """
     if is_trial(alert):
-        return Keys((key("rule", alert.fingerprint, alert.name),), ())  # a test is related to no other alert
+        return Keys(
+            (build_grouping_key("rule", alert.fingerprint, alert.name),), ()
+        )  # a test is related to no other alert
     if alert.name == "DatasourceError" and "datasource_uid" in alert.labels:
         # Grafana sends one for each rule that queries an unavailable data source.
-        rule = key("rule", alert.name, "", alert.labels["datasource_uid"])
-    elif subject := subject_of(about):
-        rule = key("rule", alert.name, about.namespace or "", subject)
+        rule = build_grouping_key("rule", alert.name, "", alert.labels["datasource_uid"])
+    elif subject := get_subject_name(about):
+        rule = build_grouping_key("rule", alert.name, about.namespace or "", subject)
     else:
         # Rules that differ only in their time window are one, such as the two windows of a burn-rate alert.
         others = {
             name: text
             for name, text in alert.as_sent.labels.items()
-            if not _LASTS.fullmatch(text) and name not in severity_words().labels
+            if not _LASTS.fullmatch(text) and name not in load_severity_words().labels
         }
-        rule = key("rule", earlier_fingerprint(others), alert.name)
+        rule = build_grouping_key("rule", compute_legacy_fingerprint(others), alert.name)
     # One event may stand for a whole Alertmanager group, whose alerts may also arrive separately.
     is_group = alert.source in ("pagerduty", "opsgenie") and "alertname" in alert.labels
     place = about.names, about.namespace or "", about.node, tuple(neighbours)
@@ -152,31 +154,35 @@ def _keys(
     is_group: bool,
 ) -> Keys:
     # The alerts of a storm mostly differ in labels that give no key, such as `instance`.
-    own, asked = [key("name", alert_name)], []
+    own, asked = [build_grouping_key("name", alert_name)], []
     for name in names:
         # A service without a known namespace may be in any.
-        own += [key("service", namespace, name), key("service", _ANYWHERE, name)]
-        asked.append(key("service", "", name) if namespace else key("service", _ANYWHERE, name))
-    asked += [key("service", _ANYWHERE, name) for name in neighbours if name not in names]
-    asked += [key("suspect", name) for name in names[:1]]
+        own += [build_grouping_key("service", namespace, name), build_grouping_key("service", _ANYWHERE, name)]
+        asked.append(
+            build_grouping_key("service", "", name) if namespace else build_grouping_key("service", _ANYWHERE, name)
+        )
+    asked += [build_grouping_key("service", _ANYWHERE, name) for name in neighbours if name not in names]
+    asked += [build_grouping_key("suspect", name) for name in names[:1]]
     own.append(rule)
     if node:
-        own.append(key("runs on" if names else "machine", node))
-        asked.append(key("machine" if names else "runs on", node))
+        own.append(build_grouping_key("runs on" if names else "machine", node))
+        asked.append(build_grouping_key("machine" if names else "runs on", node))
     if namespace:
-        own.append(key("namespace", namespace))
-    words = sorted({word for name in names for word in words_of(_site(name))}, key=lambda word: (-len(word), word))
-    own += [key("word", word) for word in words[:_MOST_WORDS]]
-    own += [key("label", name, text) for name, text in labels]
+        own.append(build_grouping_key("namespace", namespace))
+    words = sorted(
+        {word for name in names for word in extract_name_words(_site(name))}, key=lambda word: (-len(word), word)
+    )
+    own += [build_grouping_key("word", word) for word in words[:_MAX_WORDS]]
+    own += [build_grouping_key("label", name, text) for name, text in labels]
     for alarm in alarms:
         own += alarm.own
         asked += alarm.asked
-    own.append(key("group" if is_group else "member", alert_name))
-    asked.append(key("member" if is_group else "group", alert_name))
+    own.append(build_grouping_key("group" if is_group else "member", alert_name))
+    asked.append(build_grouping_key("member" if is_group else "group", alert_name))
     return Keys(tuple(dict.fromkeys(own)), tuple(dict.fromkeys(each for each in asked if each not in own)))
 
 
-def subject_of(about: Identity) -> str:
+def get_subject_name(about: AlertIdentity) -> str:
     """Return the name of the affected service, machine or namespace, or an empty string if the alert identifies
     none.
     """
@@ -191,9 +197,11 @@ def _site(name: str) -> str:
 
 def _telling(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     """Return the labels that may be more specific than the service, such as a database, a queue or a rack."""
-    others = [(usual, text) for name, text in sorted(labels.items()) if not is_read(usual := usual_label(name))]
-    telling = [(name, text) for name, text in others if says_something(text) and not _RANDOM.fullmatch(text)]
-    return tuple(telling[:_MOST_LABELS])
+    others = [
+        (usual, text) for name, text in sorted(labels.items()) if not is_read(usual := normalise_label_name(name))
+    ]
+    telling = [(name, text) for name, text in others if has_real_value(text) and not _RANDOM.fullmatch(text)]
+    return tuple(telling[:_MAX_GROUPING_LABELS])
 
 
 def _alarms(alert: Alert) -> Iterator[Keys]:
@@ -201,6 +209,6 @@ def _alarms(alert: Alert) -> Iterator[Keys]:
     if "account" not in alert.labels or "region" not in alert.labels:
         return
     place = (alert.labels["account"], alert.labels["region"])
-    yield Keys((key("alarm", *place, alert.name),), (key("part", *place, alert.name),))
-    for name in alarms_in(alert.annotations.get("alarm_rule", "")):
-        yield Keys((key("part", *place, name),), (key("alarm", *place, name),))
+    yield Keys((build_grouping_key("alarm", *place, alert.name),), (build_grouping_key("part", *place, alert.name),))
+    for name in find_child_alarms(alert.annotations.get("alarm_rule", "")):
+        yield Keys((build_grouping_key("part", *place, name),), (build_grouping_key("alarm", *place, name),))

@@ -29,7 +29,7 @@ class Onset(NamedTuple):
     severity: Severity
 
 
-def common_start(onsets: Iterable[Onset]) -> datetime:
+def compute_incident_start(onsets: Iterable[Onset]) -> datetime:
     """Return when an incident began, given the start time and severity of each of its alerts.
 
     This is the start of the earliest alert with the highest severity, or the start of a less severe alert that began at
@@ -40,7 +40,9 @@ def common_start(onsets: Iterable[Onset]) -> datetime:
     return min(each.at for each in onsets if each.at >= first.at - LEAD_IN)
 
 
-def restarted(incident: Incident, start: datetime, alerts: Iterable[StoredAlert], events: AlertEvents) -> Incident:
+def move_incident_start(
+    incident: Incident, start: datetime, alerts: Iterable[StoredAlert], events: AlertEvents
+) -> Incident:
     """Move an incident's start to a later time, and record the change.
 
     The detection time is also updated. It becomes the earliest time of receipt among the alerts that began at or after

@@ -8,20 +8,20 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import Topology
 
-from ..naming.identity import Identity, is_read, says_something, usual_label
+from ..naming.identity import AlertIdentity, has_real_value, is_read, normalise_label_name
 from .correlation import CallPaths
-from .matching import subject as subject_in
-from .relations import subject_of
+from .matching import identify_alert_subject as subject_in
+from .relations import get_subject_name
 
-MOST_CHARACTERS = 200
-_MOST_SUMMARY = 80
-_MOST_LABELS = 2
-_MOST_LABEL_CHARACTERS = 40
+MAX_TITLE_LENGTH = 200
+_MAX_SUMMARY_LENGTH = 80
+_MAX_TITLE_LABELS = 2
+_MAX_LABEL_LENGTH = 40
 _SAYS_LITTLE = re.compile(r"alertname|severity|.*(uid|uuid|_id|hash|digest|region|zone|folder|alertgroup)")
 """Matches labels that are not useful in a title, or that nearly all alerts of a sender have."""
 
 
-async def unique_title(alert: Alert, about: Identity, is_taken: Callable[[str], Awaitable[bool]]) -> str:
+async def build_unique_title(alert: Alert, about: AlertIdentity, is_taken: Callable[[str], Awaitable[bool]]) -> str:
     """Return a unique title for an incident, based on its first or most severe alert.
 
     If another incident already has the title, the location is added. If the title is still not unique, the start time
@@ -41,7 +41,7 @@ def is_about(title: str, name: str, service: str) -> bool:
     return named and (not service or service.lower() in re.split(r"[\s:,()]+", title.lower()))
 
 
-async def follow_alert(unit: Unit, incident: Incident, alert: Alert) -> str:
+async def choose_incident_title(unit: Unit, incident: Incident, alert: Alert) -> str:
     """Return the title for an incident whose most important firing alert is `alert`.
 
     The current title is kept if it already fits.
@@ -49,17 +49,17 @@ async def follow_alert(unit: Unit, incident: Incident, alert: Alert) -> str:
     about = subject_in(alert, CallPaths(Topology())).about
     if incident.title.startswith(next(_titles(alert, about))):
         return incident.title
-    return await unique_title(alert, about, lambda title: unit.incidents.is_titled(title, None))
+    return await build_unique_title(alert, about, lambda title: unit.incidents.is_titled(title, None))
 
 
-def _titles(alert: Alert, about: Identity) -> Iterator[str]:
-    subject, summary = subject_of(about), " ".join(alert.annotations.get("summary", "").split()).rstrip(".")
+def _titles(alert: Alert, about: AlertIdentity) -> Iterator[str]:
+    subject, summary = get_subject_name(about), " ".join(alert.annotations.get("summary", "").split()).rstrip(".")
     if summary.lower() == " ".join(alert.name.split()).rstrip(".").lower():
         summary = ""
     title = f"{alert.name} on {subject}" if subject and not _says(alert.name, subject) else alert.name
     if not subject and (known_by := _known_by(alert, f"{alert.name} {summary}")):
         title += f" ({known_by})"
-    if not subject and summary and summary[0] != "[" and len(summary) <= _MOST_SUMMARY:
+    if not subject and summary and summary[0] != "[" and len(summary) <= _MAX_SUMMARY_LENGTH:
         title += f": {summary}"
     if about.namespace and not _says(subject, about.namespace):
         title += f" in {about.namespace}"
@@ -68,12 +68,12 @@ def _titles(alert: Alert, about: Identity) -> Iterator[str]:
     stage = about.scope.get("environment", "production")
     if stage != "production" and stage not in title:
         title += f" ({stage})"
-    title = _cut(title, MOST_CHARACTERS)
+    title = _cut(title, MAX_TITLE_LENGTH)
     yield title
     place = ", ".join(text for kind, text in about.scope.items() if text not in title)
     if place:
         yield _with(title, f" ({place})")
-    if subject and summary and len(summary) <= _MOST_SUMMARY:
+    if subject and summary and len(summary) <= _MAX_SUMMARY_LENGTH:
         yield _with(title, f": {summary}")
     began = f"{alert.starts_at.day} {alert.starts_at:%b %Y, %H:%M}"
     yield _with(title, f", {began}")
@@ -92,12 +92,12 @@ def _known_by(alert: Alert, said: str) -> str:
     telling = [
         f"{label} {text}"
         for label, text in sorted(alert.labels.items())
-        if not (is_read(usual_label(label)) or _SAYS_LITTLE.fullmatch(label.lower()))
-        and says_something(text)
-        and len(text) <= _MOST_LABEL_CHARACTERS
+        if not (is_read(normalise_label_name(label)) or _SAYS_LITTLE.fullmatch(label.lower()))
+        and has_real_value(text)
+        and len(text) <= _MAX_LABEL_LENGTH
         and not _says(said, text)
     ]
-    return ", ".join(telling[:_MOST_LABELS])
+    return ", ".join(telling[:_MAX_TITLE_LABELS])
 
 
 def _says(text: str, name: str) -> bool:
@@ -106,7 +106,7 @@ def _says(text: str, name: str) -> bool:
 
 
 def _with(title: str, more: str) -> str:
-    return _cut(title, MOST_CHARACTERS - len(more)) + more
+    return _cut(title, MAX_TITLE_LENGTH - len(more)) + more
 
 
 def _cut(text: str, most: int) -> str:

@@ -9,7 +9,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import AlertSignal, Topology
 
-from .known_names import with_successors
+from .known_names import apply_successor_services
 
 _DIMENSIONS = (
     "FunctionName", "DBInstanceIdentifier", "DBClusterIdentifier", "CacheClusterId", "ReplicationGroupId", "QueueName",
@@ -57,7 +57,7 @@ class AwsResources:
         return self._own_names.get(service, ())
 
 
-def under_resource_names(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert, ...]:
+def apply_resource_names(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert, ...]:
     """Return the alerts under the names that the telemetry has now, even if they arrived before those were known."""
     resources = AwsResources(topology)
     watched = {key: service for account in topology.accounts for key, service in account.alarms}
@@ -66,10 +66,10 @@ def under_resource_names(alerts: Sequence[Alert], topology: Topology) -> tuple[A
         of_alarm = watched.get(AlertSignal.of(alert).key) if watched else None
         return of_alarm or resources.service_of(alert.labels, alert.service) or alert.service
 
-    return tuple(alert.updated({"service": service_of(alert)}) for alert in with_successors(alerts, topology))
+    return tuple(alert.updated({"service": service_of(alert)}) for alert in apply_successor_services(alerts, topology))
 
 
-def with_watched_services(
+def apply_watched_services(
     topology: Topology, alerts: Sequence[Alert], signals: Sequence[AlertSignal]
 ) -> tuple[Topology, tuple[AlertSignal, ...]]:
     """Record the better services that reading the alerts' alarms has found, and return the signals under them.
@@ -95,11 +95,11 @@ def with_watched_services(
     return topology, signals
 
 
-def with_resource_names(
+def rename_incident_services(
     incident: Incident, alerts: Sequence[Alert], topology: Topology
 ) -> tuple[Incident, tuple[Alert, ...]]:
     """Return an incident and its alerts under the names that the telemetry has now. Its former names are kept."""
-    named = under_resource_names(alerts, topology)
+    named = apply_resource_names(alerts, topology)
     if named == tuple(alerts):
         return incident, named
     others = [name for name in incident.services if all(each.service != name for each in alerts)]

@@ -50,7 +50,7 @@ _POD = (
 _RUN = re.compile(r"(.+?)-(?:\d+|[bcdfghjklmnpqrstvwxz2456789]{5})")
 
 
-class Environments(Value):
+class EnvironmentRules(Value):
     """The rules for reading an alert's environment from its labels.
 
     Attributes:
@@ -95,11 +95,11 @@ class IdentityReading(Value):
     proxies: tuple[str, ...]
     everyday_kinds: frozenset[str]
     kinds: dict[str, str]
-    environment: Environments
+    environment: EnvironmentRules
 
 
 @dataclass(frozen=True, slots=True)
-class Identity:
+class AlertIdentity:
     """The service, machine and environment that an alert is about.
 
     Attributes:
@@ -122,16 +122,16 @@ class Identity:
 
 
 @cache
-def identity_reading() -> IdentityReading:
+def load_identity_rules() -> IdentityReading:
     return load_toml(_FILE, IdentityReading)
 
 
-def service(labels: Mapping[str, str]) -> ServiceName | None:
+def find_service_in_labels(labels: Mapping[str, str]) -> ServiceName | None:
     """Return the service that an alert is about, using only its labels."""
-    return identify(labels).service
+    return identify_from_labels(labels).service
 
 
-def identify(labels: Mapping[str, str], known: frozenset[str] = frozenset()) -> Identity:
+def identify_from_labels(labels: Mapping[str, str], known: frozenset[str] = frozenset()) -> AlertIdentity:
     """Identify the service, machine and environment that an alert is about.
 
     Args:
@@ -146,7 +146,7 @@ def identify(labels: Mapping[str, str], known: frozenset[str] = frozenset()) -> 
 
 
 @lru_cache(maxsize=2048)
-def _of_all_instances(labels: frozenset[tuple[str, str]]) -> Identity | None:
+def _of_all_instances(labels: frozenset[tuple[str, str]]) -> AlertIdentity | None:
     """Return the identity that a service's instances share, or None if the `instance` label may be a part of it."""
     read = _read(labels)
     if "instance" in read or "service" not in read or _is(_plain(read["service"]), "tools"):
@@ -156,9 +156,9 @@ def _of_all_instances(labels: frozenset[tuple[str, str]]) -> Identity | None:
 
 
 @lru_cache(maxsize=2048)
-def _identify(labels: frozenset[tuple[str, str]], known: frozenset[str]) -> Identity:
+def _identify(labels: frozenset[tuple[str, str]], known: frozenset[str]) -> AlertIdentity:
     # The parser and the grouping both ask, one after the other.
-    reading, read = identity_reading(), _read(labels)
+    reading, read = load_identity_rules(), _read(labels)
     namespace = _first(read, reading.namespace)
     scrape = [_scrape(read.get(name, "")) for name in ("job", "service")]
     asked = _host(read.get("instance", ""))
@@ -180,14 +180,16 @@ def _identify(labels: frozenset[tuple[str, str]], known: frozenset[str]) -> Iden
         names = _tool_itself(read.get("alertname", ""), scrape)
     stage, scope = _environment(read, namespace)
     environment = stage or next(iter(scope.values()), None)
-    return Identity(names, namespace, node, environment, {"environment": stage, **scope} if stage else scope)
+    return AlertIdentity(names, namespace, node, environment, {"environment": stage, **scope} if stage else scope)
 
 
 def _read(labels: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Return the labels under their standard names."""
-    read = {usual_label(name): text.strip() for name, text in sorted(labels, reverse=True) if says_something(text)}
+    read = {
+        normalise_label_name(name): text.strip() for name, text in sorted(labels, reverse=True) if has_real_value(text)
+    }
     if "exported_namespace" in read:
-        reading = identity_reading()
+        reading = load_identity_rules()
         for name in ("service", *reading.pod, *reading.container):
             read.pop(name, None)  # these name the controller or exporter, not what it reports on
     elif "exported_job" in read:
@@ -199,7 +201,7 @@ def _read(labels: Iterable[tuple[str, str]]) -> dict[str, str]:
 
 def _of_forwarder(read: Mapping[str, str]) -> list[str]:
     """Return the labels that identify a collector or gateway which forwarded the series."""
-    reading, is_collected = identity_reading(), "collector" in read.get("job", "")
+    reading, is_collected = load_identity_rules(), "collector" in read.get("job", "")
     found = [
         name
         for name in (*reading.service, *reading.pod)
@@ -210,10 +212,10 @@ def _of_forwarder(read: Mapping[str, str]) -> list[str]:
 
 
 @lru_cache(maxsize=4096)
-def says_something(text: str) -> bool:
+def has_real_value(text: str) -> bool:
     """Return whether a label has a real value rather than a placeholder that a tool inserted."""
     written = text.strip()
-    nothing = identity_reading().no_value
+    nothing = load_identity_rules().no_value
     return not (
         not written
         or _UNFILLED.fullmatch(written)
@@ -223,11 +225,11 @@ def says_something(text: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def usual_label(label: str) -> str:
+def normalise_label_name(label: str) -> str:
     """Normalise a label's name to the spelling that `identity.toml` uses."""
     written = _SEPARATORS.sub("_", label.lower())
     if written.startswith(_EXPORTED):
-        return _EXPORTED + usual_label(written.removeprefix(_EXPORTED))
+        return _EXPORTED + normalise_label_name(written.removeprefix(_EXPORTED))
     written = _WRITTEN_BEFORE.sub("", written)
     return _spellings().get(written.replace("_", ""), written)
 
@@ -235,7 +237,7 @@ def usual_label(label: str) -> str:
 @cache
 def _spellings() -> Mapping[str, str]:
     """Return the names of all labels in `identity.toml`, keyed by the name without underscores."""
-    reading = identity_reading()
+    reading = load_identity_rules()
     lists = (
         reading.service, reading.workload, reading.pod, reading.claim, reading.container, reading.namespace,
         reading.target, reading.thing, reading.node, reading.never, reading.parts, reading.environment.labels,
@@ -252,16 +254,16 @@ def is_read(label: str) -> bool:
 
 
 @lru_cache(maxsize=4096)
-def says_where(label: str) -> bool:
+def is_identity_label(label: str) -> bool:
     """Return whether a label identifies a service, a workload, a machine or an environment."""
-    reading, name = identity_reading(), usual_label(label)
+    reading, name = load_identity_rules(), normalise_label_name(label)
     describes = (*reading.never, *reading.parts, *reading.thing, *reading.target)
     return is_read(name) and name not in describes
 
 
 def names_service(labels: Iterable[str]) -> bool:
     """Return whether one of these labels states the service, so that it need not be guessed."""
-    return any(usual_label(name).removeprefix(_EXPORTED) in identity_reading().service for name in labels)
+    return any(normalise_label_name(name).removeprefix(_EXPORTED) in load_identity_rules().service for name in labels)
 
 
 def _first(read: Mapping[str, str], names: Iterable[str]) -> str | None:
@@ -279,7 +281,7 @@ def _is(name: str, kind: str) -> bool:
 
 @cache
 def _names_of(kind: str) -> re.Pattern[str]:
-    patterns: tuple[str, ...] = getattr(identity_reading(), kind)
+    patterns: tuple[str, ...] = getattr(load_identity_rules(), kind)
     return re.compile(rf"(?:^|[-_./ ])(?:{'|'.join(patterns)})(?:$|[-_./ ])")
 
 
@@ -290,7 +292,7 @@ def _scrape(name: str) -> str:
 
 def _workload(read: Mapping[str, str], *, reported: bool) -> tuple[str, str]:
     """Return the name of the affected workload, and the workload name derived from the alert's pod label."""
-    reading = identity_reading()
+    reading = load_identity_rules()
     pod = workload_of_pod(_first(read, reading.pod) or "", _first(read, reading.container) or "")
     if named := _first(read, reading.workload):
         run = _RUN.fullmatch(named) if any(name in read for name in ("job_name", "k8s_job_name", "kube_job")) else None
@@ -312,7 +314,7 @@ def workload_of_pod(pod: str, container: str = "") -> str:
 def workload_of_claim(claim: str) -> str:
     """Return the StatefulSet that a volume claim belongs to, or else the most specific part of the claim's name."""
     words = re.sub(r"-\d+$", "", claim).split("-")
-    templates = [at for at, word in enumerate(words) if word in identity_reading().claim_templates]
+    templates = [at for at, word in enumerate(words) if word in load_identity_rules().claim_templates]
     if not templates:
         return "-".join(words)
     after, before = words[templates[-1] + 1 :], words[: templates[0]]
@@ -323,7 +325,7 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
     """Return the name of the affected service, followed by the name of its workload if that differs."""
     stated = _stated_services(read, workload)
     is_pod_of_service = any(workload.startswith(f"{name}-") for name in stated)
-    if is_pod_of_service and workload == _first(read, identity_reading().pod):
+    if is_pod_of_service and workload == _first(read, load_identity_rules().pod):
         workload = ""
     target = _target(read)
     if target and (reported or not stated or _is(stated[0], "proxies")):
@@ -336,11 +338,11 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
 
 def _stated_services(read: Mapping[str, str], workload: str) -> list[str]:
     """Return the services that the labels name, without monitoring tools."""
-    named = [_plain(read[name]) for name in identity_reading().service if name in read] or _named_otherwise(read)
-    stated = [_unscraped(name) for name in named if not _is(name, "tools")]
+    named = [_plain(read[name]) for name in load_identity_rules().service if name in read] or _named_otherwise(read)
+    stated = [_remove_scrape_suffix(name) for name in named if not _is(name, "tools")]
     if workload and "endpoint" in read:
         # A ServiceMonitor adds the scraped service, which is an exporter if the workload has another name.
-        return [name for name in stated if related(name, workload)]
+        return [name for name in stated if have_common_word(name, workload)]
     return stated
 
 
@@ -348,7 +350,7 @@ def _target(read: Mapping[str, str]) -> str:
     """Return the host that a probe or a proxy sends requests to, or an empty string."""
     if "handler" in read and _NUMBERED_SERVER.fullmatch(read.get("server", "")):
         return ""
-    for label in identity_reading().target:
+    for label in load_identity_rules().target:
         if label in read and (host := _host(read[label])):
             return host
     return ""
@@ -364,26 +366,26 @@ def _best_candidate(
         return first
     # What the rule names as broken takes precedence over names in its other labels.
     if not (stated or workload):
-        candidates += [_host(text) for label, text in read.items() if label not in identity_reading().never]
+        candidates += [_host(text) for label, text in read.items() if label not in load_identity_rules().never]
     return next((name for name in candidates if name in known), first)
 
 
 def _fallback_names(read: Mapping[str, str], *, reported: bool) -> list[str]:
     """Return the names that can stand for a service if no label states one, best first. Some may be empty."""
-    reading = identity_reading()
+    reading = load_identity_rules()
     job = _scrape(read.get("job", ""))
     # Exporters of machines and of server clusters use `name` for a part of them.
     names_parts = _is(job, "machine_tools") or _is(job, "kinds_of_servers")
     thing = _plain(_first(read, [label for label in reading.thing if label != "name" or not names_parts]) or "")
     server = _server(read) if _is(job, "kinds_of_servers") else ""
     container = _first(read, reading.container) or ""
-    scraped = [_unscraped(name) for name in (container, server, job) if not _is(name, "tools")]
+    scraped = [_remove_scrape_suffix(name) for name in (container, server, job) if not _is(name, "tools")]
     if reported:
-        return [thing, *scraped, *_exported(read)]
+        return [thing, *scraped, *_list_exporter_targets(read)]
     return [*scraped, thing]
 
 
-def _unscraped(name: str) -> str:
+def _remove_scrape_suffix(name: str) -> str:
     """Remove the suffix that marks a Kubernetes service or job as existing only for scraping.
 
     For example, `orders-metrics` becomes `orders`.
@@ -393,7 +395,7 @@ def _unscraped(name: str) -> str:
 
 def _named_otherwise(read: Mapping[str, str]) -> list[str]:
     """Return the service names from labels such as `affected_service`, whose names end in a standard label name."""
-    reading = identity_reading()
+    reading = load_identity_rules()
     return [
         _plain(text)
         for label, text in sorted(read.items())
@@ -404,13 +406,13 @@ def _named_otherwise(read: Mapping[str, str]) -> list[str]:
     ]
 
 
-def related(one: str, other: str) -> bool:
+def have_common_word(one: str, other: str) -> bool:
     """Return whether two names share a word of at least three letters."""
-    return bool(words_of(one) & words_of(other))
+    return bool(extract_name_words(one) & extract_name_words(other))
 
 
 @lru_cache(maxsize=4096)
-def words_of(name: str) -> frozenset[str]:
+def extract_name_words(name: str) -> frozenset[str]:
     """Return the words of at least three letters in a name, ignoring a top-level domain."""
     host, _, ending = name.lower().rpartition(".")
     if host and ending.isalpha() and host.split(".", 1)[0] not in _JAVA_ROOTS:
@@ -418,7 +420,7 @@ def words_of(name: str) -> frozenset[str]:
     return frozenset(word for word in re.split(r"[^a-z0-9]+", name.lower()) if len(word) > 2)
 
 
-def _exported(read: Mapping[str, str]) -> list[str]:
+def _list_exporter_targets(read: Mapping[str, str]) -> list[str]:
     """Return the possible names of an exporter's target, based on the `instance` label or the exporter's name.
 
     For example, `orders-postgres-exporter` gives `orders-postgres`.
@@ -475,15 +477,15 @@ def _namespace_asked(read: Mapping[str, str], name: str, namespace: str | None) 
 
     The alert's own namespace label is not always correct, because it may be the namespace of the exporter.
     """
-    for label in (*identity_reading().target, "instance"):
+    for label in (*load_identity_rules().target, "instance"):
         if _host(read.get(label, "")) == name:
             inside = _IN_CLUSTER.search(read[label])
             return inside[1] if inside else None
-    return None if words_of(namespace or "") & identity_reading().monitoring else namespace
+    return None if extract_name_words(namespace or "") & load_identity_rules().monitoring else namespace
 
 
 def _node(read: Mapping[str, str], *, of_machine: bool, otherwise: bool) -> str | None:
-    reading = identity_reading()
+    reading = load_identity_rules()
     node = _first(read, reading.node)
     if node is None and "instance" in read and (of_machine or not otherwise):
         node = re.sub(r":\d+$", "", read["instance"])
@@ -507,7 +509,7 @@ def _tool_itself(rule: str, scrape: Iterable[str]) -> tuple[str, ...]:
 
 def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | None, dict[str, str]]:
     """Return an alert's stage, and a mapping with its cluster, account and tenant."""
-    reading = identity_reading().environment
+    reading = load_identity_rules().environment
     places = {place: text for place, names in reading.places.items() if (text := _first(read, names))}
     for label in reading.labels:
         if label in read:
@@ -516,26 +518,26 @@ def _environment(read: Mapping[str, str], namespace: str | None) -> tuple[str | 
         if stage := _stage(read.get(label, "")):
             return stage, places
     for text in (namespace or "", places.get("cluster", "")):
-        if stage := stage_in(text):
+        if stage := find_stage_in_name(text):
             return stage, places
     return None, places
 
 
 @lru_cache(maxsize=1024)
-def stage_in(name: str) -> str | None:
+def find_stage_in_name(name: str) -> str | None:
     """Return the stage, such as `production`, that a name contains.
 
     A word that can also mean something else counts as a stage only if it is the last of several words in the name.
     """
     *others, last = re.split(r"[-_./ ]", name.lower())
-    ambiguous = identity_reading().environment.ambiguous
+    ambiguous = load_identity_rules().environment.ambiguous
     sure = [word for word in (*others, last) if word not in ambiguous]
     return next((stage for word in (*sure, *([last] if others else [])) if (stage := _stage(word))), None)
 
 
 @lru_cache(maxsize=1024)
 def _stage(word: str) -> str | None:
-    words = identity_reading().environment.words
+    words = load_identity_rules().environment.words
     return next((stage for stage, spellings in words.items() if word.lower() in spellings), None)
 
 
@@ -550,7 +552,7 @@ def are_stages_apart(one: str, other: str) -> bool:
     words = [_STAGE_SEPARATORS.split(name.lower()) for name in (one, other)]
     if max(map(len, words)) == 1:
         return False
-    ambiguous = identity_reading().environment.ambiguous
+    ambiguous = load_identity_rules().environment.ambiguous
     clear = [{word: stage for word in each if word not in ambiguous and (stage := _stage(word))} for each in words]
     if [word for word in words[0] if word not in clear[0]] == [word for word in words[1] if word not in clear[1]]:
         return (set(clear[0].values()) or {"production"}) != (set(clear[1].values()) or {"production"})

@@ -7,7 +7,7 @@ from dataclasses import replace
 from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, NAMING_LABELS, REPLACED_SERVICE, Alert
 from incident_commander.core.telemetry import Topology
 
-from .identity import Identity, identify, names_service
+from .identity import AlertIdentity, identify_from_labels, names_service
 from .split_services import SplitServices
 
 _OF_TARGET = ("groupname", "instance")
@@ -26,7 +26,7 @@ class KnownNames:
         self._joined = {alias.lower(): each.name for each in topology.former_names for alias in each.aliases}
         self._parts = SplitServices(topology)
 
-    def joined_service(self, about: Identity, labels: Mapping[str, str]) -> str | None:
+    def joined_service(self, about: AlertIdentity, labels: Mapping[str, str]) -> str | None:
         """Return the service that an alert was about before it was joined or split, or None if it was not."""
         known = self._known_name(about, labels)
         split = self._parts.split_from(self._names.get(known, ""))
@@ -35,7 +35,7 @@ class KnownNames:
             return self._joined.get(known)
         return about.service or (split if "instance" in labels else "")
 
-    def locate(self, about: Identity, labels: Mapping[str, str]) -> tuple[Identity, bool]:
+    def locate(self, about: AlertIdentity, labels: Mapping[str, str]) -> tuple[AlertIdentity, bool]:
         """Return an alert's identity under the topology's names, and whether its new name was only discovered."""
         if not self._names and not self._machines:
             return about, False
@@ -51,7 +51,7 @@ class KnownNames:
         names = (name, *(each for each in about.names[1:] if each != name))
         return replace(about, names=names, node=node), found in self._discovered
 
-    def _known_name(self, about: Identity, labels: Mapping[str, str]) -> str:
+    def _known_name(self, about: AlertIdentity, labels: Mapping[str, str]) -> str:
         """Return the name or address, in lower case, by which the topology knows an alert's service."""
         instance, own = labels.get("instance", "").lower(), about.service or ""
         if (part := self._parts.part_for(about, labels).lower()) in self._names:
@@ -64,7 +64,7 @@ class KnownNames:
         return next((each.lower() for each in candidates if each.lower() in self._names), "")
 
 
-def earlier_names(topology: Topology) -> dict[str, tuple[str, ...]]:
+def list_earlier_service_names(topology: Topology) -> dict[str, tuple[str, ...]]:
     """Return the aliases of each service that its alerts may be stored under, if they arrived before these were known.
 
     Machines and addresses are left out, because an alert that has only those is about a machine.
@@ -79,19 +79,19 @@ def earlier_names(topology: Topology) -> dict[str, tuple[str, ...]]:
     return {each.name: tuple(filter(is_own_name, each.aliases)) for each in topology.services}
 
 
-def with_successors(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert, ...]:
+def apply_successor_services(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert, ...]:
     """Return the alerts under the services that have replaced theirs, even if they arrived before that was known."""
     present = {each.name for each in topology.services} - {
         each.name for each in topology.former_names if each.is_replaced
     }
-    joined = {alias: name for name, aliases in earlier_names(topology).items() for alias in aliases}
+    joined = {alias: name for name, aliases in list_earlier_service_names(topology).items() for alias in aliases}
     joined |= {each.name: each.service for each in topology.former_names if each.is_joined}
     parts = SplitServices(topology)
 
     def renamed(alert: Alert) -> Alert:
         if alert.service is None or alert.service in present:
             return alert
-        about = identify(alert.labels)
+        about = identify_from_labels(alert.labels)
         named = about.service if parts.split_from(about.service or "") else None
         service = parts.part_for(about, alert.labels) or named or joined.get(alert.service, alert.service)
         if service == alert.service:
@@ -102,25 +102,25 @@ def with_successors(alerts: Sequence[Alert], topology: Topology) -> tuple[Alert,
     return tuple(map(renamed, alerts)) if joined or parts else tuple(alerts)
 
 
-def sent_labels(alert: Alert) -> dict[str, str]:
+def select_sent_labels(alert: Alert) -> dict[str, str]:
     """Return an alert's labels without those that record a better name for its service."""
     return {name: text for name, text in alert.labels.items() if name not in NAMING_LABELS}
 
 
-def without_replaced_service(sent: Alert) -> Alert:
+def remove_replaced_service_label(sent: Alert) -> Alert:
     """Return a received alert without a label that claims an original service. Its sender must not choose one."""
     if REPLACED_SERVICE not in sent.labels:
         return sent
     return sent.updated({"labels": {name: text for name, text in sent.labels.items() if name != REPLACED_SERVICE}})
 
 
-def keeping_name(delivery: Alert, stored: Alert) -> Alert:
+def keep_stored_service_name(delivery: Alert, stored: Alert) -> Alert:
     """Return a repeated alert under the name that it is stored with, so that nobody is paged again for it.
 
     The name would otherwise change with an upgrade, and whenever discovery fails or changes its mind. Only an alert
     that discovery has newly attributed to another original service is renamed, because that may have its own route.
     """
-    if delivery.service == stored.service or sent_labels(delivery) != sent_labels(stored):
+    if delivery.service == stored.service or select_sent_labels(delivery) != select_sent_labels(stored):
         return delivery
     was_discovered = DISCOVERED_SERVICE in stored.labels and FORMER_SERVICE not in delivery.labels
     if delivery.original_service == stored.original_service or was_discovered:

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from incident_commander.core.telemetry import FormerName, Topology
 
-from .identity import Identity, names_service, usual_label
+from .identity import AlertIdentity, names_service, normalise_label_name
 
 
 class SplitServices:
@@ -17,27 +17,27 @@ class SplitServices:
         self._by_mark: dict[tuple[str, str], list[FormerName]] = defaultdict(list)
         for each in parts:
             label, value = each.labels[0] if each.labels else ("", each.name)
-            self._by_mark[usual_label(label), value].append(each)
+            self._by_mark[normalise_label_name(label), value].append(each)
 
     def split_from(self, service: str) -> str:
         """Return the name that a service shared with others, or an empty string."""
         return self._split_from.get(service, "")
 
-    def part_for(self, about: Identity, labels: Mapping[str, str]) -> str:
+    def part_for(self, about: AlertIdentity, labels: Mapping[str, str]) -> str:
         """Return the part that an alert is about, or an empty string if its labels do not identify one."""
         if not self._by_mark:
             return ""
-        read = {usual_label(name): value for name, value in labels.items()}
+        read = {normalise_label_name(name): value for name, value in labels.items()}
         marks = (*read.items(), ("", about.service or ""))
         fitting = [each for mark in marks for each in self._by_mark.get(mark, ()) if _fits(each, about, read)]
         best = max(fitting, key=lambda each: len(each.labels) + bool(each.namespace), default=None)
         return best.service if best else ""
 
 
-def _fits(part: FormerName, about: Identity, labels: Mapping[str, str]) -> bool:
-    has_labels = all(labels.get(usual_label(name)) == value for name, value in part.labels)
+def _fits(part: FormerName, about: AlertIdentity, labels: Mapping[str, str]) -> bool:
+    has_labels = all(labels.get(normalise_label_name(name)) == value for name, value in part.labels)
     is_in_namespace = part.namespace in ("", about.namespace)
     is_of_job = part.job is not None and labels.get("job", part.job) == part.job
-    others = labels.keys() - {usual_label(name) for name, _ in part.labels}
+    others = labels.keys() - {normalise_label_name(name) for name, _ in part.labels}
     has_old_name = about.service == part.name or (is_of_job and not names_service(others))
     return has_labels and is_in_namespace and has_old_name

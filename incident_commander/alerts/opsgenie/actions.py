@@ -13,11 +13,19 @@ from incident_commander.core.base import Digest, Fingerprint, JsonObject
 from incident_commander.core.store import Database, StoredAlert, Unit
 
 from ..grouping.events import AlertEvents
-from ..grouping.placement import Placement, firing_alert
+from ..grouping.placement import AlertPlacement, find_firing_alert
 from ..intake import Intake
 from ..parsing.bad_alert import BadAlert
-from ..parsing.fields import shorten
-from .alerts import KEY_TEAM, SOURCE, TINY_DIGITS, belongs_to, fields_of, identity_of, read_alert
+from ..parsing.fields import truncate_alert_text
+from .alerts import (
+    KEY_TEAM,
+    SOURCE,
+    TINY_DIGITS,
+    belongs_to_api_key,
+    build_opsgenie_fields,
+    compute_alias_fingerprint,
+    read_alert,
+)
 
 IdentifierType = Literal["id", "alias", "tiny"]
 
@@ -26,7 +34,7 @@ _TINY = re.compile(r"[0-9]{1,9}")
 _MAX_USER_CHARACTERS = 100
 
 
-def id_of(alert: Alert) -> str:
+def build_opsgenie_id(alert: Alert) -> str:
     """Return the Opsgenie-style ID of an alert occurrence, which is a UUID followed by the creation time."""
     return f"{uuid.UUID(alert.fingerprint)}-{round(alert.starts_at.timestamp() * 1000)}"
 
@@ -51,12 +59,12 @@ class OwnAlerts:
                 similar = await unit.alerts.fingerprints_from(start) if start else ()
                 found = [stored for each in similar for stored in await self._own(unit, each) if _is_open(stored)]
                 return found[0] if len(found) == 1 else None
-            if kind == "alias" and (known := await self._own(unit, identity_of(self.key, identifier))):
+            if kind == "alias" and (known := await self._own(unit, compute_alias_fingerprint(self.key, identifier))):
                 return next(filter(_is_open, known), None)
             # In Opsgenie, the alias of an alert that was sent without one is its ID.
             named = _ID.fullmatch(identifier)
             known = await self._own(unit, Fingerprint(uuid.UUID(named[1]).hex)) if named else ()
-            return next((stored for stored in known if id_of(stored.alert) == identifier), None)
+            return next((stored for stored in known if build_opsgenie_id(stored.alert) == identifier), None)
 
     async def latest(self, fingerprint: Fingerprint) -> StoredAlert | None:
         """Return the open alert with the given fingerprint, or else its most recent occurrence."""
@@ -69,7 +77,9 @@ class OwnAlerts:
         now = datetime.now(UTC)
         closed = stored.alert.updated({"status": "resolved", "ends_at": now, "received_at": now})
         if failed := (await self.intake.accept((closed,))).failed:
-            raise BadAlert("identifier", id_of(closed), failed[0].reason, "report this error with the server's log")
+            raise BadAlert(
+                "identifier", build_opsgenie_id(closed), failed[0].reason, "report this error with the server's log"
+            )
 
     async def acknowledge(self, stored: StoredAlert, user: str) -> bool:
         """Acknowledge the incident of an open alert, and return whether it was acknowledged.
@@ -78,11 +88,13 @@ class OwnAlerts:
         sender, it is not acknowledged, and a note is added to its timeline instead.
         """
         async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
-            firing = await firing_alert(unit, stored.alert.fingerprint)
+            firing = await find_firing_alert(unit, stored.alert.fingerprint)
             if firing is None or firing.incident_id is None:
                 return False
-            if all(belongs_to(each.alert, self.key) for each in await unit.alerts.firing_of(firing.incident_id)):
-                await Placement(unit, context).acknowledge(firing.alert.fingerprint, SOURCE, _actor(user))
+            if all(
+                belongs_to_api_key(each.alert, self.key) for each in await unit.alerts.firing_of(firing.incident_id)
+            ):
+                await AlertPlacement(unit, context).acknowledge(firing.alert.fingerprint, SOURCE, _actor(user))
                 return True
         text = (
             f"The alert {stored.alert.name} was acknowledged by its sender. The incident has alerts of other senders, "
@@ -96,7 +108,7 @@ class OwnAlerts:
         if (incident := stored.incident_id) is not None:
             async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
                 key = f"{incident}/incident.noted/{secrets.token_hex(8)}"
-                payload: JsonObject = {"text": shorten(text)}
+                payload: JsonObject = {"text": truncate_alert_text(text)}
                 AlertEvents(unit, context).append(key, "incident.noted", incident, payload, _actor(user))
 
     async def change(self, stored: StoredAlert, changed: Callable[[JsonObject], JsonObject]) -> None:
@@ -109,18 +121,20 @@ class OwnAlerts:
             BadAlert: The result is not a valid alert.
         """
         async with self.intake.transaction(stored.alert.practice_run) as (unit, context):
-            if (firing := await firing_alert(unit, stored.alert.fingerprint)) is None:
+            if (firing := await find_firing_alert(unit, stored.alert.fingerprint)) is None:
                 return
-            fields = fields_of(firing.alert)
+            fields = build_opsgenie_fields(firing.alert)
             annotations = firing.alert.as_sent.annotations
             key_team = annotations.get(KEY_TEAM, "")
             alert = read_alert(fields | changed(fields), self.key, datetime.now(UTC), [], key_team)
             if alert.annotations != annotations:
                 same = {"starts_at": firing.alert.starts_at, "service": firing.alert.service or alert.service}
-                await Placement(unit, context).place(alert.updated(same))
+                await AlertPlacement(unit, context).place(alert.updated(same))
 
     async def _own(self, unit: Unit, fingerprint: Fingerprint) -> Sequence[StoredAlert]:
-        return [each for each in await unit.alerts.by_fingerprint(fingerprint) if belongs_to(each.alert, self.key)]
+        return [
+            each for each in await unit.alerts.by_fingerprint(fingerprint) if belongs_to_api_key(each.alert, self.key)
+        ]
 
 
 def _is_open(stored: StoredAlert) -> bool:
@@ -132,4 +146,4 @@ def _actor(user: str) -> str:
 
     The sender can claim to be any user, so the returned name is formatted to differ from every account name.
     """
-    return f"{' '.join(shorten(user, _MAX_USER_CHARACTERS).split()) or 'Somebody'} (Opsgenie API)"
+    return f"{' '.join(truncate_alert_text(user, _MAX_USER_CHARACTERS).split()) or 'Somebody'} (Opsgenie API)"

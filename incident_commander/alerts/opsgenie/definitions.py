@@ -10,7 +10,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import Digest, Fingerprint, JsonObject
 from incident_commander.core.store import Heartbeat
 
-from .alerts import SOURCE, identity_of, read_alert
+from .alerts import SOURCE, compute_alias_fingerprint, read_alert
 
 DEFINITION = "opsgenie_heartbeat"
 """The annotation in which a heartbeat's definition is stored."""
@@ -42,12 +42,12 @@ class Definition(BaseModel):
         return None if self.interval is None else timedelta(**{self.interval_unit: self.interval})
 
 
-def heartbeat_identity(key: Digest, name: str) -> Fingerprint:
+def compute_heartbeat_fingerprint(key: Digest, name: str) -> Fingerprint:
     """Return the fingerprint that a heartbeat and its alert share."""
-    return identity_of(key, _alias(name))
+    return compute_alias_fingerprint(key, _alias(name))
 
 
-def stored_form(definition: Definition, key: Digest, now: datetime) -> Alert:
+def build_stored_heartbeat_alert(definition: Definition, key: Digest, now: datetime) -> Alert:
     """Return a heartbeat's alert with the definition embedded in it, for storage in the heartbeat table."""
     fields: JsonObject = {
         "alias": _alias(definition.name),
@@ -60,7 +60,7 @@ def stored_form(definition: Definition, key: Digest, now: datetime) -> Alert:
     return alert.updated({"annotations": alert.annotations | {DEFINITION: definition.model_dump_json(by_alias=True)}})
 
 
-def definition_of(heartbeat: Heartbeat) -> Definition | None:
+def read_heartbeat_definition(heartbeat: Heartbeat) -> Definition | None:
     """Return the definition of a stored heartbeat, or None if the heartbeat is an always-firing alert rather than a
     ping.
     """
@@ -68,7 +68,7 @@ def definition_of(heartbeat: Heartbeat) -> Definition | None:
     return None if stored is None else Definition.model_validate_json(stored)
 
 
-def missed_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
+def build_missed_ping_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
     """Return the alert to raise when a defined heartbeat misses its ping."""
     annotations = {name: text for name, text in heartbeat.alert.annotations.items() if name != DEFINITION}
     silence = f"No ping has been received since {heartbeat.last_at:%d %b %Y, %H:%M} UTC."

@@ -11,14 +11,19 @@ from pydantic import ValidationError
 from incident_commander.core.base import Digest, JsonObject
 from incident_commander.core.store import Database, Heartbeat, Unit
 
-from ..grouping.events import Context
-from ..grouping.placement import Placement, firing_alert
+from ..grouping.events import GroupingContext
+from ..grouping.placement import AlertPlacement, find_firing_alert
 from ..heartbeats import is_regular
 from ..intake import Intake
 from ..parsing.bad_alert import BadAlert
-from .alerts import belongs_to, integration_name
-from .definitions import Definition, definition_of, heartbeat_identity, stored_form
-from .imported_heartbeats import imported_heartbeats
+from .alerts import belongs_to_api_key, format_integration_name
+from .definitions import (
+    Definition,
+    build_stored_heartbeat_alert,
+    compute_heartbeat_fingerprint,
+    read_heartbeat_definition,
+)
+from .imported_heartbeats import load_imported_heartbeats
 
 MAX_HEARTBEATS = 1000
 """The maximum number of heartbeats per API key. A limit is needed because all heartbeats are read every few seconds,
@@ -41,8 +46,8 @@ class OwnHeartbeats:
     async def all(self) -> list[Heartbeat]:
         """Return all heartbeats of this API key, in no particular order."""
         async with self.database.read() as unit:
-            listed = await unit.heartbeats.containing(integration_name(self.key))
-        return [each for each in listed if belongs_to(each.alert, self.key) and definition_of(each)]
+            listed = await unit.heartbeats.containing(format_integration_name(self.key))
+        return [each for each in listed if belongs_to_api_key(each.alert, self.key) and read_heartbeat_definition(each)]
 
     async def find(self, name: str) -> Heartbeat | None:
         """Return the heartbeat with the given name, or None if it has never been defined or pinged."""
@@ -72,10 +77,10 @@ class OwnHeartbeats:
         given["name"] = name
         async with self.intake.transaction() as (unit, context):
             known = await (self._find(unit, name) if add else self._find_or_adopt(unit, name, context))
-            if known is None or (before := definition_of(known)) is None:
+            if known is None or (before := read_heartbeat_definition(known)) is None:
                 return await _expect(unit, await self._new(unit, _read(given), context), context) if add else None
             definition = _read(before.model_dump(by_alias=True) | given)
-            changed = replace(known, alert=stored_form(definition, self.key, context.now))
+            changed = replace(known, alert=build_stored_heartbeat_alert(definition, self.key, context.now))
             if definition.enabled == before.enabled:
                 await unit.heartbeats.save(changed)
                 return changed
@@ -90,29 +95,31 @@ class OwnHeartbeats:
         return known is not None
 
     async def _find(self, unit: Unit, name: str) -> Heartbeat | None:
-        known = await unit.heartbeats.find(heartbeat_identity(self.key, name))
-        return known if known and definition_of(known) else None
+        known = await unit.heartbeats.find(compute_heartbeat_fingerprint(self.key, name))
+        return known if known and read_heartbeat_definition(known) else None
 
-    async def _find_or_adopt(self, unit: Unit, name: str, context: Context) -> Heartbeat | None:
+    async def _find_or_adopt(self, unit: Unit, name: str, context: GroupingContext) -> Heartbeat | None:
         """Return the key's heartbeat, or else a new one from the imported definition with that name, if any."""
         if known := await self._find(unit, name):
             return known
-        imported = (await imported_heartbeats(unit)).get(name.strip())
+        imported = (await load_imported_heartbeats(unit)).get(name.strip())
         return await self._new(unit, imported.definition, context) if imported else None
 
-    async def _new(self, unit: Unit, definition: Definition, context: Context) -> Heartbeat:
-        if await unit.heartbeats.count_containing(integration_name(self.key)) >= MAX_HEARTBEATS:
+    async def _new(self, unit: Unit, definition: Definition, context: GroupingContext) -> Heartbeat:
+        if await unit.heartbeats.count_containing(format_integration_name(self.key)) >= MAX_HEARTBEATS:
             problem = f"this API key already has {MAX_HEARTBEATS} heartbeats"
             raise BadAlert("name", definition.name, problem, "delete some of them, or use another key")
         now = context.now
-        return Heartbeat(stored_form(definition, self.key, now), 0, now, now, timedelta(), missing=False)
+        return Heartbeat(
+            build_stored_heartbeat_alert(definition, self.key, now), 0, now, now, timedelta(), missing=False
+        )
 
 
-async def _expect(unit: Unit, heartbeat: Heartbeat, context: Context) -> Heartbeat:
+async def _expect(unit: Unit, heartbeat: Heartbeat, context: GroupingContext) -> Heartbeat:
     """Mark a heartbeat as no longer missing, and resolve its alert."""
-    if heartbeat.missing and (firing := await firing_alert(unit, heartbeat.alert.fingerprint)):
+    if heartbeat.missing and (firing := await find_firing_alert(unit, heartbeat.alert.fingerprint)):
         ended = {"status": "resolved", "ends_at": context.now, "received_at": context.now}
-        await Placement(unit, context).place(firing.alert.updated(ended))
+        await AlertPlacement(unit, context).place(firing.alert.updated(ended))
     expected = replace(heartbeat, missing=False)
     await unit.heartbeats.save(expected)
     return expected

@@ -14,9 +14,9 @@ from pydantic import TypeAdapter
 from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Heartbeat, Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
-from .definitions import DEFINITION, Definition, definition_of
+from .definitions import DEFINITION, Definition, read_heartbeat_definition
 
 _NAME = "imported heartbeats"
 
@@ -31,7 +31,7 @@ class ImportedHeartbeat(Value):
 _BY_NAME = TypeAdapter(dict[str, ImportedHeartbeat])
 
 
-async def imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
+async def load_imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
     """Return the imported definitions by name."""
     return _BY_NAME.validate_json(await unit.values.document(_NAME) or "{}")
 
@@ -42,19 +42,19 @@ async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedH
     A heartbeat whose definition is changed or removed is deleted, but only if nobody has resumed or edited it. Its
     job's next ping creates it again.
     """
-    before, pinged = await imported_heartbeats(unit), await heartbeats_by_name(unit)
+    before, pinged = await load_imported_heartbeats(unit), await load_heartbeats_by_name(unit)
     for name, old in before.items():
         for heartbeat in pinged.get(name, ()):
-            if imported.get(name) != old and definition_of(heartbeat) == old.definition:
+            if imported.get(name) != old and read_heartbeat_definition(heartbeat) == old.definition:
                 await unit.heartbeats.delete(heartbeat.alert.fingerprint)
     await unit.values.put_document(_NAME, _BY_NAME.dump_json(dict(imported), by_alias=True).decode())
 
 
-async def heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
+async def load_heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
     """Return the heartbeats of all API keys. Several keys can use the same name."""
     found = defaultdict(list)
     for heartbeat in await unit.heartbeats.containing(DEFINITION):
-        if definition := definition_of(heartbeat):
+        if definition := read_heartbeat_definition(heartbeat):
             found[definition.name].append(heartbeat)
     return dict(found)
 
@@ -66,8 +66,8 @@ async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, b
         ValueError: There is no such heartbeat, or the interval is out of range.
     """
     heartbeat = await unit.heartbeats.find(fingerprint)
-    paused = definition_of(heartbeat) if heartbeat else None
-    if heartbeat is None or paused is None or paused.enabled or paused.name not in await imported_heartbeats(unit):
+    paused = read_heartbeat_definition(heartbeat) if heartbeat else None
+    if heartbeat is None or paused is None or paused.enabled or paused.name not in await load_imported_heartbeats(unit):
         raise ValueError("this heartbeat was deleted, or has already been resumed")
     is_same = paused.period is not None and paused.period.total_seconds() == 60 * minutes
     interval = {} if is_same else {"interval": minutes, "intervalUnit": "minutes"}
@@ -75,5 +75,5 @@ async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, b
     annotations = heartbeat.alert.annotations | {DEFINITION: resumed.model_dump_json(by_alias=True)}
     alert = heartbeat.alert.updated({"annotations": annotations})
     await unit.heartbeats.save(replace(heartbeat, alert=alert, last_at=now))
-    await append(unit, INSTALLATION, "heartbeat.resumed", by, {"name": resumed.name, "minutes": minutes})
+    await record_manual_change(unit, INSTALLATION, "heartbeat.resumed", by, {"name": resumed.name, "minutes": minutes})
     return resumed

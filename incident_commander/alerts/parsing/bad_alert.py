@@ -21,7 +21,7 @@ class BadAlert(Exception):
 
     def __init__(self, field: str, value: object, problem: str, remedy: str) -> None:
         self.field = ascii(field)[1:-1][:_SHOWN_CHARACTERS]
-        self.value = shown(value)
+        self.value = format_rejected_value(value)
         self.problem = problem
         self.remedy = remedy
         super().__init__(f"{self.field}: {problem} (it is {self.value}); {remedy}")
@@ -55,7 +55,7 @@ class Parsed:
     truncated: int = 0
 
 
-def shown(value: object) -> str:
+def format_rejected_value(value: object) -> str:
     """Return a short, printable representation of a value for use in an error message."""
     if isinstance(value, str | bytes | int | float | bool) or value is None:
         text = ascii(value)

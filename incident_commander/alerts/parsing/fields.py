@@ -13,15 +13,15 @@ from functools import lru_cache
 
 from pydantic import JsonValue
 
-from .bad_alert import BadAlert, shown
+from .bad_alert import BadAlert, format_rejected_value
 from .limits import (
-    EARLIEST,
     MAX_AHEAD,
     MAX_ANNOTATIONS,
     MAX_EXPIRY,
     MAX_LABEL_CHARACTERS,
     MAX_NAME_CHARACTERS,
     MAX_TEXT_CHARACTERS,
+    MIN_START_TIME,
 )
 
 _TIME_REMEDY = "send an RFC 3339 time with an offset, such as 2026-01-31T12:00:00Z"
@@ -60,19 +60,21 @@ def read_labels(value: JsonValue, field: str, most: int) -> dict[str, str]:
 
     A value that is too long is shortened and given a hash suffix, so that it stays unique.
     """
-    labels = label_texts(value, field, most)
+    labels = read_optional_labels(value, field, most)
     if not labels:
         raise BadAlert(field, value, "there are no labels, so the alert has no identity", "send at least `alertname`")
     return labels
 
 
-def label_texts(value: JsonValue, field: str, most: int) -> dict[str, str]:
+def read_optional_labels(value: JsonValue, field: str, most: int) -> dict[str, str]:
     """Parse labels as `read_labels` does, but allow an empty set of labels."""
     entries = read_object({} if value is None else value, field)
     if len(entries) > most:
         raise BadAlert(field, entries, f"there are {len(entries)} entries", f"send at most {most}")
     read = {
-        identifying(name, MAX_NAME_CHARACTERS): identifying(as_text(entry), MAX_LABEL_CHARACTERS)
+        truncate_identifying_text(name, MAX_NAME_CHARACTERS): truncate_identifying_text(
+            convert_json_to_text(entry), MAX_LABEL_CHARACTERS
+        )
         for name, entry in entries.items()
     }
     return {name: text for name, text in read.items() if name and text}
@@ -85,21 +87,23 @@ def read_annotations(value: JsonValue, field: str, notes: list[str]) -> dict[str
     """
     if not isinstance(value, dict):
         if value not in (None, "", []):
-            notes.append(f"{field} is {shown(value)} instead of an object, and was kept as one annotation")
-            return {"annotations": shorten(as_text(value))}
+            notes.append(
+                f"{field} is {format_rejected_value(value)} instead of an object, and was kept as one annotation"
+            )
+            return {"annotations": truncate_alert_text(convert_json_to_text(value))}
         return {}
     if len(value) > MAX_ANNOTATIONS:
         notes.append(f"{field} has {len(value)} entries, and the first {MAX_ANNOTATIONS} were kept")
     read: dict[str, str] = {}
     for name, entry in list(value.items())[:MAX_ANNOTATIONS]:
-        if name and (text := as_text(entry)):
+        if name and (text := convert_json_to_text(entry)):
             if len(text) > MAX_TEXT_CHARACTERS:
                 notes.append(f"{field}[{name[:40]!r}] has {len(text)} characters and was shortened")
-            read[shorten(name, MAX_NAME_CHARACTERS)] = shorten(text)
+            read[truncate_alert_text(name, MAX_NAME_CHARACTERS)] = truncate_alert_text(text)
     return read
 
 
-def as_text(value: JsonValue) -> str:
+def convert_json_to_text(value: JsonValue) -> str:
     """Convert a JSON value to text.
 
     Strings are unchanged, null becomes an empty string, and other values are serialised as JSON.
@@ -114,7 +118,7 @@ def as_text(value: JsonValue) -> str:
         return "(nested too deep to be shown)"
 
 
-def shorten(text: str, most: int = MAX_TEXT_CHARACTERS) -> str:
+def truncate_alert_text(text: str, most: int = MAX_TEXT_CHARACTERS) -> str:
     """Truncate a text to `most` characters and replace characters that cannot be stored.
 
     A truncated text ends with the number of removed characters.
@@ -122,7 +126,7 @@ def shorten(text: str, most: int = MAX_TEXT_CHARACTERS) -> str:
     return _storable(text if len(text) <= most else _cut(text, most, ""))
 
 
-def identifying(text: str, most: int) -> str:
+def truncate_identifying_text(text: str, most: int) -> str:
     """Truncate an alert's identifying text to `most` characters.
 
     A truncated text ends with a hash, so that it stays unique.
@@ -160,7 +164,7 @@ def read_url(value: JsonValue, field: str, notes: list[str]) -> str:
         return ""
 
 
-def starts_or_received(value: JsonValue, field: str, received_at: datetime, notes: list[str]) -> datetime:
+def read_start_time(value: JsonValue, field: str, received_at: datetime, notes: list[str]) -> datetime:
     """Parse the time at which an alert started. Return `received_at` if the time is missing or invalid."""
     if is_unset(value):
         return received_at
@@ -178,8 +182,8 @@ def read_starts_at(value: JsonValue, field: str, received_at: datetime) -> datet
         BadAlert: The value is not a time, or is too far in the past or future.
     """
     starts_at = read_time(value, field)
-    if starts_at < EARLIEST:
-        raise BadAlert(field, value, f"this is before {EARLIEST:%Y}", "correct the sender's clock")
+    if starts_at < MIN_START_TIME:
+        raise BadAlert(field, value, f"this is before {MIN_START_TIME:%Y}", "correct the sender's clock")
     if starts_at > received_at + MAX_AHEAD:
         raise BadAlert(
             field,
@@ -199,8 +203,8 @@ def read_ends_at(value: JsonValue, field: str, received_at: datetime, notes: lis
     except BadAlert as bad:
         notes.append(f"{bad.field}: {bad.problem} (it is {bad.value}), so it is ignored; {bad.remedy}")
         return None
-    if ends_at < EARLIEST:
-        notes.append(f"{field} is before {EARLIEST:%Y}, so it is ignored")
+    if ends_at < MIN_START_TIME:
+        notes.append(f"{field} is before {MIN_START_TIME:%Y}, so it is ignored")
         return None
     if ends_at > received_at + MAX_EXPIRY:
         notes.append(f"{field} is more than {MAX_EXPIRY.days} days ahead, so the alert expires after that time")
@@ -210,14 +214,14 @@ def read_ends_at(value: JsonValue, field: str, received_at: datetime, notes: lis
 
 def read_seconds(value: JsonValue, field: str, notes: list[str]) -> int | None:
     """Parse a duration such as `4h` or `1h30m`, or a number of seconds. Return None if it is missing or invalid."""
-    text = as_text(value).strip().lower()
+    text = convert_json_to_text(value).strip().lower()
     if not text:
         return None
     parts = _DURATION_PART.findall(text) if len(text) < 100 and not _DURATION_PART.sub("", text) else []
     seconds = round(sum(float(number) * _DURATION_UNITS[unit[:1] or "s"] for number, unit in parts))
     if seconds < 1:
         remedy = "send a duration such as '4h' or '90m', or a number of seconds above 0"
-        notes.append(f"{field} is {shown(value)}, so it is ignored; {remedy}")
+        notes.append(f"{field} is {format_rejected_value(value)}, so it is ignored; {remedy}")
         return None
     if seconds > MAX_EXPIRY.total_seconds():
         notes.append(f"{field} is more than {MAX_EXPIRY.days} days, so the alert expires after that time")
@@ -226,9 +230,9 @@ def read_seconds(value: JsonValue, field: str, notes: list[str]) -> int | None:
 
 def read_flag(value: JsonValue, field: str, notes: list[str]) -> bool | None:
     """Parse a boolean, which may also be given as a string. Return None if it is missing or invalid."""
-    text = as_text(value).strip().lower()
+    text = convert_json_to_text(value).strip().lower()
     if text not in ("true", "false", ""):
-        notes.append(f"{field} is {shown(value)}, so it is ignored; send true or false")
+        notes.append(f"{field} is {format_rejected_value(value)}, so it is ignored; send true or false")
     return {"true": True, "false": False}.get(text)
 
 
@@ -265,7 +269,7 @@ def _time(value: JsonValue) -> datetime:
         raise TypeError(value)
     if not isinstance(value, str):
         return _since_epoch(float(value))
-    return (_recent_time if len(value) <= _LONGEST_CACHED_TIME else _written_time)(value.strip())
+    return (_recent_time if len(value) <= _MAX_CACHED_TIMESTAMP_LENGTH else _written_time)(value.strip())
 
 
 def _written_time(text: str) -> datetime:
@@ -280,7 +284,7 @@ def _written_time(text: str) -> datetime:
         return parsedate_to_datetime(text)
 
 
-_recent_time, _LONGEST_CACHED_TIME = lru_cache(maxsize=64)(_written_time), 64
+_recent_time, _MAX_CACHED_TIMESTAMP_LENGTH = lru_cache(maxsize=64)(_written_time), 64
 
 
 def _since_epoch(number: float) -> datetime:

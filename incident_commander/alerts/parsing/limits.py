@@ -55,7 +55,7 @@ MAX_LABEL_CHARACTERS = 4096
 MAX_TEXT_CHARACTERS = 32_768
 """The maximum length of an annotation or a URL. It is enough for an excerpt from a runbook, but not for a log file."""
 
-EARLIEST = datetime(2000, 1, 1, tzinfo=UTC)
+MIN_START_TIME = datetime(2000, 1, 1, tzinfo=UTC)
 """The earliest plausible start of an alert. An earlier time means that the sender's clock was never set."""
 
 MAX_AHEAD = timedelta(days=1)

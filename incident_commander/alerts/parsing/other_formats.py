@@ -4,9 +4,9 @@ from collections.abc import Mapping
 
 from pydantic import JsonValue
 
-from ..deployments import deployment_tool
+from ..deployments import detect_deployment_tool
 from ..webhooks.conversion import recognise_sender
-from ..webhooks.sender_file import built_in_senders
+from ..webhooks.sender_file import load_built_in_senders
 from .bad_alert import BadAlert
 
 _BY_FIELD = (
@@ -21,7 +21,7 @@ The first of these fields that the body contains determines the format.
 """
 
 
-def wrong_endpoint(body: JsonValue, expected: str) -> BadAlert:
+def build_wrong_endpoint_error(body: JsonValue, expected: str) -> BadAlert:
     """Return the error for a body that was sent to the wrong endpoint.
 
     The error identifies the format and the correct endpoint if they are known.
@@ -29,11 +29,11 @@ def wrong_endpoint(body: JsonValue, expected: str) -> BadAlert:
     Args:
         expected: A description of what this endpoint accepts, worded to follow "send".
     """
-    what, remedy = recognise(body)
+    what, remedy = recognise_body_format(body)
     return BadAlert("body", body, f"this is {what}", remedy or f"send {expected}")
 
 
-def recognise(body: JsonValue) -> tuple[str, str]:
+def recognise_body_format(body: JsonValue) -> tuple[str, str]:
     """Return a description of a body's format and advice on where to send it.
 
     The advice is empty if the format is unknown.
@@ -42,7 +42,7 @@ def recognise(body: JsonValue) -> tuple[str, str]:
         return _recognise_list(body)
     if not isinstance(body, dict):
         return "not an object", ""
-    if tool := deployment_tool(body):
+    if tool := detect_deployment_tool(body):
         return f"a deployment webhook of {tool}, which reports changes", "send it to /v2/change/enqueue"
     if "Records" in body:
         return _records(body["Records"])
@@ -59,7 +59,7 @@ def recognise(body: JsonValue) -> tuple[str, str]:
         if alerts and isinstance(alerts[0], dict) and "name" in alerts[0]:
             return "a list of alerts", "send it to /api/alerts/generic"
         return "the webhook of Alertmanager or Grafana", "send it to /api/alerts/alertmanager"
-    if (known := recognise_sender(body, built_in_senders())) and not known.doubt:
+    if (known := recognise_sender(body, load_built_in_senders())) and not known.doubt:
         return f"a webhook of {known.sender.name}", "send it to /api/alerts/generic"
     if _has_labels(body):
         return (

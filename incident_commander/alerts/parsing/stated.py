@@ -12,14 +12,14 @@ from pydantic import JsonValue
 
 from incident_commander.core.alert import FORMER_PLACES, FORMER_SERVICE, Alert
 
-from ..naming.identity import identify, identity_reading, says_something, usual_label
-from ..naming.stages import places_of
-from ..words.word_table import plain
-from .fields import as_text, identifying, shorten
+from ..naming.identity import has_real_value, identify_from_labels, load_identity_rules, normalise_label_name
+from ..naming.stages import list_environment_names
+from ..words.word_table import normalise_word
+from .fields import convert_json_to_text, truncate_alert_text, truncate_identifying_text
 from .limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from .tags import tag_pairs
+from .tags import parse_tags
 
-_DEEPEST = 2
+_MAX_DEPTH = 2
 """How many levels of nested objects are searched for labels."""
 _NAME = r"[a-z](?:[a-z0-9.-]{0,251}[a-z0-9])?"
 _LINE = re.compile(
@@ -28,7 +28,7 @@ _LINE = re.compile(
 _TEXTS = ("description", "details")
 
 
-def stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
+def extract_stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
     """Return the labels in objects such as `commonLabels`, in Kubernetes object references, and in description lines.
 
     A description counts only for lines such as `Service: cart`, and has the lowest precedence.
@@ -38,13 +38,16 @@ def stated_labels(fields: Mapping[str, JsonValue]) -> dict[str, str]:
         (name.lower(), value) for text in texts for name, value in _LINE.findall(text)
     ]
     found: dict[str, str] = {}
-    for name, value in chain(islice(_nested(fields, _DEEPEST), MAX_LABELS // 2), lines):
-        if name and isinstance(value, str | int) and says_something(text := as_text(value).strip()):
-            found.setdefault(identifying(name, MAX_NAME_CHARACTERS), identifying(text, MAX_LABEL_CHARACTERS))
+    for name, value in chain(islice(_find_nested_labels(fields, _MAX_DEPTH), MAX_LABELS // 2), lines):
+        if name and isinstance(value, str | int) and has_real_value(text := convert_json_to_text(value).strip()):
+            found.setdefault(
+                truncate_identifying_text(name, MAX_NAME_CHARACTERS),
+                truncate_identifying_text(text, MAX_LABEL_CHARACTERS),
+            )
     return found
 
 
-def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
+def add_stated_labels(alert: Alert, stated: Mapping[str, str]) -> Alert:
     """Return the alert with the stated labels, and with the service that a Kubernetes object reference names.
 
     If this changes the service, the label `former_service` keeps the name that earlier versions gave it. Likewise,
@@ -52,11 +55,11 @@ def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
     """
     if not alert.labels and alert.status != "firing":
         return alert  # it only identifies the alert that it resolves
-    taken = {usual_label(name) for name, text in alert.labels.items() if says_something(text)}
-    if not taken.isdisjoint(identity_reading().service):
-        taken.update(identity_reading().service)
-    labels = alert.labels | {name: text for name, text in stated.items() if usual_label(name) not in taken}
-    service = identify(labels).service if len(labels) > len(alert.labels) else None
+    taken = {normalise_label_name(name) for name, text in alert.labels.items() if has_real_value(text)}
+    if not taken.isdisjoint(load_identity_rules().service):
+        taken.update(load_identity_rules().service)
+    labels = alert.labels | {name: text for name, text in stated.items() if normalise_label_name(name) not in taken}
+    service = identify_from_labels(labels).service if len(labels) > len(alert.labels) else None
     service = service or alert.service
     if found := _object_named(service or "", labels, whole=True):
         labels = {name: text for name, text in labels.items() if text != service}
@@ -65,7 +68,7 @@ def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
         found = next((each for each in whole if each), {}) or _object_named(alert.name, labels, whole=False)
     if found:
         labels = found | labels
-        service = identify(labels).service
+        service = identify_from_labels(labels).service
     if len(labels) > len(alert.labels) or found:
         labels = labels | ({FORMER_PLACES: before} if (before := _places(alert.labels)) != _places(labels) else {})
     if service == alert.service:
@@ -74,26 +77,30 @@ def with_stated(alert: Alert, stated: Mapping[str, str]) -> Alert:
     return alert.updated({"service": service, "labels": labels, "earlier_labels": alert.labels})
 
 
-def name_from(labels: Mapping[str, str], *texts: JsonValue) -> str:
+def derive_alert_name(labels: Mapping[str, str], *texts: JsonValue) -> str:
     """Return a name for an alert that has none: the name of its rule, or else the first line of one of the texts."""
     lines = (text.strip().partition("\n")[0] for text in (labels.get("alertname"), *texts) if isinstance(text, str))
-    return shorten(next(filter(None, lines), "").strip(), MAX_NAME_CHARACTERS)
+    return truncate_alert_text(next(filter(None, lines), "").strip(), MAX_NAME_CHARACTERS)
 
 
 def _places(labels: Mapping[str, str]) -> str:
-    about = identify(labels)
+    about = identify_from_labels(labels)
     environment = about.environment or ""
-    return ",".join(dict.fromkeys((environment, *places_of(environment, about.namespace or "", about.scope))))
+    return ",".join(
+        dict.fromkeys((environment, *list_environment_names(environment, about.namespace or "", about.scope)))
+    )
 
 
-def _nested(fields: Mapping[str, JsonValue], depth: int) -> Iterator[tuple[str, JsonValue]]:
+def _find_nested_labels(fields: Mapping[str, JsonValue], depth: int) -> Iterator[tuple[str, JsonValue]]:
     for name, value in islice(fields.items(), MAX_LABELS):
-        if plain(name[:100]).endswith("labels"):
-            yield from tag_pairs(value)
-        elif isinstance(value, dict) and (label := identity_reading().kinds.get(as_text(value.get("kind")).lower())):
+        if normalise_word(name[:100]).endswith("labels"):
+            yield from parse_tags(value)
+        elif isinstance(value, dict) and (
+            label := load_identity_rules().kinds.get(convert_json_to_text(value.get("kind")).lower())
+        ):
             yield from ((label, value.get("name")), ("namespace", value.get("namespace")))
         elif isinstance(value, dict) and depth:
-            yield from _nested(value, depth - 1)
+            yield from _find_nested_labels(value, depth - 1)
 
 
 def _object_named(text: str, labels: Mapping[str, str], *, whole: bool) -> dict[str, str]:
@@ -105,13 +112,13 @@ def _object_named(text: str, labels: Mapping[str, str], *, whole: bool) -> dict[
     text = text[:MAX_NAME_CHARACTERS]
     if "/" not in text and "namespace" not in text and ".svc" not in text:
         return {}
-    known = identify(labels).namespace
+    known = identify_from_labels(labels).namespace
     if whole and text.partition("/")[0] == known and re.fullmatch(_NAME, name := text.partition("/")[2]):
         return {"workload": name}
     for pattern in _references():
         if match := pattern.fullmatch(text) if whole else pattern.search(text):
             parts = match.groupdict()
-            label = identity_reading().kinds[parts.get("kind", "service").lower()]
+            label = load_identity_rules().kinds[parts.get("kind", "service").lower()]
             name, namespace = parts["name"], parts.get("namespace")
             if namespace is None and label == "workload":  # Flux writes `helmrelease/cart.shop`
                 name, _, namespace = name.partition(".")
@@ -121,9 +128,9 @@ def _object_named(text: str, labels: Mapping[str, str], *, whole: bool) -> dict[
 
 @cache
 def _references() -> tuple[re.Pattern[str], ...]:
-    kinds = identity_reading().kinds.keys()
+    kinds = load_identity_rules().kinds.keys()
     kind = rf"(?P<kind>(?i:{'|'.join(kinds)}))s?(?:\.[a-z0-9.]{{1,60}})?"
-    noun = rf"(?P<kind>(?i:{'|'.join(each for each in kinds if each not in identity_reading().everyday_kinds)}))"
+    noun = rf"(?P<kind>(?i:{'|'.join(each for each in kinds if each not in load_identity_rules().everyday_kinds)}))"
     name, namespace = f"(?P<name>{_NAME})", r"(?P<namespace>[a-z0-9][a-z0-9-]{0,62})"
     forms = (
         rf"(?:[\w.-]{{1,100}}/)??{namespace}/{kind}/{name}",

@@ -2,11 +2,11 @@
 
 from typing import cast
 
-from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 
-from .endpoint import Endpoint, Post
+from .endpoint import AlertEndpoint, Post
 
-ENDPOINTS = cast(tuple[Endpoint, ...], tuple(built_in("alert_sources").values()))
+ENDPOINTS = cast(tuple[AlertEndpoint, ...], tuple(load_built_in_entry_points("alert_sources").values()))
 """The built-in endpoints that use the standard response format. The SNS and PagerDuty endpoints are in `web/api/`."""
 
-__all__ = ["ENDPOINTS", "Endpoint", "Post"]
+__all__ = ["ENDPOINTS", "AlertEndpoint", "Post"]

@@ -15,21 +15,21 @@ from incident_commander.core.alert import Alert
 
 from ..parsing.bad_alert import Parsed
 from ..parsing.fields import (
-    as_text,
+    convert_json_to_text,
     read_annotations,
     read_ends_at,
     read_labels,
     read_object,
+    read_start_time,
     read_url,
-    starts_or_received,
 )
-from ..parsing.labels import fingerprint, service
+from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_LABELS
 from ..parsing.lists import read_alerts
-from ..parsing.other_formats import wrong_endpoint
-from ..words.severity import note_unknown_severity, severity
+from ..parsing.other_formats import build_wrong_endpoint_error
+from ..words.severity import determine_severity, note_unknown_severity
 from ..words.status import read_status
-from .endpoint import Endpoint
+from .endpoint import AlertEndpoint
 
 UNNAMED = "unnamed alert"
 """The name that is given to an alert that has no `alertname` label."""
@@ -52,7 +52,7 @@ def parse_alertmanager(body: JsonValue, received_at: datetime) -> Parsed:
         BadAlert: The body is not a valid webhook body.
     """
     if not isinstance(body, dict) or "alerts" not in body:
-        raise wrong_endpoint(body, "the webhook of Alertmanager or Grafana, an object with `alerts`")
+        raise build_wrong_endpoint_error(body, "the webhook of Alertmanager or Grafana, an object with `alerts`")
     parsed = read_alerts(body["alerts"], "alerts", "alerts", partial(_read, body.get("status"), received_at))
     truncated = body.get("truncatedAlerts")
     return replace(parsed, truncated=truncated) if isinstance(truncated, int) and truncated > 0 else parsed
@@ -69,14 +69,14 @@ def _read(
     note_unknown_severity(labels, field, notes)
     ends_at = read_ends_at(fields.get("endsAt"), f"{field}.endsAt", received_at, notes)
     return Alert(
-        fingerprint=fingerprint(labels),
+        fingerprint=compute_fingerprint(labels),
         name=labels.get("alertname", UNNAMED),
-        service=service(labels),
-        severity=severity(labels),
+        service=find_service_in_labels(labels),
+        severity=determine_severity(labels),
         status=status,
         labels=labels,
         annotations=_of_grafana(fields) | read_annotations(fields.get("annotations"), f"{field}.annotations", notes),
-        starts_at=starts_or_received(fields.get("startsAt"), f"{field}.startsAt", received_at, notes),
+        starts_at=read_start_time(fields.get("startsAt"), f"{field}.startsAt", received_at, notes),
         ends_at=ends_at or received_at if status == "resolved" else ends_at,
         source="alertmanager",
         generator_url=read_url(fields.get("generatorURL"), f"{field}.generatorURL", notes),
@@ -96,7 +96,7 @@ def _of_grafana(fields: Mapping[str, JsonValue]) -> dict[str, str]:
     }
     values = fields.get("values")
     if isinstance(values, dict) and values:
-        read["values"] = ", ".join(f"{name} = {as_text(value)}" for name, value in values.items())
+        read["values"] = ", ".join(f"{name} = {convert_json_to_text(value)}" for name, value in values.items())
     return read
 
 
@@ -118,7 +118,7 @@ ALERT_SCHEMA: JsonValue = {
         "startsAt": "2026-01-31T12:00:00Z",
     },
 }
-ENDPOINT = Endpoint(
+ENDPOINT = AlertEndpoint(
     path="/api/alerts/alertmanager",
     takes="webhooks from Alertmanager or Grafana",
     about="Accepts any version of the webhook payload. Unknown keys are allowed.",

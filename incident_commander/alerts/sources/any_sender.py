@@ -10,7 +10,7 @@ from incident_commander.core.base import JsonObject
 from ..parsing.bad_alert import BadAlert, Parsed, TooManyAlerts, WrongContentType
 from ..webhooks.conversion import recognise_sender
 from .cloud_events import BATCH, HEADER, STRUCTURED, parse_binary_cloud_event, parse_cloud_event, parse_cloud_events
-from .endpoint import Endpoint, Post
+from .endpoint import AlertEndpoint, Post
 from .generic import parse_generic, read_webhook
 
 _TEXT: JsonObject = {"type": ["string", "null"]}
@@ -102,7 +102,7 @@ def _read_built_in(post: Post) -> Parsed:
     return parse_generic(body, now)
 
 
-ENDPOINT = Endpoint(
+ENDPOINT = AlertEndpoint(
     path="/api/alerts/generic",
     takes="alerts from any other tool",
     about=f"If the `{HEADER}specversion` header is present, the body is the data of a CloudEvent in binary mode.",

@@ -7,28 +7,28 @@ is because the diagnosis determines the kind of change from the words in the sum
 
 from collections.abc import Callable
 
-from incident_commander.core.aws.api_calls import change_of, health_change
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record, convert_health_event
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.telemetry import Change, ChangeKind
 
-from .aws_event import Event
+from .aws_event import EventBridgeEvent
 
 WITHOUT_DATA_EVENTS: JsonObject = {"eventCategory": [{"exists": False}, "Management"]}
 """The `detail` of an event pattern that leaves out CloudTrail's data events, such as each read of an S3 object."""
 
 
-def is_change(event: Event) -> bool:
+def is_change(event: EventBridgeEvent) -> bool:
     """Return whether this kind of event reports a change."""
     return event.kind in _READERS
 
 
-def change_kinds() -> tuple[str, ...]:
+def list_change_event_types() -> tuple[str, ...]:
     """Return the `detail-type` values of the events that report changes."""
     return tuple(_READERS)
 
 
-def read_change(event: Event) -> ReportedChange | None:
+def read_change(event: EventBridgeEvent) -> ReportedChange | None:
     """Convert an event into a change, using the event's ID as the key. Return None for a routine API call.
 
     Raises:
@@ -46,21 +46,21 @@ def read_change(event: Event) -> ReportedChange | None:
     )
 
 
-def _api_call(event: Event) -> Change | None:
+def _api_call(event: EventBridgeEvent) -> Change | None:
     for required in ("eventName", "eventSource"):
         event.text(required)
-    return change_of(event.detail, event.at)
+    return convert_cloudtrail_record(event.detail, event.at)
 
 
-def _health(event: Event) -> Change:
+def _health(event: EventBridgeEvent) -> Change:
     event.text("eventTypeCode")
     descriptions = event.detail.get("eventDescription")
     first = descriptions[0] if isinstance(descriptions, list) and descriptions else None
     said = first.get("latestDescription") if isinstance(first, dict) else ""
-    return health_change(event.detail, said if isinstance(said, str) else "", event.at)
+    return convert_health_event(event.detail, said if isinstance(said, str) else "", event.at)
 
 
-def _codedeploy(event: Event) -> Change:
+def _codedeploy(event: EventBridgeEvent) -> Change:
     group = event.optional("deploymentGroup")
     return _change(
         event,
@@ -72,7 +72,7 @@ def _codedeploy(event: Event) -> Change:
     )
 
 
-def _instance(event: Event) -> Change:
+def _instance(event: EventBridgeEvent) -> Change:
     status = event.optional("StatusMessage") or event.optional("Cause")
     return _change(
         event,
@@ -85,7 +85,7 @@ def _instance(event: Event) -> Change:
     )
 
 
-def _instance_refresh(event: Event) -> Change:
+def _instance_refresh(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "deploy",
@@ -96,7 +96,7 @@ def _instance_refresh(event: Event) -> Change:
     )
 
 
-def _ecs_deployment(event: Event) -> Change:
+def _ecs_deployment(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "deploy",
@@ -108,7 +108,7 @@ def _ecs_deployment(event: Event) -> Change:
     )
 
 
-def _ecs_service(event: Event) -> Change:
+def _ecs_service(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "scaling",
@@ -120,7 +120,7 @@ def _ecs_service(event: Event) -> Change:
     )
 
 
-def _ecs_task(event: Event) -> Change:
+def _ecs_task(event: EventBridgeEvent) -> Change:
     group = event.optional("group")
     wanted = event.optional("desiredStatus")
     return _change(
@@ -134,7 +134,7 @@ def _ecs_task(event: Event) -> Change:
     )
 
 
-def _ecs_instance(event: Event) -> Change:
+def _ecs_instance(event: EventBridgeEvent) -> Change:
     return _change(
         event,
         "scaling",
@@ -147,7 +147,14 @@ def _ecs_instance(event: Event) -> Change:
 
 
 def _change(
-    event: Event, kind: ChangeKind, *, service: str, reference: str, summary: str, author: str, detail: str = ""
+    event: EventBridgeEvent,
+    kind: ChangeKind,
+    *,
+    service: str,
+    reference: str,
+    summary: str,
+    author: str,
+    detail: str = "",
 ) -> Change:
     return Change(
         at=event.at,
@@ -172,7 +179,7 @@ def _words(name: str) -> str:
     return name.replace("_", " ").lower()
 
 
-_READERS: dict[str, Callable[[Event], Change | None]] = {
+_READERS: dict[str, Callable[[EventBridgeEvent], Change | None]] = {
     "AWS API Call via CloudTrail": _api_call,
     "AWS Health Event": _health,
     "CodeDeploy Deployment State-change Notification": _codedeploy,

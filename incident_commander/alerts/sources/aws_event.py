@@ -17,7 +17,7 @@ _MAX_ID_CHARACTERS = 128
 
 
 @dataclass(frozen=True, slots=True)
-class Event:
+class EventBridgeEvent:
     """The common fields of an EventBridge event, and its unparsed `detail`.
 
     Attributes:
@@ -51,7 +51,7 @@ class Event:
         return "" if value is None else read_text(value, f"detail.{name}")
 
 
-def read_event(body: Mapping[str, JsonValue], received_at: datetime) -> Event:
+def read_event(body: Mapping[str, JsonValue], received_at: datetime) -> EventBridgeEvent:
     """Read the common fields of an event.
 
     Raises:
@@ -62,7 +62,7 @@ def read_event(body: Mapping[str, JsonValue], received_at: datetime) -> Event:
         raise BadAlert("time", body.get("time"), "this is in the future", "correct the sender's clock")
     resources = body.get("resources")
     resource = resources[0] if isinstance(resources, list) and resources else ""
-    return Event(
+    return EventBridgeEvent(
         id=_read_filled(body.get("id"), "id", _MAX_ID_CHARACTERS),
         kind=_read_filled(body.get("detail-type"), "detail-type", MAX_LABEL_CHARACTERS),
         account=_read_filled(body.get("account"), "account", _MAX_ID_CHARACTERS),

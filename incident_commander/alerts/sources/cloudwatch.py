@@ -20,13 +20,21 @@ from pydantic import JsonValue
 from incident_commander.core.alert import Alert, AlertSource
 from incident_commander.core.base import Fingerprint
 
-from ..naming.identity import says_where, usual_label
+from ..naming.identity import is_identity_label, normalise_label_name
 from ..parsing.bad_alert import BadAlert, Parsed
-from ..parsing.fields import as_text, label_texts, read_labels, read_object, read_starts_at, read_text, shorten
-from ..parsing.labels import fingerprint, service
+from ..parsing.fields import (
+    convert_json_to_text,
+    read_labels,
+    read_object,
+    read_optional_labels,
+    read_starts_at,
+    read_text,
+    truncate_alert_text,
+)
+from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..parsing.tags import tag_pairs
-from ..words.severity import note_unknown_severity, severity, states_severity
+from ..parsing.tags import parse_tags
+from ..words.severity import determine_severity, is_severity_label, note_unknown_severity
 
 _ARN = re.compile(r"arn:(aws[a-z-]*):cloudwatch:([a-z0-9-]+):(\d{12}):alarm:.+", re.DOTALL)
 _IDENTITY = ("alertname", "account", "region", "alarm_contributor")
@@ -83,7 +91,7 @@ def read_alarm_messages(message: JsonValue, origin: Origin) -> Parsed:
         BadAlert: The message contains no valid alarm.
     """
     if not isinstance(message, list):
-        return _parsed(_message(message, "Message", origin), "Message.NewStateValue", origin)
+        return _parse_alarm(_message(message, "Message", origin), "Message.NewStateValue", origin)
     if not 1 <= len(message) <= MAX_ALERTS:
         raise BadAlert("Message", message, f"there are {len(message)} alarms in it", f"send 1 to {MAX_ALERTS} alarms")
     alerts: list[Alert] = []
@@ -92,7 +100,7 @@ def read_alarm_messages(message: JsonValue, origin: Origin) -> Parsed:
     for index, entry in enumerate(message):
         here = f"Message[{index}]"
         try:
-            one = _parsed(_message(entry, here, origin), f"{here}.NewStateValue", origin)
+            one = _parse_alarm(_message(entry, here, origin), f"{here}.NewStateValue", origin)
         except BadAlert as error:
             bad.append(error)
         else:
@@ -128,10 +136,12 @@ def read_alarm_event(event: Mapping[str, JsonValue], origin: Origin) -> Parsed:
             alarm_rule=configuration.get("alarmRule"),
         ),
         contributor=_optional(contributor.get("id"), "detail.alarmContributor.id"),
-        attributes=label_texts(contributor.get("attributes"), "detail.alarmContributor.attributes", MAX_LABELS),
+        attributes=read_optional_labels(
+            contributor.get("attributes"), "detail.alarmContributor.attributes", MAX_LABELS
+        ),
         tags=_tags(detail.get("alarmTags")),
     )
-    return _parsed(alarm, "detail.state.value", origin)
+    return _parse_alarm(alarm, "detail.state.value", origin)
 
 
 def _message(message: JsonValue, field: str, origin: Origin) -> _Alarm:
@@ -155,14 +165,14 @@ def _message(message: JsonValue, field: str, origin: Origin) -> _Alarm:
             alarm_rule=fields.get("AlarmRule"),
         ),
         contributor=_optional(fields.get("AlarmContributorId"), f"{field}.AlarmContributorId"),
-        attributes=label_texts(
+        attributes=read_optional_labels(
             fields.get("AlarmContributorAttributes"), f"{field}.AlarmContributorAttributes", MAX_LABELS
         ),
         tags=_tags(fields.get("AlarmTags")),
     )
 
 
-def _parsed(alarm: _Alarm, state_field: str, origin: Origin) -> Parsed:
+def _parse_alarm(alarm: _Alarm, state_field: str, origin: Origin) -> Parsed:
     if alarm.state == "INSUFFICIENT_DATA":
         note = (
             f"alarm {alarm.name!r} has insufficient data, so its status is unknown; if missing data means a problem, "
@@ -182,11 +192,11 @@ def _parsed(alarm: _Alarm, state_field: str, origin: Origin) -> Parsed:
     alert = Alert(
         fingerprint=identity,
         name=alarm.name,
-        service=service(labels),
-        severity=severity(labels),
+        service=find_service_in_labels(labels),
+        severity=determine_severity(labels),
         status="firing" if alarm.state == "ALARM" else "resolved",
         labels=labels,
-        annotations={**alarm.annotations, "tags": shorten(tags)} if tags else alarm.annotations,
+        annotations={**alarm.annotations, "tags": truncate_alert_text(tags)} if tags else alarm.annotations,
         starts_at=alarm.at,
         ends_at=None if alarm.state == "ALARM" else alarm.at,
         source=origin.source,
@@ -203,8 +213,8 @@ def _fingerprint(alarm: _Alarm, labels: Mapping[str, str]) -> Fingerprint:
     A message without an alarm ARN comes from another sender, such as Alertmanager, and is identified by all its labels.
     """
     if _ARN.fullmatch(alarm.arn) is None:
-        return fingerprint(labels)
-    return fingerprint({name: labels[name] for name in _IDENTITY if name in labels})
+        return compute_fingerprint(labels)
+    return compute_fingerprint({name: labels[name] for name in _IDENTITY if name in labels})
 
 
 def _labels(alarm: _Alarm) -> dict[str, str]:
@@ -213,14 +223,16 @@ def _labels(alarm: _Alarm) -> dict[str, str]:
         "alertname": alarm.name,
         "account": alarm.account,
         "region": alarm.region,
-        "metric_namespace": _agreed(metric.namespace for metric in alarm.metrics),
-        "metric": _agreed(metric.name for metric in alarm.metrics),
+        "metric_namespace": _find_common_value(metric.namespace for metric in alarm.metrics),
+        "metric": _find_common_value(metric.name for metric in alarm.metrics),
         "alarm_contributor": alarm.contributor,
     }
     labels = {name: value for name, value in own.items() if value}
     named = [metric.dimensions for metric in alarm.metrics] + [alarm.attributes]
     for dimension in sorted({name for dimensions in named for name in dimensions}):
-        value = alarm.attributes.get(dimension) or _agreed(dimensions.get(dimension, "") for dimensions in named)
+        value = alarm.attributes.get(dimension) or _find_common_value(
+            dimensions.get(dimension, "") for dimensions in named
+        )
         if value and labels.get(dimension) != value:
             labels[f"dimension_{dimension}" if dimension in labels else dimension] = value
     return read_labels({**labels}, "the alarm's labels", MAX_LABELS)
@@ -231,7 +243,7 @@ def _tags(value: JsonValue) -> dict[str, str]:
 
     EventBridge sends them as an object, and SNS sends them as a list.
     """
-    return label_texts(dict(islice(tag_pairs(value), MAX_LABELS)), "the alarm's tags", MAX_LABELS)
+    return read_optional_labels(dict(islice(parse_tags(value), MAX_LABELS)), "the alarm's tags", MAX_LABELS)
 
 
 def _tag_labels(tags: Mapping[str, str], labels: Mapping[str, str]) -> dict[str, str]:
@@ -239,15 +251,15 @@ def _tag_labels(tags: Mapping[str, str], labels: Mapping[str, str]) -> dict[str,
 
     A dimension with the same name takes precedence.
     """
-    taken = {usual_label(name) for name in labels}
+    taken = {normalise_label_name(name) for name in labels}
     return {
         name: text
         for name, text in tags.items()
-        if (says_where(name) or states_severity(name)) and usual_label(name) not in taken
+        if (is_identity_label(name) or is_severity_label(name)) and normalise_label_name(name) not in taken
     }
 
 
-def _agreed(values: Iterable[str]) -> str:
+def _find_common_value(values: Iterable[str]) -> str:
     """Return the non-empty value that all entries agree on, or an empty string if there is none or they differ."""
     different = {value for value in values if value}
     return different.pop() if len(different) == 1 else ""
@@ -299,7 +311,7 @@ def _event_metrics(value: JsonValue, field: str) -> Iterable[_Metric]:
 
 
 def _annotations(**texts: JsonValue) -> dict[str, str]:
-    read = {name: shorten(as_text(value)) for name, value in texts.items() if value}
+    read = {name: truncate_alert_text(convert_json_to_text(value)) for name, value in texts.items() if value}
     summary = read.get("description") or read.get("reason")
     return {"summary": summary, **read} if summary else read
 

@@ -26,7 +26,7 @@ class Post:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class Endpoint:
+class AlertEndpoint:
     """The HTTP endpoint of one alert source.
 
     Attributes:

@@ -6,11 +6,11 @@ from datetime import datetime
 from pydantic import JsonValue
 
 from ..parsing.bad_alert import BadAlert, Parsed
-from ..parsing.other_formats import wrong_endpoint
-from .aws_changes import change_kinds, is_change, read_change
+from ..parsing.other_formats import build_wrong_endpoint_error
+from .aws_changes import is_change, list_change_event_types, read_change
 from .aws_event import read_event
 from .cloudwatch import Origin, read_alarm_event
-from .endpoint import Endpoint
+from .endpoint import AlertEndpoint
 
 ALARM = "CloudWatch Alarm State Change"
 ALARMS = (ALARM, "CloudWatch Alarm Contributor State Change")
@@ -19,7 +19,7 @@ ALARMS = (ALARM, "CloudWatch Alarm Contributor State Change")
 
 def is_taken(body: Mapping[str, JsonValue]) -> bool:
     """Return whether an event is of a kind that is accepted as an alert or a change."""
-    return body.get("detail-type") in (*ALARMS, *change_kinds())
+    return body.get("detail-type") in (*ALARMS, *list_change_event_types())
 
 
 def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
@@ -29,7 +29,7 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
         BadAlert: The body is not an event, or the kind of event is not supported.
     """
     if not isinstance(body, dict) or "detail-type" not in body:
-        raise wrong_endpoint(body, "an EventBridge event with `detail-type` and `detail`")
+        raise build_wrong_endpoint_error(body, "an EventBridge event with `detail-type` and `detail`")
     event = read_event(body, received_at)
     if event.kind in ALARMS:
         origin = Origin(
@@ -42,7 +42,7 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
         "detail-type",
         event.kind,
         f"this is an event of {str(body.get('source'))[:60]!r} that is neither an alert nor a change here",
-        f"let the rule match {' and '.join(map(repr, ALARMS))} and, as changes, {', '.join(map(repr, change_kinds()))}",
+        f"let the rule match {' and '.join(map(repr, ALARMS))} and, as changes, {', '.join(map(repr, list_change_event_types()))}",
     )
 
 
@@ -73,7 +73,7 @@ _EVENT: JsonValue = {
         },
     },
 }  # fmt: skip
-ENDPOINT = Endpoint(
+ENDPOINT = AlertEndpoint(
     path="/api/alerts/eventbridge",
     takes="EventBridge events",
     about=(

@@ -7,11 +7,11 @@ from itertools import chain, islice
 
 from pydantic import JsonValue
 
-from ..naming.identity import identity_reading, says_something, says_where, usual_label
-from ..parsing.fields import as_text, identifying
+from ..naming.identity import has_real_value, is_identity_label, load_identity_rules, normalise_label_name
+from ..parsing.fields import convert_json_to_text, truncate_identifying_text
 from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
-from ..parsing.tags import tag_pairs
-from ..words.word_table import plain
+from ..parsing.tags import parse_tags
+from ..words.word_table import normalise_word
 
 _ENVELOPES = ("alert", "alarm", "check", "monitor", "rule", "trigger", "event", "incident", "payload", "data")
 """The names of nested objects that describe the alert itself."""
@@ -34,7 +34,7 @@ _MAY_BE_MEASURED = frozenset({"disk", "volume", "queue", "database", "db", "targ
 _MEASUREMENT = re.compile(r"\d+(?:[.,]\d+)? ?(?:%|[a-zA-Z]{1,3})?|up|down|ok|failed", re.IGNORECASE)
 """Matches a value that is a measurement or state, as in `"disk": "97%"`, rather than the name of a part."""
 _TELLS_APART = frozenset((*_MACHINES, *_DEVICES, *_PARTS))
-_MOST_FOUND = 50
+_MAX_EXTRA_LABELS = 50
 _CRON_POD = re.compile(r"-\d{7,}-[a-z0-9]{5}$")
 """Matches the generated suffix in the name of a Kubernetes CronJob's pod.
 
@@ -42,44 +42,47 @@ The suffix changes with each run, so it differs between a failed run and the suc
 """
 
 
-def told_besides(fields: Mapping[str, JsonValue], scope: str = "") -> dict[str, str]:
+def find_identifying_fields(fields: Mapping[str, JsonValue], scope: str = "") -> dict[str, str]:
     """Return the fields of a body that identify the affected resource or its location.
 
     If a name occurs more than once, the order of precedence is: the tags in `scope`, the body's own fields, the body's
     details, and the body's tags.
     """
     found: dict[str, str] = {}
-    for name, value in chain(tag_pairs(scope), own_fields(fields), detail_fields(fields)):
-        if len(found) == _MOST_FOUND:
+    for name, value in chain(parse_tags(scope), list_alert_fields(fields), list_detail_fields(fields)):
+        if len(found) == _MAX_EXTRA_LABELS:
             break
-        if type(value) not in (str, int) or not (says_where(name) or plain(name) in _TELLS_APART):
+        if type(value) not in (str, int) or not (is_identity_label(name) or normalise_word(name) in _TELLS_APART):
             continue
-        if plain(name) in _MAY_BE_MEASURED and _MEASUREMENT.fullmatch(as_text(value)):
+        if normalise_word(name) in _MAY_BE_MEASURED and _MEASUREMENT.fullmatch(convert_json_to_text(value)):
             continue
         is_second = _kind(name) == "environment" and "environment" in map(_kind, found)
-        if says_something(text := as_text(value).strip()) and not is_second:
-            found.setdefault(identifying(name, MAX_NAME_CHARACTERS), identifying(text, MAX_LABEL_CHARACTERS))
+        if has_real_value(text := convert_json_to_text(value).strip()) and not is_second:
+            found.setdefault(
+                truncate_identifying_text(name, MAX_NAME_CHARACTERS),
+                truncate_identifying_text(text, MAX_LABEL_CHARACTERS),
+            )
     return found
 
 
-def as_labels(told: Mapping[str, str]) -> dict[str, str]:
+def select_grouping_labels(told: Mapping[str, str]) -> dict[str, str]:
     """Return the fields that are used for grouping, as labels.
 
     If there is no `host`, a machine or device becomes the `instance` label.
     """
-    labels = {name: text for name, text in told.items() if says_where(name)}
+    labels = {name: text for name, text in told.items() if is_identity_label(name)}
     by_kind = {_kind(name): text for name, text in told.items()}
     machine = next((by_kind[kind] for kind in (*_MACHINES, *_DEVICES) if kind in by_kind), None)
     return labels if machine is None or "host" in by_kind else {**labels, "instance": machine}
 
 
-def place_of(told: Mapping[str, str]) -> dict[str, str]:
+def select_location_fields(told: Mapping[str, str]) -> dict[str, str]:
     """Return the normalised fields that distinguish two alerts of the same check, such as `host`, `environment` and
     `device`.
     """
     place: dict[str, str] = {}
     for name, text in told.items():
-        if says_something(text):
+        if has_real_value(text):
             place.setdefault(_kind(name), _CRON_POD.sub("", text.strip().lower()))
     machine = next((kind for kind in ("host", *_MACHINES, *_DEVICES) if kind in place), None)
     if machine is not None:
@@ -87,7 +90,7 @@ def place_of(told: Mapping[str, str]) -> dict[str, str]:
     return place
 
 
-def own_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
+def list_alert_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
     """Yield the top-level fields of a body, followed by the fields of nested objects that describe the alert, such as
     `alert` and `data`.
     """
@@ -95,7 +98,7 @@ def own_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue
         yield from _flat(each)
 
 
-def detail_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
+def list_detail_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
     """Yield the details of a body, followed by its tags and key/value lists.
 
     The body's own `labels` are parsed elsewhere.
@@ -105,19 +108,24 @@ def detail_fields(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonVa
         yield from _flat(details)
     for name, tags in (each for holder in holders for each in _flat(holder)):
         if name.lower() == "tags":
-            yield from islice(tag_pairs(tags), MAX_LABELS)
-        elif isinstance(tags, list) and plain(name) in _DETAILS:
-            yield from tag_pairs([pair for pair in tags[:MAX_LABELS] if isinstance(pair, dict)])
+            yield from islice(parse_tags(tags), MAX_LABELS)
+        elif isinstance(tags, list) and normalise_word(name) in _DETAILS:
+            yield from parse_tags([pair for pair in tags[:MAX_LABELS] if isinstance(pair, dict)])
 
 
-def holds_fields(name: str, value: JsonValue) -> bool:
+def has_nested_fields(name: str, value: JsonValue) -> bool:
     """Return whether a field is an object or a list that is searched for nested fields."""
-    return isinstance(value, dict | list) and plain(name) in (_ENVELOPES if isinstance(value, dict) else ()) + _DETAILS
+    return (
+        isinstance(value, dict | list)
+        and normalise_word(name) in (_ENVELOPES if isinstance(value, dict) else ()) + _DETAILS
+    )
 
 
 def _objects(fields: Mapping[str, JsonValue], names: tuple[str, ...]) -> list[dict[str, JsonValue]]:
     return [
-        each for name, each in islice(fields.items(), MAX_LABELS) if isinstance(each, dict) and plain(name) in names
+        each
+        for name, each in islice(fields.items(), MAX_LABELS)
+        if isinstance(each, dict) and normalise_word(name) in names
     ]
 
 
@@ -131,7 +139,7 @@ def _flat(fields: Mapping[str, JsonValue]) -> Iterator[tuple[str, JsonValue]]:
 
 @lru_cache(maxsize=4096)
 def _kind(label: str) -> str:
-    reading, name = identity_reading(), usual_label(label)
+    reading, name = load_identity_rules(), normalise_label_name(label)
     if name in reading.node:
         return "host"
-    return "environment" if name in reading.environment.labels else plain(name)
+    return "environment" if name in reading.environment.labels else normalise_word(name)

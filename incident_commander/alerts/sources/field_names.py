@@ -8,12 +8,12 @@ from typing import NamedTuple
 
 from pydantic import JsonValue
 
-from ..naming.identity import says_something
-from ..parsing.fields import as_text
-from ..words.severity import first_severity, severity_of, severity_words
-from ..words.status import means_recovery, status_of
-from ..words.word_table import plain
-from .extra_labels import detail_fields, own_fields
+from ..naming.identity import has_real_value
+from ..parsing.fields import convert_json_to_text
+from ..words.severity import find_first_severity, load_severity_words, parse_severity_word
+from ..words.status import means_recovery, parse_status_word
+from ..words.word_table import normalise_word
+from .extra_labels import list_alert_fields, list_detail_fields
 
 _NAMES = ("title", "alert_name", "alertname", "rule_name", "check_name", "search_name", "check", "message", "subject")
 _OTHER_NAMES = ("name", "alert_title", "event_title", *_NAMES, "alert", "alarm", "rule", "monitor", "trigger")
@@ -36,7 +36,7 @@ _PERHAPS_STATUSES = (*_OF_THE_ALERT, "action", "event_type", "event", "type")
 Only a value that clearly means recovery, such as `recovered`, is taken as a status.
 """
 _GOOD_IF_TRUE = ("resolved", "is_resolved", "recovered", "cleared", "ok", "up", "healthy")
-_OVER_UNKNOWN = frozenset(map(plain, (*_STATUSES, *_STATES, *_OF_THE_ALERT)))
+_OVER_UNKNOWN = frozenset(map(normalise_word, (*_STATUSES, *_STATES, *_OF_THE_ALERT)))
 """The fields that are checked for a resolution when the value of an alert's `status` field is not recognised."""
 _IDS = ("alert_uid", "alert_uuid", "alert_guid", "alarm_uid", "alarm_uuid", "incident_uid", "incident_uuid")
 _OTHER_IDS = (
@@ -87,17 +87,21 @@ class Renamed:
     is_id_renamed: bool
 
 
-def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], *, named: bool = False) -> Renamed:
+def apply_generic_field_names(
+    fields: dict[str, JsonValue], path: str, notes: list[str], *, named: bool = False
+) -> Renamed:
     """Fill in missing fields of the generic format from the equivalent fields of other tools.
 
     Args:
         named: Whether the event that carries the alert already provides its name.
     """
     renamed = dict(fields)
-    found = _by_plain_name(own_fields(fields))
+    found = _by_plain_name(list_alert_fields(fields))
 
     def fill(ours: str, candidates: Iterator[tuple[str, str]], *, replace: bool = False) -> str:
-        if (as_text(fields.get(ours)).strip() and not replace) or (chosen := next(candidates, None)) is None:
+        if (convert_json_to_text(fields.get(ours)).strip() and not replace) or (
+            chosen := next(candidates, None)
+        ) is None:
             return ""
         theirs, renamed[ours] = chosen
         if theirs not in (ours, "severity", "name") and isinstance(fields.get(theirs), str | int):
@@ -110,22 +114,24 @@ def with_usual_names(fields: dict[str, JsonValue], path: str, notes: list[str], 
     if title.status:
         renamed["name"] = title.name
     statuses = _statuses(fields, title, is_wrapped=bool(named_by) and named_by not in fields)
-    status = as_text(fields.get("status")).strip()
-    if status and status_of(status, as_text(fields.get("source"))) is None:
-        statuses = (each for each in islice(statuses, 1) if plain(each[0]) in _OVER_UNKNOWN and means_recovery(each[1]))
+    status = convert_json_to_text(fields.get("status")).strip()
+    if status and parse_status_word(status, convert_json_to_text(fields.get("source"))) is None:
+        statuses = (
+            each for each in islice(statuses, 1) if normalise_word(each[0]) in _OVER_UNKNOWN and means_recovery(each[1])
+        )
         fill("status", statuses, replace=True)
     else:
         fill("status", statuses)
-    fill("severity", _severities(_by_plain_name(detail_fields(fields)) | found, title))
-    id = as_text(fields.get("id")).strip()
+    fill("severity", _severities(_by_plain_name(list_detail_fields(fields)) | found, title))
+    id = convert_json_to_text(fields.get("id")).strip()
     # In Datadog's default payload, each notification has another ID.
     if _UNFILLED.fullmatch(id) or (title.status and "org" in fields and _DATADOG_EVENT_ID.fullmatch(id)):
         del renamed["id"]
         notes.append(f"{path}id does not identify the alert, so its name and host are used instead")
-    id_from = fill("id", (each for each in _among(found, _IDS) if says_something(each[1])))
+    id_from = fill("id", (each for each in _among(found, _IDS) if has_real_value(each[1])))
     scope = title.scope or next((text for _, text in _among(found, ("alert_scope", "scope")) if ":" in text), "")
-    other_ids = (f"{plain(name)}={text}" for name, text in _among(found, _OTHER_IDS) if says_something(text))
-    is_sentence = plain(named_by) in _SENTENCES or bool(title.scope)
+    other_ids = (f"{normalise_word(name)}={text}" for name, text in _among(found, _OTHER_IDS) if has_real_value(text))
+    is_sentence = normalise_word(named_by) in _SENTENCES or bool(title.scope)
     return Renamed(renamed, scope, is_sentence, next(other_ids, ""), bool(id_from))
 
 
@@ -133,19 +139,19 @@ def _by_plain_name(fields: Iterator[tuple[str, JsonValue]]) -> dict[str, tuple[s
     """Return the original name and the text of each field, keyed by the normalised name."""
     found: dict[str, tuple[str, str]] = {}
     for name, value in fields:
-        if isinstance(value, str | int) and (text := as_text(value).strip()):
-            found.setdefault(plain(name), (name, text))
+        if isinstance(value, str | int) and (text := convert_json_to_text(value).strip()):
+            found.setdefault(normalise_word(name), (name, text))
     return found
 
 
 def _among(found: Mapping[str, tuple[str, str]], names: tuple[str, ...]) -> Iterator[tuple[str, str]]:
-    return (found[name] for name in map(plain, names) if name in found)
+    return (found[name] for name in map(normalise_word, names) if name in found)
 
 
 def _names(fields: Mapping[str, JsonValue], found: Mapping[str, tuple[str, str]]) -> Iterator[tuple[str, str]]:
     for name in _NAMES:
         value = fields.get(name)
-        if text := as_text(value.get("name", value) if isinstance(value, dict) else value).strip():
+        if text := convert_json_to_text(value.get("name", value) if isinstance(value, dict) else value).strip():
             yield name, text
     yield from ((name, text) for name, text in _among(found, _OTHER_NAMES) if text not in ("true", "false"))
 
@@ -161,12 +167,12 @@ def _statuses(fields: Mapping[str, JsonValue], title: Title, *, is_wrapped: bool
             details.
     """
     own = fields if is_wrapped else {name: each for name, each in fields.items() if name.lower() not in _WRAPPERS}
-    found, source = _by_plain_name(own_fields(own)), as_text(fields.get("source"))
-    yield from ((name, text) for name, text in _among(found, _STATUSES) if status_of(text, source))
+    found, source = _by_plain_name(list_alert_fields(own)), convert_json_to_text(fields.get("source"))
+    yield from ((name, text) for name, text in _among(found, _STATUSES) if parse_status_word(text, source))
     for name, text in _among(found, _STATES):
-        if status_of(text, source) == "firing" or means_recovery(text) or text.lower() == "closed":
+        if parse_status_word(text, source) == "firing" or means_recovery(text) or text.lower() == "closed":
             yield name, text
-    if means_recovery(title.status) or status_of(title.status) == "firing":
+    if means_recovery(title.status) or parse_status_word(title.status) == "firing":
         yield "name", title.status
     yield from ((name, text) for name, text in _among(found, _PERHAPS_STATUSES) if means_recovery(text))
     yield from ((name, "resolved") for name, text in _among(found, _GOOD_IF_TRUE) if text.lower() == "true")
@@ -174,17 +180,19 @@ def _statuses(fields: Mapping[str, JsonValue], title: Title, *, is_wrapped: bool
 
 def _severities(found: Mapping[str, tuple[str, str]], title: Title) -> Iterator[tuple[str, str]]:
     # Datadog's `priority` is that of the event, `normal` or `low`, and `alert_priority` that of the monitor.
-    yield from ((name, text) for name, text in _among(found, ("severity", "alert_priority")) if severity_of(text))
+    yield from (
+        (name, text) for name, text in _among(found, ("severity", "alert_priority")) if parse_severity_word(text)
+    )
     if title.priority:
         yield "name", title.priority
-    stated = list(_among(found, ("priority", "urgency", "level", *severity_words().labels)))
-    yield from ((name, text) for name, text in stated if severity_of(text))
-    yield from ((name, text) for name, text in stated if first_severity([text]))
+    stated = list(_among(found, ("priority", "urgency", "level", *load_severity_words().labels)))
+    yield from ((name, text) for name, text in stated if parse_severity_word(text))
+    yield from ((name, text) for name, text in stated if find_first_severity([text]))
 
 
 def read_title(title: str) -> Title:
     """Split a title into its name and prefix. A title that does not begin with a status is left intact."""
     prefix = _PREFIX.match(title)
-    if prefix is None or not status_of(status := prefix["bracketed"] or prefix["word"]):
+    if prefix is None or not parse_status_word(status := prefix["bracketed"] or prefix["word"]):
         return Title(title)
     return Title(title[prefix.end() :], status, prefix["priority"] or "", prefix["scope"] or "")

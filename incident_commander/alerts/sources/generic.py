@@ -9,43 +9,43 @@ from pydantic import JsonValue
 from incident_commander.core.alert import Alert, AlertStatus, Recognition, Severity
 from incident_commander.core.base import Fingerprint
 
-from ..naming.identity import says_something
+from ..naming.identity import has_real_value
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.fields import (
-    as_text,
-    identifying,
-    label_texts,
+    convert_json_to_text,
     read_annotations,
     read_ends_at,
     read_flag,
     read_object,
+    read_optional_labels,
     read_seconds,
+    read_start_time,
     read_url,
-    shorten,
-    starts_or_received,
+    truncate_alert_text,
+    truncate_identifying_text,
 )
-from ..parsing.labels import fingerprint, fingerprint_at, service
+from ..parsing.labels import compute_family_fingerprint, compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..parsing.lists import read_alerts
-from ..parsing.other_formats import recognise
-from ..parsing.stated import name_from, stated_labels, with_stated
-from ..webhooks.conversion import convert, recognise_sender
-from ..webhooks.sender_file import Sender, built_in_senders
+from ..parsing.other_formats import recognise_body_format
+from ..parsing.stated import add_stated_labels, derive_alert_name, extract_stated_labels
+from ..webhooks.conversion import convert_webhook_body, recognise_sender
+from ..webhooks.sender_file import Sender, load_built_in_senders
 from ..words.severity import (
     UNSTATED,
-    first_severity,
+    find_first_severity,
+    find_stated_severity,
     is_assumed,
     note_severity,
     note_unknown_severity,
-    severity_of,
-    stated_severity,
+    parse_severity_word,
 )
 from ..words.status import read_status
-from ..words.word_table import plain
+from ..words.word_table import normalise_word
 from .alertmanager import UNNAMED
-from .extra_labels import as_labels, holds_fields, told_besides
-from .field_names import Renamed, with_usual_names
-from .generic_identity import recognition_of
+from .extra_labels import find_identifying_fields, has_nested_fields, select_grouping_labels
+from .field_names import Renamed, apply_generic_field_names
+from .generic_identity import build_alert_recognition
 
 GENERIC_FIELDS = (
     "id", "source", "name", "service", "severity", "status", "labels", "annotations", "summary", "starts_at", "ends_at",
@@ -89,7 +89,7 @@ def read_generic(document: JsonValue, whole: str, path: str, carrier: Carrier, r
     Raises:
         BadAlert: The document is neither an alert nor a list of alerts.
     """
-    if (known := recognise_sender(document, built_in_senders())) and not known.doubt:
+    if (known := recognise_sender(document, load_built_in_senders())) and not known.doubt:
         return read_webhook(known.sender, document, received_at, carrier)
     fields = read_object(document, whole)
     if "name" not in fields:
@@ -109,7 +109,7 @@ def read_webhook(sender: Sender, body: JsonValue, received_at: datetime, carrier
         TooManyAlerts: The body has more alerts than are allowed in one request.
     """
     notes: list[str] = []
-    converted = convert(sender, body, notes)
+    converted = convert_webhook_body(sender, body, notes)
     carrier = replace(carrier or Carrier(), exact_ids=True)
     read = (_read(fields, "", carrier, received_at, notes) for fields in converted)
     return Parsed(tuple(alert for alert in read if alert), notes=tuple(dict.fromkeys(notes)))
@@ -124,7 +124,7 @@ def _refuse_other_formats(fields: dict[str, JsonValue], whole: str) -> None:
     first = listed[0] if isinstance(listed, list) and listed and isinstance(listed[0], dict) else {}
     if (fields.keys() | first.keys()) <= {*GENERIC_FIELDS, "alerts"}:
         return
-    what, remedy = recognise(fields)
+    what, remedy = recognise_body_format(fields)
     if remedy and "/api/alerts/generic" not in remedy:
         raise BadAlert(whole, fields, f"this is {what}", remedy)
 
@@ -138,31 +138,31 @@ def _read_entry(
 def _read(
     fields: dict[str, JsonValue], path: str, carrier: Carrier, received_at: datetime, notes: list[str]
 ) -> Alert | None:
-    sent = with_usual_names(fields, path, notes, named=bool(carrier.name))
+    sent = apply_generic_field_names(fields, path, notes, named=bool(carrier.name))
     fields = sent.fields
-    id, name, named_service = (as_text(fields.get(field)).strip() for field in ("id", "name", "service"))
-    source = as_text(fields.get("source")).strip() or carrier.source
+    id, name, named_service = (convert_json_to_text(fields.get(field)).strip() for field in ("id", "name", "service"))
+    source = convert_json_to_text(fields.get("source")).strip() or carrier.source
     stated = read_status(fields.get("status"), f"{path}status", notes, source)
     if stated is None:
         return None
-    labels = label_texts(fields.get("labels"), f"{path}labels", MAX_LABELS)
-    labels |= label_texts({"alertname": name, "service": named_service}, path, MAX_LABELS)
+    labels = read_optional_labels(fields.get("labels"), f"{path}labels", MAX_LABELS)
+    labels |= read_optional_labels({"alertname": name, "service": named_service}, path, MAX_LABELS)
     only_over = stated == "resolved" and bool(id) and not labels
-    nested = stated_labels({**fields, "labels": None})
+    nested = extract_stated_labels({**fields, "labels": None})
     if not only_over:
         labels = _with_name(labels, nested, fields, path, default=_default_name(fields, id, carrier))
     identity, earlier, recognition = _identification(sent, source, labels, carrier, resolved=stated == "resolved")
-    besides = told_besides(fields, sent.scope)
-    labels = _with_extra_labels(labels, as_labels(besides), fields, only_over=only_over)
+    besides = find_identifying_fields(fields, sent.scope)
+    labels = _with_extra_labels(labels, select_grouping_labels(besides), fields, only_over=only_over)
     said_at = carrier.at or received_at
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
-    begins = starts_or_received(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
+    begins = read_start_time(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
     level = _read_severity(fields, path, source, nested | labels, status, notes)
-    words = as_text(fields.get("severity")), as_text(fields.get("status"))
+    words = convert_json_to_text(fields.get("severity")), convert_json_to_text(fields.get("status"))
     alert = Alert(
         fingerprint=identity,
         name=labels.get("alertname", id),
-        service=service(labels),
+        service=find_service_in_labels(labels),
         severity=level,
         assumes_severity=is_assumed(level, [nested | labels], words, source),
         status=status,
@@ -178,7 +178,7 @@ def _read(
         resolves=read_flag(fields.get("resolves"), f"{path}resolves", notes),
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )
-    return with_stated(alert, nested)
+    return add_stated_labels(alert, nested)
 
 
 def _default_name(fields: dict[str, JsonValue], id: str, carrier: Carrier) -> str:
@@ -186,7 +186,7 @@ def _default_name(fields: dict[str, JsonValue], id: str, carrier: Carrier) -> st
     if carrier.name or not id:
         return carrier.name
     # An alert with an ID is not identified by its name, so any text can be the name.
-    return as_text(fields.get("summary")) or id
+    return convert_json_to_text(fields.get("summary")) or id
 
 
 def _with_name(
@@ -199,14 +199,14 @@ def _with_name(
     """
     if not default and "alertname" not in labels:
         descriptions = (each.get(name) for each in _described_in(fields) for name in _DESCRIPTIONS)
-        default = name_from(nested, *descriptions, UNNAMED if nested or fields.get("labels") else "")
+        default = derive_alert_name(nested, *descriptions, UNNAMED if nested or fields.get("labels") else "")
         labels = nested | labels
-    name = labels.get("alertname", shorten(default, MAX_NAME_CHARACTERS))
+    name = labels.get("alertname", truncate_alert_text(default, MAX_NAME_CHARACTERS))
     if not name:
         remedy = (
             "send the rule's or check's name, or describe this format in a sender file (docs/how-to/sender-files.md)"
         )
-        raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), remedy)
+        raise BadAlert(f"{path}name", fields.get("name"), _describe_missing_name(fields), remedy)
     return labels | {"alertname": name}
 
 
@@ -214,19 +214,21 @@ def _identification(
     sent: Renamed, source: str, labels: dict[str, str], carrier: Carrier, *, resolved: bool
 ) -> tuple[Fingerprint, tuple[Fingerprint, ...], Recognition | None]:
     """Return an alert's fingerprint, its earlier fingerprints, and the data that recognises its other messages."""
-    id, earlier_id, name = (as_text(sent.fields.get(field)).strip() for field in ("id", "earlier_id", "name"))
+    id, earlier_id, name = (
+        convert_json_to_text(sent.fields.get(field)).strip() for field in ("id", "earlier_id", "name")
+    )
     identity = _identity(id, source, labels)
     earlier: tuple[Fingerprint, ...] = ()
     if earlier_id:
         earlier = (_identity(earlier_id, source, labels),)
     elif sent.is_id_renamed and name:
         # Earlier versions identified such an alert by its labels.
-        earlier = (fingerprint(labels),)
+        earlier = (compute_fingerprint(labels),)
     if id and carrier.exact_ids:
         return identity, earlier, None
-    recognition = recognition_of(sent, identity, source, labels, resolved=resolved)
+    recognition = build_alert_recognition(sent, identity, source, labels, resolved=resolved)
     if not id:
-        identity = fingerprint_at(identity, recognition.place)
+        identity = compute_family_fingerprint(identity, recognition.place)
     return identity, earlier, recognition
 
 
@@ -239,7 +241,7 @@ def _with_extra_labels(
         only_over: Whether the message only reports that the alert with its ID is resolved.
     """
     if not only_over:
-        labels = extra | {label: text for label, text in labels.items() if label not in extra or says_something(text)}
+        labels = extra | {label: text for label, text in labels.items() if label not in extra or has_real_value(text)}
     if isinstance(fields.get("service"), dict) and "service" in extra:
         return labels | {"service": extra["service"]}
     return labels
@@ -257,12 +259,14 @@ def _identity(id: str, source: str, labels: dict[str, str]) -> Fingerprint:
     If there is no ID, compute it from the labels, as other endpoints do.
     """
     if not id:
-        return fingerprint(labels)
+        return compute_fingerprint(labels)
     names = {"generic_source": source, "generic_id": id}
-    return fingerprint({name: identifying(text, MAX_LABEL_CHARACTERS) for name, text in names.items()})
+    return compute_fingerprint(
+        {name: truncate_identifying_text(text, MAX_LABEL_CHARACTERS) for name, text in names.items()}
+    )
 
 
-def _unnamed(fields: dict[str, JsonValue]) -> str:
+def _describe_missing_name(fields: dict[str, JsonValue]) -> str:
     unknown = next((field for field in fields if field not in GENERIC_FIELDS), None)
     return "the alert has no name" + (f", and {unknown[:40]!a} is not a field" if unknown else "")
 
@@ -299,9 +303,9 @@ def _read_severity(
     notes: list[str],
 ) -> Severity:
     """Return the alert's stated severity, or else the severity that a status such as `Warn` or `CRITICAL` implies."""
-    word = as_text(fields.get("severity"))
-    of_status = severity_of(as_text(fields.get("status")), source) if status == "firing" else None
-    level = first_severity((word, stated_severity(labels) or "", of_status or ""), source) or UNSTATED
+    word = convert_json_to_text(fields.get("severity"))
+    of_status = parse_severity_word(convert_json_to_text(fields.get("status")), source) if status == "firing" else None
+    level = find_first_severity((word, find_stated_severity(labels) or "", of_status or ""), source) or UNSTATED
     note_severity(word, f"{path}severity", level, notes, source)
     if not word and level == UNSTATED:
         note_unknown_severity(labels, path.removesuffix(".") or "body", notes)
@@ -312,17 +316,19 @@ def _read_annotations(sent: Renamed, told: dict[str, str], path: str, source: st
     fields = sent.fields
     others = {name: value for name, value in fields.items() if name not in GENERIC_FIELDS}
     for name, value in others.items():
-        is_id = sent.other_id.startswith(f"{plain(name)}=")
+        is_id = sent.other_id.startswith(f"{normalise_word(name)}=")
         if (
             name in told
             or is_id
-            or holds_fields(name, value)
-            or stated_labels({name: value})
+            or has_nested_fields(name, value)
+            or extract_stated_labels({name: value})
             or (sent.scope and value == sent.scope)
         ):
             continue
         notes.append(f"{path}{ascii(name[:40])[1:-1]} is not a field of an alert, and was kept as an annotation")
     kept = {name: fields.get(name) for name in ("tags", "details", "scope")}
-    summary = next((each["summary"] for each in _described_in(fields) if as_text(each.get("summary"))), None)
+    summary = next(
+        (each["summary"] for each in _described_in(fields) if convert_json_to_text(each.get("summary"))), None
+    )
     own: dict[str, JsonValue] = {**others, **kept, "summary": summary, "source": source}
     return read_annotations(fields.get("annotations"), f"{path}annotations", notes) | read_annotations(own, path, notes)

@@ -7,13 +7,13 @@ from itertools import islice
 from incident_commander.core.alert import Recognition
 from incident_commander.core.base import Fingerprint
 
-from ..parsing.fields import as_text, identifying
-from ..parsing.labels import earlier_fingerprint
+from ..parsing.fields import convert_json_to_text, truncate_identifying_text
+from ..parsing.labels import compute_legacy_fingerprint
 from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS
-from ..parsing.tags import tag_pairs
-from ..words.severity import states_severity
+from ..parsing.tags import parse_tags
+from ..words.severity import is_severity_label
 from ..words.status import means_recovery
-from .extra_labels import place_of, told_besides
+from .extra_labels import find_identifying_fields, select_location_fields
 from .field_names import Renamed
 
 _EVENT_ID = re.compile(r"(?:e|ev|evt|event|msg|notification)[-_]?\d[\w-]*|evt[-_]\w+|\d{9,}|[0-9a-f-]{24,}", re.I)
@@ -26,7 +26,7 @@ _WORD = re.compile(r"[\w./<>-]+")
 _STATE_WORDS = frozenset({"is", "down", "critical", "warning", "problem", "failed", "failing", "back", "again"})
 
 
-def recognition_of(
+def build_alert_recognition(
     sent: Renamed, family: Fingerprint, source: str, labels: Mapping[str, str], *, resolved: bool
 ) -> Recognition:
     """Return the data that is used to recognise other messages about the same alert.
@@ -35,7 +35,7 @@ def recognition_of(
         family: The fingerprint computed from the alert's ID, or from its labels if it has no ID.
         labels: The alert's name, service and labels as they were sent.
     """
-    id = as_text(sent.fields.get("id")).strip()
+    id = convert_json_to_text(sent.fields.get("id")).strip()
     place = _place(sent, labels, by_id=bool(id))
     name = _steady(labels.get("alertname", ""), sent.is_sentence)
     if id:
@@ -45,21 +45,27 @@ def recognition_of(
     alike = {"id": sent.other_id} if sent.other_id else {"alertname": name}
     alike |= {name: text for name, text in labels.items() if name != "alertname" and not _is_state(name)}
     alike |= {f"at {kind}": text for kind, text in place.items()} | {"from": source}
-    likeness = earlier_fingerprint({name: _short(text) for name, text in alike.items()})
+    likeness = compute_legacy_fingerprint({name: _short(text) for name, text in alike.items()})
     is_needed = may_differ or not (id or resolved)
     return Recognition(family=family, place=place, by_id=bool(id), likeness=likeness if is_needed else "")
 
 
 def _place(sent: Renamed, labels: Mapping[str, str], *, by_id: bool) -> dict[str, str]:
     """Return the fields that describe where an alert fires and are not already part of its family's fingerprint."""
-    scope = {_short(name): _short(as_text(text)) for name, text in islice(tag_pairs(sent.scope), MAX_LABELS)}
+    scope = {
+        _short(name): _short(convert_json_to_text(text)) for name, text in islice(parse_tags(sent.scope), MAX_LABELS)
+    }
     if scope:
-        return place_of(scope)
-    told = told_besides(sent.fields)
+        return select_location_fields(scope)
+    told = find_identifying_fields(sent.fields)
     if not by_id:
-        return place_of({name: text for name, text in told.items() if name not in labels})
+        return select_location_fields({name: text for name, text in told.items() if name not in labels})
     # An ID may outlast a pod: the one that reports the resolution need not be the one that failed.
-    return {kind: text for kind, text in place_of(told | told_besides(labels)).items() if "pod" not in kind}
+    return {
+        kind: text
+        for kind, text in select_location_fields(told | find_identifying_fields(labels)).items()
+        if "pod" not in kind
+    }
 
 
 def _differs_from_firing(labels: Mapping[str, str], is_sentence: bool) -> bool:
@@ -83,8 +89,8 @@ def _steady(name: str, is_sentence: bool) -> str:
 
 
 def _is_state(label: str) -> bool:
-    return states_severity(label) or label.lower() in ("status", "state")
+    return is_severity_label(label) or label.lower() in ("status", "state")
 
 
 def _short(text: str) -> str:
-    return identifying(text, MAX_LABEL_CHARACTERS)
+    return truncate_identifying_text(text, MAX_LABEL_CHARACTERS)

@@ -12,16 +12,31 @@ from pydantic import JsonValue, ValidationError
 from incident_commander.core.alert import SEVERITIES, Alert, Severity
 from incident_commander.core.base import Digest, Fingerprint, ServiceName
 from incident_commander.core.change import ReportedChange
-from incident_commander.core.telemetry import MOST_STARTED, Change, ChangeKind, ReleaseStep
+from incident_commander.core.telemetry import MAX_STARTED_INSTANCES, Change, ChangeKind, ReleaseStep
 
-from ..naming.stages import stage_named
+from ..naming.stages import infer_environment_stage
 from ..parsing.alert_groups import AlertGroup, read_alert_group
 from ..parsing.bad_alert import BadAlert
-from ..parsing.fields import as_text, identifying, read_annotations, read_object, read_text, shorten, starts_or_received
-from ..parsing.labels import fingerprint, service
+from ..parsing.fields import (
+    convert_json_to_text,
+    read_annotations,
+    read_object,
+    read_start_time,
+    read_text,
+    truncate_alert_text,
+    truncate_identifying_text,
+)
+from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_LABEL_CHARACTERS
-from ..parsing.stated import name_from, stated_labels, with_stated
-from ..words.severity import UNSTATED, is_assumed, note_severity, note_unknown_severity, severity_of, stated_severity
+from ..parsing.stated import add_stated_labels, derive_alert_name, extract_stated_labels
+from ..words.severity import (
+    UNSTATED,
+    find_stated_severity,
+    is_assumed,
+    note_severity,
+    note_unknown_severity,
+    parse_severity_word,
+)
 from .alertmanager import UNNAMED
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
@@ -63,7 +78,7 @@ class PagerDutyEvent:
     notes: tuple[str, ...] = ()
 
 
-def integration(routing_key: str) -> Digest:
+def hash_routing_key(routing_key: str) -> Digest:
     """Return the ID of an integration, which is the hexadecimal SHA-256 hash of its routing key.
 
     The key itself is never stored.
@@ -88,11 +103,15 @@ def parse_pagerduty(
     sender = _read_integration(event, integrations)
     action = _read_action(event.get("event_action"))
     dedup_key = _read_dedup_key(event.get("dedup_key"), action)
-    identity = fingerprint({"pagerduty_integration": sender, "pagerduty_dedup_key": dedup_key})
+    identity = compute_fingerprint({"pagerduty_integration": sender, "pagerduty_dedup_key": dedup_key})
     url = _read_url(event)
     notes: list[str] = []
     said = _read_payload(
-        event.get("payload"), as_text(event.get("client")), received_at, notes, required=action == "trigger"
+        event.get("payload"),
+        convert_json_to_text(event.get("client")),
+        received_at,
+        notes,
+        required=action == "trigger",
     )
     if action == "acknowledge":
         return PagerDutyEvent(action, dedup_key, identity, None, tuple(notes))
@@ -115,7 +134,7 @@ def parse_pagerduty(
         generator_url=url,
         received_at=received_at,
     )
-    return PagerDutyEvent(action, dedup_key, identity, with_stated(alert, said.stated), tuple(notes))
+    return PagerDutyEvent(action, dedup_key, identity, add_stated_labels(alert, said.stated), tuple(notes))
 
 
 def parse_pagerduty_change(
@@ -134,7 +153,7 @@ def parse_pagerduty_change(
     summary = _read_summary(payload)
     source = _read_place(payload, "source")
     notes: list[str] = []
-    at = starts_or_received(payload.get("timestamp"), "payload.timestamp", received_at, notes)
+    at = read_start_time(payload.get("timestamp"), "payload.timestamp", received_at, notes)
     details = _read_details(payload.get("custom_details"), notes)
     link = _read_url(event)
     texts = {name.lower(): text for name, text in details.items()}
@@ -145,14 +164,16 @@ def parse_pagerduty_change(
     return ReportedChange(
         change=Change(
             at=at,
-            service=service({name: text for name, text in details.items() if len(text) <= MAX_LABEL_CHARACTERS}),
+            service=find_service_in_labels(
+                {name: text for name, text in details.items() if len(text) <= MAX_LABEL_CHARACTERS}
+            ),
             kind=_CHANGE_KINDS.get(texts.get("kind", "").lower(), "deploy"),
             reference=reference[:MAX_SUMMARY_CHARACTERS],
             summary=summary,
             author=texts.get("author", "")[:MAX_SUMMARY_CHARACTERS],
-            detail=shorten("\n".join([f"source={source}", *listed] if source else listed)),
+            detail=truncate_alert_text("\n".join([f"source={source}", *listed] if source else listed)),
             steps=_read_steps(payload.get("custom_details")),
-            environment=stage_named(texts.get("environment") or texts.get("env", "")),
+            environment=infer_environment_stage(texts.get("environment") or texts.get("env", "")),
         ),
         source="pagerduty",
         key=hashlib.sha256(told.encode()).hexdigest(),
@@ -177,19 +198,19 @@ class _Said:
 
 def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: list[str], *, required: bool) -> _Said:
     payload = read_object({} if value is None else value, "payload")
-    summary = shorten(as_text(payload.get("summary")), MAX_SUMMARY_CHARACTERS)
+    summary = truncate_alert_text(convert_json_to_text(payload.get("summary")), MAX_SUMMARY_CHARACTERS)
     places = {name: _read_place(payload, name) for name in _PLACES}
-    word = as_text(payload.get("severity"))
-    at = starts_or_received(payload.get("timestamp"), "payload.timestamp", received_at, notes)
+    word = convert_json_to_text(payload.get("severity"))
+    at = read_start_time(payload.get("timestamp"), "payload.timestamp", received_at, notes)
     custom = payload.get("custom_details")
     details = _read_details(custom, notes)
     group = _read_group(custom, resolved=not required)
-    nested = {} if group else stated_labels(custom if isinstance(custom, dict) else {"details": custom})
-    stated = severity_of(word, places["source"]) or stated_severity(nested | details) or UNSTATED
+    nested = {} if group else extract_stated_labels(custom if isinstance(custom, dict) else {"details": custom})
+    stated = parse_severity_word(word, places["source"]) or find_stated_severity(nested | details) or UNSTATED
     note_severity(word, "payload.severity", stated, notes, places["source"])
     if required and not summary.strip():
         texts = (*map(details.get, _DESCRIPTIONS), places["class"], UNNAMED if details or places["component"] else "")
-        summary = name_from(group.common if group else nested | details, *texts) or _read_summary({})
+        summary = derive_alert_name(group.common if group else nested | details, *texts) or _read_summary({})
     if not required and not all(payload.get(name) for name in _REQUIRED):
         return _Said(at, summary, None, stated, {}, {})
     annotations = {"summary": summary, **details}
@@ -197,21 +218,23 @@ def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: l
     if group is not None:
         stated = _worst(group, stated, notes)
     elif client == _GRAFANA and stated == "critical":
-        stated = stated_severity(details) or stated
+        stated = find_stated_severity(details) or stated
     assumes = is_assumed(stated, _label_sets(nested | details, group), [word], places.get("source", ""))
     if group is not None and group.common:
         listed = {"labels of the event": ", ".join(f"{name} = {text}" for name, text in places.items())}
         return _Said(
             at=at,
             name=group.common.get("alertname", summary),
-            service=next((named for labels in (group.common, *group.alerts) if (named := service(labels))), None),
+            service=next(
+                (named for labels in (group.common, *group.alerts) if (named := find_service_in_labels(labels))), None
+            ),
             severity=stated,
             labels=group.common,
             annotations={**annotations, **listed},
             assumes_severity=assumes,
         )
     labels = {name: text for name, text in details.items() if _fits_label(custom, name)} | places
-    return _Said(at, summary, service(labels), stated, labels, annotations, nested, assumes)
+    return _Said(at, summary, find_service_in_labels(labels), stated, labels, annotations, nested, assumes)
 
 
 def _label_sets(details: Mapping[str, str], group: AlertGroup | None) -> tuple[Mapping[str, str], ...]:
@@ -224,7 +247,7 @@ def _worst(group: AlertGroup, of_event: Severity, notes: list[str]) -> Severity:
     The event's own severity is used only for alerts that have no severity. The event's severity is unreliable, because
     by default Alertmanager always sends `error` and Grafana always sends `critical`.
     """
-    levels = [stated_severity(labels) for labels in group.alerts]
+    levels = [find_stated_severity(labels) for labels in group.alerts]
     if UNSTATED in levels:
         note_unknown_severity(group.alerts[levels.index(UNSTATED)], "payload.custom_details", notes)
     return min((level or of_event for level in levels), key=SEVERITIES.index)
@@ -248,7 +271,7 @@ def _read_integration(event: Mapping[str, JsonValue], integrations: Collection[D
             "the routing key has the wrong length",
             f"send {ROUTING_KEY_CHARACTERS} characters",
         )
-    known = integration(key)
+    known = hash_routing_key(key)
     if integrations and known not in integrations:
         raise BadAlert(
             "routing_key",
@@ -278,14 +301,14 @@ def _read_dedup_key(value: JsonValue, action: EventAction) -> str:
 
 
 def _read_summary(payload: Mapping[str, JsonValue]) -> str:
-    summary = as_text(payload.get("summary"))
+    summary = convert_json_to_text(payload.get("summary"))
     if not summary:
         raise BadAlert("payload.summary", payload.get("summary"), "this is missing", "send a text that is not empty")
-    return shorten(summary, MAX_SUMMARY_CHARACTERS)
+    return truncate_alert_text(summary, MAX_SUMMARY_CHARACTERS)
 
 
 def _read_place(payload: Mapping[str, JsonValue], name: str) -> str:
-    return identifying(as_text(payload.get(name)), MAX_LABEL_CHARACTERS)
+    return truncate_identifying_text(convert_json_to_text(payload.get(name)), MAX_LABEL_CHARACTERS)
 
 
 def _read_steps(details: JsonValue) -> tuple[ReleaseStep, ...]:
@@ -296,7 +319,9 @@ def _read_steps(details: JsonValue) -> tuple[ReleaseStep, ...]:
     steps = details.get("steps") if isinstance(details, dict) else None
     try:
         return (
-            tuple(ReleaseStep.model_validate(each) for each in steps[:MOST_STARTED]) if isinstance(steps, list) else ()
+            tuple(ReleaseStep.model_validate(each) for each in steps[:MAX_STARTED_INSTANCES])
+            if isinstance(steps, list)
+            else ()
         )
     except ValidationError:
         return ()
@@ -316,5 +341,5 @@ def _read_url(event: Mapping[str, JsonValue]) -> str:
     """Return the event's first link, preferring the client's URL. Images are ignored."""
     listed = event.get("links")
     links = [link.get("href") for link in listed if isinstance(link, dict)] if isinstance(listed, list) else []
-    addresses = (as_text(address) for address in (event.get("client"), event.get("client_url"), *links))
-    return next((shorten(text) for text in addresses if text.startswith(("https://", "http://"))), "")
+    addresses = (convert_json_to_text(address) for address in (event.get("client"), event.get("client_url"), *links))
+    return next((truncate_alert_text(text) for text in addresses if text.startswith(("https://", "http://"))), "")

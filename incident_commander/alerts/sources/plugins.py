@@ -10,16 +10,23 @@ from pydantic import JsonValue
 
 from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.extensions.contracts import AlertSource, IncomingAlert, InvalidRequest
-from incident_commander.core.extensions.loading import plugins_of, usable_entries
+from incident_commander.core.extensions.loading import list_usable_entry_points, load_plugins
 from incident_commander.core.extensions.plugin import Plugin, PluginFailed
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.settings import Settings
 
 from ..parsing.bad_alert import BadAlert, Parsed, TooManyAlerts
-from ..parsing.fields import as_text, read_annotations, read_labels, read_url, shorten, starts_or_received
-from ..parsing.labels import fingerprint, service
+from ..parsing.fields import (
+    convert_json_to_text,
+    read_annotations,
+    read_labels,
+    read_start_time,
+    read_url,
+    truncate_alert_text,
+)
+from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_ALERTS, MAX_LABELS
-from .endpoint import Endpoint, Post
+from .endpoint import AlertEndpoint, Post
 
 READ_SECONDS = 5.0
 """The time limit for reading a request. Most senders wait ten seconds for the response."""
@@ -27,15 +34,17 @@ UNREADABLE = "UnreadableAlert"
 _QUOTED_CHARACTERS = 4000
 
 
-def plugin_endpoints(settings: Settings) -> tuple[Endpoint, ...]:
+def build_plugin_endpoints(settings: Settings) -> tuple[AlertEndpoint, ...]:
     """Return an endpoint for each enabled alert source, including those that could not be loaded."""
     if settings.switched_off("plugin_options"):
         everything = replace(settings.plugin_choice(), disabled=frozenset())
-        return tuple(_switched_off_endpoint(entry.name) for entry in usable_entries("alert_sources", everything))
-    return tuple(map(_endpoint, plugins_of("alert_sources", settings)))
+        return tuple(
+            _switched_off_endpoint(entry.name) for entry in list_usable_entry_points("alert_sources", everything)
+        )
+    return tuple(map(_endpoint, load_plugins("alert_sources", settings)))
 
 
-def alerts_in(source: AlertSource, name: str, body: JsonValue, received_at: datetime) -> Parsed:
+def read_plugin_alerts(source: AlertSource, name: str, body: JsonValue, received_at: datetime) -> Parsed:
     """Read a body with a plugin's function, and apply the limits of the built-in endpoints to its alerts."""
     incoming = list(islice(source.read(body), MAX_ALERTS + 1))
     if len(incoming) > MAX_ALERTS:
@@ -52,9 +61,9 @@ def alerts_in(source: AlertSource, name: str, body: JsonValue, received_at: date
     return Parsed(tuple(alerts), tuple(bad), notes=tuple(notes))
 
 
-def _endpoint(plugin: Plugin) -> Endpoint:
+def _endpoint(plugin: Plugin) -> AlertEndpoint:
     source = plugin.value if isinstance(plugin.value, AlertSource) else None
-    return Endpoint(
+    return AlertEndpoint(
         path=f"/api/alerts/{plugin.name}",
         takes=f"alerts from {source.tool if source else plugin.name}",
         about=f"The plugin {plugin.name} of the package {plugin.declared.package} reads the body.",
@@ -64,20 +73,20 @@ def _endpoint(plugin: Plugin) -> Endpoint:
     )
 
 
-def _switched_off_endpoint(name: str) -> Endpoint:
+def _switched_off_endpoint(name: str) -> AlertEndpoint:
     """Return an endpoint that reads nothing, because it is unknown whether its plugin is meant to be disabled."""
 
     def refuse(post: Post) -> Parsed:
         raise BadAlert("body", "", f"the plugin {name} is switched off", "correct the settings of the plugins")
 
     about = "The plugin is switched off, because the settings of the plugins are invalid."
-    return Endpoint(path=f"/api/alerts/{name}", takes=f"alerts from {name}", about=about, bodies={}, read=refuse)
+    return AlertEndpoint(path=f"/api/alerts/{name}", takes=f"alerts from {name}", about=about, bodies={}, read=refuse)
 
 
 def _read(plugin: Plugin, source: AlertSource | None, post: Post) -> Parsed:
     if source is None:
         return _unreadable(plugin, post, plugin.problem)
-    read = partial(alerts_in, source, plugin.name, post.body, post.received_at)
+    read = partial(read_plugin_alerts, source, plugin.name, post.body, post.received_at)
     try:
         return plugin.call(read, READ_SECONDS, expected=(InvalidRequest, TooManyAlerts))
     except InvalidRequest as error:
@@ -92,9 +101,9 @@ def _unreadable(plugin: Plugin, post: Post, reason: str) -> Parsed:
 
     The alert is critical because the request may have reported an outage.
     """
-    text = as_text(post.body)
+    text = convert_json_to_text(post.body)
     summary = f"The plugin {plugin.name} could not read a request, which may contain an alert: {reason}"
-    quoted = redact(shorten(text, _QUOTED_CHARACTERS))
+    quoted = redact_text(truncate_alert_text(text, _QUOTED_CHARACTERS))
     incoming = IncomingAlert(
         name=UNREADABLE,
         severity="critical",
@@ -114,14 +123,14 @@ def _alert(incoming: IncomingAlert, source: str, field: str, received_at: dateti
     labels = read_labels({**incoming.labels, **named}, f"{field}.labels", MAX_LABELS)
     began = incoming.starts_at.isoformat() if incoming.starts_at else None
     return Alert(
-        fingerprint=fingerprint(labels),
+        fingerprint=compute_fingerprint(labels),
         name=labels["alertname"],
-        service=service(labels),
+        service=find_service_in_labels(labels),
         severity=incoming.severity,
         status="resolved" if incoming.resolved else "firing",
         labels=labels,
         annotations=read_annotations(dict(incoming.annotations), f"{field}.annotations", notes),
-        starts_at=starts_or_received(began, f"{field}.starts_at", received_at, notes),
+        starts_at=read_start_time(began, f"{field}.starts_at", received_at, notes),
         ends_at=received_at if incoming.resolved else None,
         source=source,
         generator_url=read_url(incoming.url, f"{field}.url", notes),

@@ -13,14 +13,14 @@ from pydantic import JsonValue
 from incident_commander.core.alert import Alert
 
 from ..parsing.bad_alert import Parsed
-from ..parsing.fields import read_annotations, read_ends_at, read_labels, read_object, read_url, starts_or_received
-from ..parsing.labels import fingerprint, service
+from ..parsing.fields import read_annotations, read_ends_at, read_labels, read_object, read_start_time, read_url
+from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_LABELS, RESOLVE_TIMEOUT
 from ..parsing.lists import read_alerts
-from ..parsing.other_formats import wrong_endpoint
-from ..words.severity import note_unknown_severity, severity
+from ..parsing.other_formats import build_wrong_endpoint_error
+from ..words.severity import determine_severity, note_unknown_severity
 from .alertmanager import ALERT_SCHEMA, UNNAMED
-from .endpoint import Endpoint
+from .endpoint import AlertEndpoint
 
 
 def parse_prometheus(body: JsonValue, received_at: datetime) -> Parsed:
@@ -33,7 +33,7 @@ def parse_prometheus(body: JsonValue, received_at: datetime) -> Parsed:
         BadAlert: the body is not such an array.
     """
     if not isinstance(body, list):
-        raise wrong_endpoint(body, "a JSON array of alerts, as Prometheus does")
+        raise build_wrong_endpoint_error(body, "a JSON array of alerts, as Prometheus does")
     return read_alerts(body, "body", "", partial(_read, received_at))
 
 
@@ -43,14 +43,14 @@ def _read(received_at: datetime, entry: JsonValue, field: str, notes: list[str])
     note_unknown_severity(labels, field, notes)
     ends_at = read_ends_at(fields.get("endsAt"), f"{field}.endsAt", received_at, notes)
     return Alert(
-        fingerprint=fingerprint(labels),
+        fingerprint=compute_fingerprint(labels),
         name=labels.get("alertname", UNNAMED),
-        service=service(labels),
-        severity=severity(labels),
+        service=find_service_in_labels(labels),
+        severity=determine_severity(labels),
         status="firing",
         labels=labels,
         annotations=read_annotations(fields.get("annotations"), f"{field}.annotations", notes),
-        starts_at=starts_or_received(fields.get("startsAt"), f"{field}.startsAt", received_at, notes),
+        starts_at=read_start_time(fields.get("startsAt"), f"{field}.startsAt", received_at, notes),
         ends_at=ends_at or received_at + RESOLVE_TIMEOUT,
         source="prometheus",
         generator_url=read_url(fields.get("generatorURL"), f"{field}.generatorURL", notes),
@@ -58,7 +58,7 @@ def _read(received_at: datetime, entry: JsonValue, field: str, notes: list[str])
     )
 
 
-ENDPOINT = Endpoint(
+ENDPOINT = AlertEndpoint(
     path="/api/v2/alerts",
     takes="alerts from Prometheus or amtool",
     about="Accepts an array of alerts in the format of Alertmanager's API version 2.",

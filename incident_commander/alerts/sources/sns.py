@@ -18,7 +18,7 @@ from pydantic import JsonValue
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.fields import read_object, read_text, read_time
 from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_MESSAGE_CHARACTERS, MAX_URL_CHARACTERS
-from ..parsing.other_formats import wrong_endpoint
+from ..parsing.other_formats import build_wrong_endpoint_error
 from .cloudwatch import Origin, read_alarm_messages
 from .eventbridge import parse_eventbridge
 
@@ -34,7 +34,7 @@ _CONFIGURATION = Path(__file__).with_name("alertmanager_sns.yml")
 
 
 @dataclass(frozen=True, slots=True)
-class Envelope:
+class SnsEnvelope:
     """An SNS envelope as it was received. Its content must not be trusted until its signature has been verified.
 
     Attributes:
@@ -60,21 +60,21 @@ class Envelope:
         return _of_arn(self.topic_arn, 4)
 
 
-def read_envelope(body: JsonValue) -> Envelope:
+def read_envelope(body: JsonValue) -> SnsEnvelope:
     """Parse an SNS envelope. If a field that the signature covers is missing, the error identifies that field.
 
     Raises:
         BadAlert: The body is not an envelope, or one of its fields is missing or invalid.
     """
     if not isinstance(body, dict) or not {"Type", "TopicArn"} & body.keys():
-        raise wrong_endpoint(body, _EXPECTED)
+        raise build_wrong_endpoint_error(body, _EXPECTED)
     envelope_type = _type(body.get("Type"))
     texts = {
         name: _signed_text(body.get(name), name)
         for name in _SIGNED[envelope_type]
         if name != "Subject" or body.get("Subject") is not None
     }
-    return Envelope(
+    return SnsEnvelope(
         type=envelope_type,
         message_id=texts["MessageId"],
         topic_arn=texts["TopicArn"],
@@ -88,13 +88,13 @@ def read_envelope(body: JsonValue) -> Envelope:
     )
 
 
-def read_notification(envelope: Envelope, received_at: datetime) -> Parsed:
+def read_notification(envelope: SnsEnvelope, received_at: datetime) -> Parsed:
     """Read the content of a notification: CloudWatch alarms, or an event that EventBridge sent to the topic.
 
     Raises:
         BadAlert: The notification contains no valid alarm or event.
     """
-    return _carried(envelope.message, "Message", envelope.topic_arn, envelope.timestamp, received_at)
+    return _parse_inner_message(envelope.message, "Message", envelope.topic_arn, envelope.timestamp, received_at)
 
 
 def parse_sns(body: JsonValue, received_at: datetime) -> Parsed:
@@ -104,19 +104,19 @@ def parse_sns(body: JsonValue, received_at: datetime) -> Parsed:
         BadAlert: The body has neither format, or nothing in it is valid.
     """
     if isinstance(body, dict) and "Records" in body:
-        return _unwrapped(body, received_at)
+        return _parse_unwrapped_body(body, received_at)
     if not isinstance(body, dict) or "TopicArn" not in body:
-        raise wrong_endpoint(body, _EXPECTED)
-    return _unsigned(body, "", received_at)
+        raise build_wrong_endpoint_error(body, _EXPECTED)
+    return _parse_unsigned_notification(body, "", received_at)
 
 
 @cache
-def alertmanager_configuration() -> str:
+def build_alertmanager_sns_config() -> str:
     """Return an Alertmanager configuration for sending alerts to this endpoint through SNS in a supported format."""
     return _CONFIGURATION.read_text("utf-8")
 
 
-def _unwrapped(body: Mapping[str, JsonValue], received_at: datetime) -> Parsed:
+def _parse_unwrapped_body(body: Mapping[str, JsonValue], received_at: datetime) -> Parsed:
     records = body["Records"]
     if not isinstance(records, list) or not 1 <= len(records) <= MAX_ALERTS:
         raise BadAlert("Records", records, f"this is not a list of 1 to {MAX_ALERTS} records", f"send {_EXPECTED}")
@@ -125,10 +125,10 @@ def _unwrapped(body: Mapping[str, JsonValue], received_at: datetime) -> Parsed:
     for index, record in enumerate(records):
         fields = read_object(record, f"Records[{index}]")
         if "Sns" not in fields:
-            raise wrong_endpoint({**body}, _EXPECTED)
+            raise build_wrong_endpoint_error({**body}, _EXPECTED)
         here = f"Records[{index}].Sns"
         try:
-            read.append(_unsigned(read_object(fields["Sns"], here), f"{here}.", received_at))
+            read.append(_parse_unsigned_notification(read_object(fields["Sns"], here), f"{here}.", received_at))
         except BadAlert as error:
             bad.append(error)
     return Parsed(
@@ -139,14 +139,16 @@ def _unwrapped(body: Mapping[str, JsonValue], received_at: datetime) -> Parsed:
     )
 
 
-def _unsigned(fields: Mapping[str, JsonValue], path: str, received_at: datetime) -> Parsed:
+def _parse_unsigned_notification(fields: Mapping[str, JsonValue], path: str, received_at: datetime) -> Parsed:
     message = _signed_text(fields.get("Message"), f"{path}Message")
     topic_arn = _signed_text(fields.get("TopicArn"), f"{path}TopicArn")
     timestamp = read_time(fields.get("Timestamp"), f"{path}Timestamp")
-    return _carried(message, f"{path}Message", topic_arn, timestamp, received_at)
+    return _parse_inner_message(message, f"{path}Message", topic_arn, timestamp, received_at)
 
 
-def _carried(message: str, field: str, topic_arn: str, published_at: datetime, received_at: datetime) -> Parsed:
+def _parse_inner_message(
+    message: str, field: str, topic_arn: str, published_at: datetime, received_at: datetime
+) -> Parsed:
     try:
         document: JsonValue = json.loads(message)
     except (ValueError, RecursionError) as error:
@@ -168,7 +170,7 @@ def _carried(message: str, field: str, topic_arn: str, published_at: datetime, r
 def _not_an_alarm(field: str, message: str, problem: str) -> BadAlert:
     remedy = (
         "send a CloudWatch alarm or an EventBridge event as JSON. An Alertmanager sends text unless it is "
-        f"configured like this:\n\n{alertmanager_configuration()}"
+        f"configured like this:\n\n{build_alertmanager_sns_config()}"
     )
     return BadAlert(field, message, problem, remedy)
 

@@ -32,12 +32,12 @@ class SnsOverHttps:
                     raise SnsUnavailable(f"SNS answered {answer.status_code}")
                 if answer.status_code != 200:
                     raise SnsRefused(f"it answered {answer.status_code}")
-                return await _limited(answer)
+                return await _read_limited_body(answer)
         except (httpx.HTTPError, TimeoutError) as error:
             raise SnsUnavailable(f"SNS could not be reached: {type(error).__name__}") from error
 
 
-async def _limited(answer: httpx.Response) -> bytes:
+async def _read_limited_body(answer: httpx.Response) -> bytes:
     body = b""
     async for chunk in answer.aiter_bytes():
         body += chunk

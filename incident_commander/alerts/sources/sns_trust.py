@@ -20,13 +20,13 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric.padding import PKCS1v15
 from cryptography.hazmat.primitives.asymmetric.rsa import RSAPublicKey
 
-from ..parsing.bad_alert import BadAlert, shown
+from ..parsing.bad_alert import BadAlert, format_rejected_value
 from ..parsing.limits import MAX_ENVELOPE_AGE, MAX_ENVELOPE_AHEAD
-from .sns import Envelope
+from .sns import SnsEnvelope
 
 KEPT_SECONDS = 24 * 3600.0
 """How long a certificate is cached."""
-KEPT_CERTIFICATES = 64
+MAX_CACHED_CERTIFICATES = 64
 """The maximum number of cached certificates. SNS uses one certificate per region and rotates it occasionally."""
 
 _HOST = r"https://sns\.[a-z]{2,4}(-[a-z]+)+-\d+\.amazonaws\.(com|com\.cn|eu)"
@@ -86,10 +86,10 @@ class SnsTrust:
     def __init__(self, sns: Sns, topics: Collection[str] = ()) -> None:
         self._sns = sns
         self._topics = frozenset(topics)
-        self._certificates: TTLCache[str, x509.Certificate] = TTLCache(KEPT_CERTIFICATES, KEPT_SECONDS)
+        self._certificates: TTLCache[str, x509.Certificate] = TTLCache(MAX_CACHED_CERTIFICATES, KEPT_SECONDS)
         self._asking: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
-    async def verify(self, envelope: Envelope, now: datetime) -> None:
+    async def verify(self, envelope: SnsEnvelope, now: datetime) -> None:
         """Check that SNS signed this envelope recently, and that its topic is accepted.
 
         Raises:
@@ -113,7 +113,7 @@ class SnsTrust:
         certificate = await self._certificate(envelope.signing_cert_url)
         _check_signature(envelope, _key_of(certificate, envelope.signing_cert_url, now), algorithm)
 
-    async def confirm(self, envelope: Envelope) -> None:
+    async def confirm(self, envelope: SnsEnvelope) -> None:
         """Confirm the subscription that a verified envelope asks for.
 
         Raises:
@@ -132,9 +132,9 @@ class SnsTrust:
             await self._sns.confirm(url)
         except SnsRefused as error:
             raise Unverified("SubscribeURL", url, f"SNS did not confirm: {error}", "subscribe again") from error
-        _log.info("topic=<%s> | subscription confirmed", shown(envelope.topic_arn))
+        _log.info("topic=<%s> | subscription confirmed", format_rejected_value(envelope.topic_arn))
 
-    def _check_topic(self, envelope: Envelope) -> None:
+    def _check_topic(self, envelope: SnsEnvelope) -> None:
         if self._topics and not self._topics & {envelope.topic_arn, envelope.account}:
             raise Unverified(
                 "TopicArn",
@@ -163,7 +163,7 @@ class SnsTrust:
 _SIGNED_BY_SNS = "send a message that SNS signed"
 
 
-def _check_age(envelope: Envelope, now: datetime) -> None:
+def _check_age(envelope: SnsEnvelope, now: datetime) -> None:
     age = now - envelope.timestamp
     if age > MAX_ENVELOPE_AGE:
         problem = f"this envelope is more than {MAX_ENVELOPE_AGE.total_seconds() / 60:.0f} minutes old"
@@ -188,7 +188,7 @@ def _key_of(certificate: x509.Certificate, url: str, now: datetime) -> RSAPublic
     return key
 
 
-def _check_signature(envelope: Envelope, key: RSAPublicKey, algorithm: hashes.HashAlgorithm) -> None:
+def _check_signature(envelope: SnsEnvelope, key: RSAPublicKey, algorithm: hashes.HashAlgorithm) -> None:
     try:
         key.verify(base64.b64decode(envelope.signature, validate=True), envelope.signed, PKCS1v15(), algorithm)
     except (InvalidSignature, binascii.Error, ValueError) as error:

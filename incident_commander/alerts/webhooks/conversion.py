@@ -13,13 +13,13 @@ from pydantic import JsonValue
 
 from incident_commander.core.alert import SEVERITIES
 
-from ..parsing.fields import as_text
+from ..parsing.fields import convert_json_to_text
 from ..parsing.limits import MAX_LABELS, MAX_NAME_CHARACTERS
 from ..parsing.lists import read_list
-from ..parsing.tags import tag_pairs
-from ..words.severity import stated_severity
+from ..parsing.tags import parse_tags
+from ..words.severity import find_stated_severity
 from .expressions import Expression, ExpressionFailed
-from .sender_file import AlertFields, Sender, Variant
+from .sender_file import AlertFields, Sender, WebhookVariant
 
 Fields = dict[str, JsonValue]
 
@@ -31,7 +31,7 @@ _SAME_NAME = ("service", "environment", "summary", "url", "starts_at", "ends_at"
 
 
 @dataclass(frozen=True, slots=True)
-class Recognition:
+class RecognisedSender:
     """The sender that a webhook body was matched to.
 
     Attributes:
@@ -42,7 +42,7 @@ class Recognition:
     doubt: str = ""
 
 
-def recognise_sender(body: JsonValue, senders: Iterable[Sender]) -> Recognition | None:
+def recognise_sender(body: JsonValue, senders: Iterable[Sender]) -> RecognisedSender | None:
     """Return the first sender that matches a body.
 
     If no sender matches, return a sender whose `when` condition could not be evaluated. If there is no such sender
@@ -50,18 +50,18 @@ def recognise_sender(body: JsonValue, senders: Iterable[Sender]) -> Recognition 
     """
     doubtful = None
     for sender in senders:
-        if next(missing_fields(sender, body), None) is None:
+        if next(find_missing_sender_fields(sender, body), None) is None:
             try:
                 if sender.when is None or _holds(sender.when.value(body, body)):
-                    return Recognition(sender)
+                    return RecognisedSender(sender)
             except ExpressionFailed as error:
-                doubtful = doubtful or Recognition(
+                doubtful = doubtful or RecognisedSender(
                     sender, f"{sender.file.path.name}: `when` failed on this body: {error}"
                 )
     return doubtful
 
 
-def missing_fields(sender: Sender, body: JsonValue) -> Iterator[str]:
+def find_missing_sender_fields(sender: Sender, body: JsonValue) -> Iterator[str]:
     """Yield the fields in the sender's `recognise` list that are missing from a body. A null field counts as present.
 
     If the body is a list that the sender's `each` expression accepts, its first entry is checked instead.
@@ -77,7 +77,7 @@ def missing_fields(sender: Sender, body: JsonValue) -> Iterator[str]:
             inside = inside[name]
 
 
-def convert(sender: Sender, body: JsonValue, notes: list[str]) -> list[Fields]:
+def convert_webhook_body(sender: Sender, body: JsonValue, notes: list[str]) -> list[Fields]:
     """Convert a body into alerts in the generic format. If the sender file ignores an alert, a note is added instead.
 
     Raises:
@@ -130,7 +130,7 @@ class _Entry:
             "source": source,
             "id": _as_id(self._field("id", alert.id)),
             "earlier_id": _as_id(self._field("earlier_id", alert.earlier_id)),
-            "name": as_text(self._field("title", alert.title)).strip(),
+            "name": convert_json_to_text(self._field("title", alert.title)).strip(),
             "status": status,
             "severity": self._word(self._field("severity", alert.severity), SEVERITIES),
             "labels": self._labels(alert),
@@ -160,7 +160,7 @@ class _Entry:
         value = self.value(f"alert.{key}", expression)
         return None if value is False else value
 
-    def _variant(self) -> Variant | None:
+    def _variant(self) -> WebhookVariant | None:
         for number, variant in enumerate(self.sender.variants):
             if _holds(self.value(f"variants.{number}.when", variant.when)):
                 return variant
@@ -180,9 +180,9 @@ class _Entry:
 
         Other words are returned unchanged and are looked up in the shared tables later.
         """
-        word = as_text(value)
+        word = convert_json_to_text(value)
         for meaning, words in self.sender.words.items():
-            if meaning in meanings and word.casefold() in (as_text(each).casefold() for each in words):
+            if meaning in meanings and word.casefold() in (convert_json_to_text(each).casefold() for each in words):
                 return meaning
         return word
 
@@ -197,16 +197,16 @@ class _Entry:
             )
             return {}
         self.notes.append(f"{self.sender.file.path.name}: `alert.id` and `alert.title` found nothing in this body")
-        text = as_text(self.data)
+        text = convert_json_to_text(self.data)
         digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()
         return {"id": digest, "name": f"Alert from {self.sender.name}", "annotations": {"body": text}}
 
 
 def _severity_besides(fields: Fields) -> str | None:
     """Return the severity that an alert's tags, labels or title specify."""
-    pairs = (pair for key in ("details", "tags", "labels") for pair in islice(tag_pairs(fields[key]), MAX_LABELS))
-    texts = {name[:100]: as_text(value)[:100] for name, value in pairs}
-    return stated_severity(texts | {"alertname": as_text(fields["name"])[:MAX_NAME_CHARACTERS]})
+    pairs = (pair for key in ("details", "tags", "labels") for pair in islice(parse_tags(fields[key]), MAX_LABELS))
+    texts = {name[:100]: convert_json_to_text(value)[:100] for name, value in pairs}
+    return find_stated_severity(texts | {"alertname": convert_json_to_text(fields["name"])[:MAX_NAME_CHARACTERS]})
 
 
 def _overridden(alert: AlertFields, changes: AlertFields) -> AlertFields:
@@ -216,7 +216,7 @@ def _overridden(alert: AlertFields, changes: AlertFields) -> AlertFields:
 def _as_id(value: JsonValue) -> str:
     """Convert an ID to a string. A list or object counts as an ID if at least one of its values is not empty."""
     if not isinstance(value, list | dict):
-        return as_text(value).strip()
+        return convert_json_to_text(value).strip()
     parts = value if isinstance(value, list) else value.values()
     try:
         return json.dumps(value, sort_keys=True) if any(part not in (None, "", [], {}) for part in parts) else ""

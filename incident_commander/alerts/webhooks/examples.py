@@ -12,17 +12,17 @@ from incident_commander.core.base import Fingerprint
 from incident_commander.core.files.toml import Location
 
 from ..heartbeats import is_trial
-from ..naming.identity import identify
+from ..naming.identity import identify_from_labels
 from ..parsing.bad_alert import BadAlert
 from ..parsing.fields import read_seconds
 from ..sources import Post, any_sender
-from .conversion import convert, missing_fields, recognise_sender
-from .sender_file import Expected, Sender, built_in_senders, load_senders
+from .conversion import convert_webhook_body, find_missing_sender_fields, recognise_sender
+from .sender_file import Expected, Sender, load_built_in_senders, load_senders
 
 _log = logging.getLogger(__name__)
 
 
-def own_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
+def load_custom_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
     """Load an installation's custom sender files, and log any problems with their examples.
 
     A failing example does not stop the server, because the file may still parse real alerts correctly.
@@ -30,19 +30,19 @@ def own_senders(paths: Iterable[Path]) -> tuple[Sender, ...]:
     Raises:
         SenderFileError: A file is missing or invalid.
     """
-    built_in_senders()  # now, so that the first alert does not wait for it
+    load_built_in_senders()  # now, so that the first alert does not wait for it
     senders = load_senders(paths)
-    for problem in every_example_problem(senders):
+    for problem in check_all_sender_examples(senders):
         _log.warning(problem)
     return senders
 
 
-def every_example_problem(senders: Sequence[Sender]) -> list[str]:
+def check_all_sender_examples(senders: Sequence[Sender]) -> list[str]:
     """Return the problems with the examples of all senders. The senders are tried in the given order."""
-    return [problem for at, sender in enumerate(senders) for problem in example_problems(sender, senders[:at])]
+    return [problem for at, sender in enumerate(senders) for problem in check_sender_examples(sender, senders[:at])]
 
 
-def example_problems(sender: Sender, others: Sequence[Sender] = ()) -> list[str]:
+def check_sender_examples(sender: Sender, others: Sequence[Sender] = ()) -> list[str]:
     """Return the problems with a sender's examples. Each message includes the file, the key and the fix.
 
     Args:
@@ -56,7 +56,7 @@ def example_bodies(sender: Sender) -> Iterator[JsonValue]:
     body: JsonValue = None
     for example in sender.examples:
         body = body if example.body is None else example.body
-        body = _changed(body, example.change) if example.change else body
+        body = _merge_json(body, example.change) if example.change else body
         yield body
 
 
@@ -91,17 +91,17 @@ def _problems(sender: Sender, others: Sequence[Sender]) -> Iterator[tuple[Locati
 
 def _finds_severity(sender: Sender, bodies: Iterable[JsonValue]) -> bool:
     alone = sender.model_copy(update={"default_severity": None, "variants": []})
-    return any("severity" in fields for body in bodies for fields in convert(alone, body, []))
+    return any("severity" in fields for body in bodies for fields in convert_webhook_body(alone, body, []))
 
 
-def _changed(value: JsonValue, change: JsonValue) -> JsonValue:
+def _merge_json(value: JsonValue, change: JsonValue) -> JsonValue:
     if isinstance(value, dict) and isinstance(change, dict):
-        return value | {name: _changed(value.get(name), each) for name, each in change.items()}
+        return value | {name: _merge_json(value.get(name), each) for name, each in change.items()}
     return change
 
 
 def _not_recognised(sender: Sender, body: JsonValue, others: Sequence[Sender]) -> str:
-    if missing := list(missing_fields(sender, body)):
+    if missing := list(find_missing_sender_fields(sender, body)):
         if isinstance(body, list) and sender.each is None:
             return 'it is a list, so set `each = "@"`'
         return f"it has no {', '.join(missing)}, so list only fields that every body has in `recognise`"
@@ -125,7 +125,7 @@ def _differences(expected: Expected, alerts: Sequence[Alert]) -> Iterator[tuple[
 
 
 def _reading(alert: Alert) -> dict[str, object]:
-    about = identify(alert.labels)
+    about = identify_from_labels(alert.labels)
     return {
         "status": "test" if is_trial(alert) else alert.status,
         "title": alert.name,

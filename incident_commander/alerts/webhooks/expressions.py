@@ -9,9 +9,9 @@ from jmespath.exceptions import JMESPathError, JMESPathTypeError
 from jmespath.functions import Functions, signature
 from pydantic import JsonValue
 
-from ..naming.stages import stage_named
-from ..parsing.fields import as_text
-from ..parsing.tags import tag_pairs
+from ..naming.stages import infer_environment_stage
+from ..parsing.fields import convert_json_to_text
+from ..parsing.tags import parse_tags
 
 MATCHED_CHARACTERS = 2000
 """The number of characters that the `match` function searches. The limit keeps pattern matching fast on long texts.
@@ -76,29 +76,29 @@ class _Functions(Functions):
 
     @signature({"types": []}, {"types": ["string"]})
     def _func_match(self, value: JsonValue, pattern: str) -> JsonValue:
-        found = None if value is None else re.search(pattern, as_text(value)[:MATCHED_CHARACTERS])
+        found = None if value is None else re.search(pattern, convert_json_to_text(value)[:MATCHED_CHARACTERS])
         return found[1 if found.re.groups else 0] if found else None
 
     @signature({"types": []})
     def _func_lower(self, value: JsonValue) -> JsonValue:
-        return None if value is None else as_text(value).lower()
+        return None if value is None else convert_json_to_text(value).lower()
 
     @signature({"types": [], "variadic": True})
     def _func_concat(self, *parts: JsonValue) -> JsonValue:
-        texts = [as_text(part) for part in parts]
+        texts = [convert_json_to_text(part) for part in parts]
         return "".join(texts) if all(texts) else None
 
     @signature({"types": []}, {"types": [], "variadic": True})
     def _func_one_of(self, value: JsonValue, *words: JsonValue) -> bool:
-        return as_text(value).casefold() in {as_text(word).casefold() for word in words}
+        return convert_json_to_text(value).casefold() in {convert_json_to_text(word).casefold() for word in words}
 
     @signature({"types": []})
     def _func_stage(self, name: JsonValue) -> JsonValue:
-        return stage_named(as_text(name)[:MATCHED_CHARACTERS]) or None
+        return infer_environment_stage(convert_json_to_text(name)[:MATCHED_CHARACTERS]) or None
 
     @signature({"types": []})
     def _func_pairs(self, tags: JsonValue) -> JsonValue:
-        return dict(tag_pairs(tags))
+        return dict(parse_tags(tags))
 
 
 def _check_calls(node: Mapping[str, Any]) -> None:

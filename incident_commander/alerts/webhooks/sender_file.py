@@ -94,7 +94,7 @@ class AlertFields(Value):
     annotations: dict[str, Expr] = {}
 
 
-class Variant(Value):
+class WebhookVariant(Value):
     """Special handling for the webhook bodies that match the `when` condition.
 
     Attributes:
@@ -134,7 +134,7 @@ class Expected(Value):
     labels: dict[str, str] = {}
 
 
-class Example(Value):
+class WebhookExample(Value):
     """An example webhook body with its expected result.
 
     Attributes:
@@ -169,8 +169,8 @@ class Sender(Value):
     default_severity: Severity | None = None
     alert: AlertFields
     words: dict[Word, list[str | int | bool]] = {}
-    variants: list[Variant] = []
-    examples: list[Example] = []
+    variants: list[WebhookVariant] = []
+    examples: list[WebhookExample] = []
     _file: TomlFile = PrivateAttr()
 
     def model_post_init(self, context: TomlFile, /) -> None:
@@ -183,7 +183,7 @@ class Sender(Value):
 
 
 @cache
-def built_in_senders() -> tuple[Sender, ...]:
+def load_built_in_senders() -> tuple[Sender, ...]:
     """Return the built-in senders, ordered by file name."""
     return load_senders([BUILT_IN])
 

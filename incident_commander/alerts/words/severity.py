@@ -11,8 +11,8 @@ from pydantic import Field
 from incident_commander.core.alert import URGENT, Alert, Severity
 from incident_commander.core.files.toml import load_toml
 
-from ..parsing.bad_alert import shown
-from .word_table import WordTable, plain
+from ..parsing.bad_alert import format_rejected_value
+from .word_table import WordTable, normalise_word
 
 UNSTATED: Severity = "medium"
 """The default severity for an alert whose severity is missing or unknown."""
@@ -48,16 +48,16 @@ class SeverityWords(WordTable[_Meaning]):
 
 
 @cache
-def severity_words() -> SeverityWords:
+def load_severity_words() -> SeverityWords:
     return load_toml(_FILE, SeverityWords)
 
 
-def severity(labels: Mapping[str, str]) -> Severity:
+def determine_severity(labels: Mapping[str, str]) -> Severity:
     """Return the severity that the labels specify, or UNSTATED if they specify none."""
-    return stated_severity(labels) or UNSTATED
+    return find_stated_severity(labels) or UNSTATED
 
 
-def stated_severity(labels: Mapping[str, str]) -> Severity | None:
+def find_stated_severity(labels: Mapping[str, str]) -> Severity | None:
     """Return the severity that the labels specify, or None if it is missing or unknown.
 
     If no label specifies it, a level at the start or end of the rule's name is used, as in `[P1] disk full`. This is
@@ -66,7 +66,7 @@ def stated_severity(labels: Mapping[str, str]) -> Severity | None:
     level = _level(labels.get("alertname", ""), *[word for _, word in _stating(labels)])
     if level is not None:
         return level
-    others = (severity_of(word) for name, word in labels.items() if name.lower().endswith("severity"))
+    others = (parse_severity_word(word) for name, word in labels.items() if name.lower().endswith("severity"))
     return next((each for each in others if each in URGENT), None)
 
 
@@ -79,16 +79,16 @@ def is_assumed(
     level: Severity, labelled: Iterable[Mapping[str, str]], words: Iterable[str] = (), source: str = ""
 ) -> bool:
     """Return whether a severity is only the default, because none of the labels and words that it is from means it."""
-    if level != UNSTATED or any(severity_of(word, source) == UNSTATED for word in words):
+    if level != UNSTATED or any(parse_severity_word(word, source) == UNSTATED for word in words):
         return False
     return not any(
         _level(labels.get("alertname", "")) == UNSTATED
-        or any(severity_of(word) == UNSTATED for _, word in _stating(labels))
+        or any(parse_severity_word(word) == UNSTATED for _, word in _stating(labels))
         for labels in labelled
     )
 
 
-def first_severity(words: Iterable[str], source: str = "") -> Severity | None:
+def find_first_severity(words: Iterable[str], source: str = "") -> Severity | None:
     """Return the severity that the first recognised word in `words` means, or None if no word is recognised.
 
     If a word that means "not classified" comes first, the result is never lower than the default severity, UNSTATED.
@@ -106,18 +106,18 @@ def first_severity(words: Iterable[str], source: str = "") -> Severity | None:
 def note_unknown_severity(labels: Mapping[str, str], field: str, notes: list[str]) -> None:
     """Add a note if the severity in an alert's labels is unknown or means "not classified"."""
     for name, word in _stating(labels)[:1]:
-        if severity_of(word) is None and severity(labels) == UNSTATED:
+        if parse_severity_word(word) is None and determine_severity(labels) == UNSTATED:
             note_severity(word, f"{field}.labels[{name!r}]", UNSTATED, notes)
 
 
 def note_severity(word: str, field: str, taken_as: Severity, notes: list[str], source: str = "") -> None:
     """Add a note if a word is not a known severity."""
-    if word and severity_of(word, source) is None:
+    if word and parse_severity_word(word, source) is None:
         what = "which says that no severity was chosen" if _meaning(word, source) else "an unknown severity"
-        notes.append(f"{field} is {shown(word)}, {what}, so it is treated as {taken_as}")
+        notes.append(f"{field} is {format_rejected_value(word)}, {what}, so it is treated as {taken_as}")
 
 
-def severity_of(value: str, source: str = "") -> Severity | None:
+def parse_severity_word(value: str, source: str = "") -> Severity | None:
     """Return the severity that a word or number means, or None if it is unknown or means `unspecified`.
 
     Args:
@@ -128,7 +128,7 @@ def severity_of(value: str, source: str = "") -> Severity | None:
     return None if meaning == "unchosen" else meaning
 
 
-def states_severity(label: str) -> bool:
+def is_severity_label(label: str) -> bool:
     """Return whether a label is a severity label."""
     return _rank(label) is not None
 
@@ -136,12 +136,12 @@ def states_severity(label: str) -> bool:
 @lru_cache(maxsize=1024)
 def _level(rule: str, *words: str) -> Severity | None:
     named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
-    return first_severity([*words, *filter(None, named.groups())] if named else words)
+    return find_first_severity([*words, *filter(None, named.groups())] if named else words)
 
 
 @lru_cache(maxsize=1024)
 def _meaning(value: str, source: str) -> _Meaning | None:
-    words = severity_words()
+    words = load_severity_words()
     meanings = [meaning for each in (value, *_PARTS.split(value)) if (meaning := words.meaning(each, source))]
     return "unchosen" if "unchosen" in meanings else next(iter(meanings), None)
 
@@ -154,5 +154,5 @@ def _stating(labels: Mapping[str, str]) -> list[tuple[str, str]]:
 
 @lru_cache(maxsize=4096)
 def _rank(label: str) -> int | None:
-    names = [plain(name) for name in severity_words().labels]
-    return names.index(plain(label)) if plain(label) in names else None
+    names = [normalise_word(name) for name in load_severity_words().labels]
+    return names.index(normalise_word(label)) if normalise_word(label) in names else None

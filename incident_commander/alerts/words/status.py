@@ -12,9 +12,9 @@ from pydantic import JsonValue
 from incident_commander.core.alert import AlertStatus
 from incident_commander.core.files.toml import read_toml
 
-from ..parsing.bad_alert import shown
-from ..parsing.fields import as_text
-from .word_table import WordTable, plain
+from ..parsing.bad_alert import format_rejected_value
+from ..parsing.fields import convert_json_to_text
+from .word_table import WordTable, normalise_word
 
 StatedStatus = Literal["firing", "resolved", "unchanged"]
 """The status that a sender reports. `unchanged` means that the message does not say whether the alert is firing."""
@@ -42,14 +42,14 @@ def read_status(value: JsonValue, field: str, notes: list[str], source: str = ""
     """
     if value is None or value == "":
         return "firing"
-    stated = status_of(as_text(value), source)
+    stated = parse_status_word(convert_json_to_text(value), source)
     if stated is None:
         notes.append(
-            f"{field} is {shown(value)}, an unknown status, so it is treated as firing; send 'firing' or 'resolved'"
+            f"{field} is {format_rejected_value(value)}, an unknown status, so it is treated as firing; send 'firing' or 'resolved'"
         )
         return "firing"
     if stated == "unchanged":
-        notes.append(f"{field} is {shown(value)}, which changes nothing")
+        notes.append(f"{field} is {format_rejected_value(value)}, which changes nothing")
         return None
     return stated
 
@@ -59,11 +59,11 @@ def means_recovery(word: str) -> bool:
 
     Words such as `expired` and `normal` have this meaning only in a status field.
     """
-    return len(word) < 40 and plain(word) in _RECOVERY
+    return len(word) < 40 and normalise_word(word) in _RECOVERY
 
 
 @lru_cache(maxsize=1024)
-def status_of(value: str, source: str = "") -> StatedStatus | None:
+def parse_status_word(value: str, source: str = "") -> StatedStatus | None:
     """Return the status that a word means, or None if the word is unknown.
 
     Args:

@@ -27,13 +27,13 @@ class WordTable(Value, Generic[M]):
 
     @model_validator(mode="after")
     def _read(self) -> Self:
-        of_tools = {plain(tool): _by_word(tool, words) for tool, words in self.tools.items()}
+        of_tools = {normalise_word(tool): _by_word(tool, words) for tool, words in self.tools.items()}
         self._meanings = {**of_tools, "": _by_word("words", self.words)}  # every source contains ""
         return self
 
     def meaning(self, word: str, source: str) -> M | None:
         """Return the meaning of a word in the alerts of the given source, or None if the word is unknown."""
-        word, source = plain(word), plain(source)
+        word, source = normalise_word(word), normalise_word(source)
         tables = (meanings for tool, meanings in self._meanings.items() if tool in source)
         return next((meanings[word] for meanings in tables if word in meanings), None)
 
@@ -42,7 +42,7 @@ def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
     """Map each word to its meaning. Raises ValueError if a word is listed under two meanings."""
     found: dict[str, M] = {}
     for meaning, listed in words.items():
-        own = {plain(word) for word in listed}
+        own = {normalise_word(word) for word in listed}
         if both := sorted(own & found.keys()):
             raise ValueError(f"{name}: {', '.join(both)} is listed under two meanings")
         found |= dict.fromkeys(own, meaning)
@@ -50,6 +50,6 @@ def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
 
 
 @lru_cache(maxsize=4096)
-def plain(word: str) -> str:
+def normalise_word(word: str) -> str:
     """Normalise a word by converting it to lower case and removing spaces and punctuation."""
     return _NOT_LETTERS.sub("", word.casefold())

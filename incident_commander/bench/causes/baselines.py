@@ -11,9 +11,9 @@ from incident_commander.core.telemetry import FloatArray, MetricSeries, Observat
 
 RECENT_SECONDS = 120.0
 """The pre-alert period that the z-score method compares with earlier data. It covers at least two samples."""
-_LEAST_SPREAD, _LEAST_RELATIVE_SPREAD = 1e-9, 1e-3
+_MIN_SPREAD, _MIN_RELATIVE_SPREAD = 1e-9, 1e-3
 """Small amounts that are added to every spread, so that a constant series gets a finite score."""
-_LEAST_ROWS_BEFORE = 3
+_MIN_BASELINE_ROWS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Baselines:
     least_ready: tuple[ServiceName, ...] = ()
 
 
-def baselines(observations: Observations) -> Baselines:
+def compute_baseline_rankings(observations: Observations) -> Baselines:
     """Rank the services by their metrics up to the first alert, and by their ready replicas."""
     counts = ((*each.counts[:2], state.service(each)) for state in observations.clusters for each in state.of(Workload))
     shares = sorted((min(1.0, ready / wanted) if wanted else 1.0, service) for wanted, ready, service in counts)
@@ -55,8 +55,8 @@ def _by_metrics(observations: Observations) -> Baselines:
     recent = int(np.count_nonzero(times <= fired - max(RECENT_SECONDS, 2 * step)))
     changed = _change_point(values[["lat" in each.metric.lower() for each in series]])
     return Baselines(
-        zscore=_ranked(series, _zscores(values, recent)) if 1 < recent < times.size else (),
-        baro=_ranked(series, _robust_scores(values, changed)) if changed > 0 else (),
+        zscore=_rank_services(series, _zscores(values, recent)) if 1 < recent < times.size else (),
+        baro=_rank_services(series, _robust_scores(values, changed)) if changed > 0 else (),
     )
 
 
@@ -78,7 +78,7 @@ def _robust_scores(values: FloatArray, cut: int) -> FloatArray:
 
 
 def _spread(spread: FloatArray, level: FloatArray) -> FloatArray:
-    return np.asarray(spread + _LEAST_SPREAD + abs(level) * _LEAST_RELATIVE_SPREAD)
+    return np.asarray(spread + _MIN_SPREAD + abs(level) * _MIN_RELATIVE_SPREAD)
 
 
 def _change_point(latencies: FloatArray) -> int:
@@ -87,16 +87,16 @@ def _change_point(latencies: FloatArray) -> int:
     Rows in the first third are not considered.
     """
     rows = latencies.shape[1]
-    cuts = np.arange(max(_LEAST_ROWS_BEFORE, rows // 3), rows - 1)
+    cuts = np.arange(max(_MIN_BASELINE_ROWS, rows // 3), rows - 1)
     if not cuts.size:
         return int(rows - 2)
     centred = latencies - np.median(latencies, axis=1, keepdims=True)
-    sums = np.cumsum(centred / (latencies.std(axis=1, ddof=1, keepdims=True) + _LEAST_SPREAD), axis=1)
+    sums = np.cumsum(centred / (latencies.std(axis=1, ddof=1, keepdims=True) + _MIN_SPREAD), axis=1)
     before = sums[:, cuts - 1]
     explained = before**2 / cuts + (sums[:, -1:] - before) ** 2 / (rows - cuts)
     return int(cuts[np.argmax(explained.sum(axis=0))])
 
 
-def _ranked(series: Sequence[MetricSeries], scores: FloatArray) -> tuple[ServiceName, ...]:
+def _rank_services(series: Sequence[MetricSeries], scores: FloatArray) -> tuple[ServiceName, ...]:
     finite = [(-score, each.service) for each, score in zip(series, scores, strict=True) if np.isfinite(score)]
     return tuple(dict.fromkeys(service for _, service in sorted(finite)))

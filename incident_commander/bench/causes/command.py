@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
-from ..options import FirstSeed, Json, bad_data_told
+from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, open_requested_trial
+from ..options import FirstSeed, Json, exit_on_bad_data
 
 if TYPE_CHECKING:
     from .run import Mode
@@ -41,7 +41,7 @@ def causes(
     as_json: Json = False,
 ) -> None:
     """Measure how often the diagnosis finds the labelled cause, compared with simple baselines."""
-    from .report import report_text
+    from .report import format_causes_report
     from .run import run_causes
     from .sets import find_sets
 
@@ -56,13 +56,13 @@ def causes(
         raise typer.BadParameter("--fit, --ablate, --with-model and --replay do not apply to the lab; leave it out")
     scores_everything = not (data or only or is_experiment)
     output = _Output(as_json)
-    with bad_data_told(), trial_of(with_model, even_if_confirmed, record, replay) as trial:
+    with exit_on_bad_data(), open_requested_trial(with_model, even_if_confirmed, record, replay) as trial:
         if other_sets or not lab_sets:
             sets = find_sets(data or (), range(first_seed, first_seed + seeds), other_sets)
             mode = _mode(fit=fit, shipped=shipped)
             report = run_causes(sets, mode, with_ablation=ablate, trial=trial, most_asked=model_cases)
             output.fields.update(json.loads(report.model_dump_json()))
-            output.texts.append(report_text(report, misses=misses))
+            output.texts.append(format_causes_report(report, misses=misses))
         if lab_sets or scores_everything:
             _score_lab(lab_sets, output, misses=misses)
         typer.echo(output.formatted())
@@ -99,7 +99,7 @@ def _score_lab(names: list[str], output: _Output, *, misses: bool) -> None:
     if not names and not lab.FOLDER.is_dir():
         typer.echo(lab.ABSENT, err=True)
     elif output.as_json:
-        output.fields["lab"] = json.loads(lab.lab_scores(names, "--json"))
+        output.fields["lab"] = json.loads(lab.score_lab_recordings(names, "--json"))
     else:
         options = () if misses else ("--brief",)
-        output.texts.append(lab.lab_scores(names, *options))
+        output.texts.append(lab.score_lab_recordings(names, *options))

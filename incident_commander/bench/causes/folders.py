@@ -13,14 +13,14 @@ from pydantic import AliasChoices, BaseModel, Field, TypeAdapter
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.telemetry.case_folder import CaseFolderError, read_case
-from incident_commander.web.views.terminal.case_report import diagnosis_input
+from incident_commander.web.views.terminal.case_report import build_diagnosis_input
 
 from ..input_files import BadData, read_json
 from .labelled import LabelledCase
 
 TRUTH = "ground_truth.json"
 ARCHIVE = "cases.tar.xz"
-MOST_UNPACKED_BYTES = 4 * 2**30
+MAX_UNPACKED_BYTES = 4 * 2**30
 """The size limit for an unpacked archive, which protects the temporary folder.
 
 The limit is 20 times the size of the largest public data set.
@@ -46,7 +46,7 @@ def holds_cases(folder: Path) -> bool:
     return any(folder.glob(f"*/{TRUTH}"))
 
 
-def folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
+def read_folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
     """Yield the cases directly in a folder, sorted by name.
 
     Raises:
@@ -55,7 +55,7 @@ def folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
     for path in sorted(folder.glob(f"*/{TRUTH}")):
         truth = read_json(path, TypeAdapter(_Truth))
         try:
-            observations, alerting, impact = diagnosis_input(read_case(path.parent / "data"))
+            observations, alerting, impact = build_diagnosis_input(read_case(path.parent / "data"))
         except CaseFolderError as error:
             raise BadData(str(error)) from error
         deployed_to = (
@@ -77,7 +77,7 @@ def folder_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
         )
 
 
-def packed_cases(set_name: str, archive: Path) -> Iterator[LabelledCase]:
+def read_archived_cases(set_name: str, archive: Path) -> Iterator[LabelledCase]:
     """Unpack a .tar.xz archive into a temporary folder, and yield its cases.
 
     Raises:
@@ -92,7 +92,7 @@ def packed_cases(set_name: str, archive: Path) -> Iterator[LabelledCase]:
         root = folder if holds_cases(folder) else folder / "cases"
         if not holds_cases(root):
             raise BadData(f"{archive} holds no <case>/{TRUTH}. Pack the case folders at the top of the archive.")
-        yield from folder_cases(set_name, root)
+        yield from read_folder_cases(set_name, root)
 
 
 def _unpack(archive: Path, folder: Path) -> None:
@@ -108,9 +108,9 @@ def _unpack(archive: Path, folder: Path) -> None:
             if content is None:
                 raise BadData(f"{archive}: {member.name!r} is not a plain file inside the archive's folder. Remove it.")
             unpacked_bytes += member.size
-            if unpacked_bytes > MOST_UNPACKED_BYTES:
+            if unpacked_bytes > MAX_UNPACKED_BYTES:
                 raise BadData(
-                    f"{archive} holds more than {MOST_UNPACKED_BYTES:,} bytes. Unpack it, and give the folder instead."
+                    f"{archive} holds more than {MAX_UNPACKED_BYTES:,} bytes. Unpack it, and give the folder instead."
                 )
             target.parent.mkdir(parents=True, exist_ok=True)
             with content, target.open("wb") as file:

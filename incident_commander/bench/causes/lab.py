@@ -17,7 +17,7 @@ def is_lab(name: str) -> bool:
     return name.partition("/")[0] == LAB
 
 
-def lab_scores(names: Sequence[str], *options: str) -> str:
+def score_lab_recordings(names: Sequence[str], *options: str) -> str:
     """Return the output of `scripts/lab score` for these sets. Raises BadData if the lab is absent or fails."""
     if not FOLDER.is_dir():
         raise BadData(ABSENT)

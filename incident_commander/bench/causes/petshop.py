@@ -19,11 +19,11 @@ from incident_commander.core.telemetry import (
     Service,
     Topology,
     Window,
-    from_epoch,
+    convert_epoch_to_utc,
 )
 
 from ..input_files import BadData
-from ..public_data.petshop_data import MetricTable, PetShopScenario, Target, read_petshop
+from ..public_data.petshop_data import MetricTable, PetShopScenario, PetShopTarget, read_petshop
 from .labelled import LabelledCase
 
 PERIOD_SECONDS = 300.0
@@ -45,19 +45,19 @@ _GAPS = tuple(
 )
 
 
-def holds_petshop(folder: Path) -> bool:
+def has_petshop_layout(folder: Path) -> bool:
     """Return whether a folder has PetShop's layout."""
     return any(folder.glob("dataset/*/graph.csv")) or any(folder.glob("*/graph.csv"))
 
 
-def petshop_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
+def read_petshop_cases(set_name: str, folder: Path) -> Iterator[LabelledCase]:
     """Yield a case for every issue, and fault-free cases taken from the recording of normal traffic.
 
     Raises:
         BadData: the folder cannot be read, or an issue has no rows or no column for its alert.
     """
     for scenario in read_petshop(folder).scenarios:
-        targets: dict[str, Target] = {}
+        targets: dict[str, PetShopTarget] = {}
         for issue in scenario.issues:
             name, target = f"{scenario.name}/{issue.split}/{issue.name}", issue.target
             targets[f"{target.node}-{_metric_name(target.metric, target.agg)}"] = target
@@ -81,7 +81,7 @@ def _case(set_name: str, name: str, seen: Observations, service: ServiceName | N
 
 
 def _observations(
-    scenario: PetShopScenario, target: Target, reference: MetricTable, window: MetricTable
+    scenario: PetShopScenario, target: PetShopTarget, reference: MetricTable, window: MetricTable
 ) -> Observations:
     """Build the observations of a case.
 
@@ -99,7 +99,7 @@ def _observations(
         if (known := np.isfinite(values)).any():
             name, unit = _metric_name(metric, statistic), _UNITS.get(metric, "")
             metrics[key] = MetricSeries(ServiceName(node), name, unit, ends[known], values[known], reach=PERIOD_SECONDS)
-    fired_at, watched = from_epoch(ends[-1]), _metric_name(target.metric, target.agg)
+    fired_at, watched = convert_epoch_to_utc(ends[-1]), _metric_name(target.metric, target.agg)
     alert = AlertSignal(
         name=watched,
         service=ServiceName(target.node),
@@ -108,7 +108,7 @@ def _observations(
         series=metrics.get((target.node, target.metric, target.agg)),
     )
     return Observations(
-        window=Window(start=from_epoch(ends[0]), end=from_epoch(ends[-1] + 1)),
+        window=Window(start=convert_epoch_to_utc(ends[0]), end=convert_epoch_to_utc(ends[-1] + 1)),
         onset_hint=fired_at,
         metrics=tuple(metrics.values()),
         topology=_topology(scenario),

@@ -7,9 +7,19 @@ from pydantic import Field
 
 from incident_commander.core.base import Value
 
-from ..figures import or_dash, table
-from .scores import POOLED, Bin, Calibration, CaseScore, Confident, Count, Summary, in_bins, summarise
-from .with_model import ModelComparison, comparison_text
+from ..figures import format_or_dash, format_text_table
+from .scores import (
+    POOLED,
+    Bin,
+    CalibrationGroup,
+    CaseScore,
+    Confident,
+    RightAnswerCount,
+    ScoreSummary,
+    build_calibration_bins,
+    summarise_case_scores,
+)
+from .with_model import ModelComparison, format_model_comparison
 
 WeightsUsed = Literal["held_out", "shipped", "single_set", "fitted"]
 _WEIGHTS: dict[WeightsUsed, str] = {
@@ -61,8 +71,8 @@ class CausesReport(Value):
     """
 
     weights: WeightsUsed
-    sets: tuple[Summary, ...]
-    pooled: Summary
+    sets: tuple[ScoreSummary, ...]
+    pooled: ScoreSummary
     service_bins: tuple[Bin, ...]
     cause_bins: tuple[Bin, ...]
     ablation: tuple[Ablation, ...]
@@ -70,21 +80,23 @@ class CausesReport(Value):
     model: ModelComparison | None = Field(default=None, exclude_if=lambda compared: compared is None)
 
 
-def report_of(cases: Sequence[CaseScore], weights: WeightsUsed, ablation: Sequence[Ablation] = ()) -> CausesReport:
+def build_causes_report(
+    cases: Sequence[CaseScore], weights: WeightsUsed, ablation: Sequence[Ablation] = ()
+) -> CausesReport:
     """Summarise the cases for each set and for all sets together. There must be at least one case."""
     names = dict.fromkeys(each.set for each in cases)
     return CausesReport(
         weights=weights,
-        sets=tuple(summarise(name, [each for each in cases if each.set == name]) for name in names),
-        pooled=summarise(POOLED, cases),
-        service_bins=in_bins([(each.service_probability, each.top1) for each in cases]),
-        cause_bins=in_bins([(each.probability, each.cause_right) for each in cases]),
+        sets=tuple(summarise_case_scores(name, [each for each in cases if each.set == name]) for name in names),
+        pooled=summarise_case_scores(POOLED, cases),
+        service_bins=build_calibration_bins([(each.service_probability, each.top1) for each in cases]),
+        cause_bins=build_calibration_bins([(each.probability, each.cause_right) for each in cases]),
         ablation=tuple(ablation),
         cases=tuple(cases),
     )
 
 
-def report_text(report: CausesReport, *, misses: bool = False) -> str:
+def format_causes_report(report: CausesReport, *, misses: bool = False) -> str:
     """Format the report as tables. If requested, add a line for each case that was not solved."""
     summaries = (*report.sets, report.pooled)
     parts = [_WEIGHTS[report.weights], _accuracy(summaries), _ACCURACY, _confidence(summaries), _CONFIDENCE]
@@ -95,32 +107,32 @@ def report_text(report: CausesReport, *, misses: bool = False) -> str:
         missed = [_miss(each) for each in report.cases if not each.solved]
         parts.append("\n".join(missed) or "Every case was solved.")
     if report.model is not None:
-        parts.append(comparison_text(report.model))
+        parts.append(format_model_comparison(report.model))
     return "\n\n".join(parts)
 
 
-def _accuracy(summaries: Sequence[Summary]) -> str:
+def _accuracy(summaries: Sequence[ScoreSummary]) -> str:
     head = ("set", "cases", "top-1", "top-3", "kind", "left alone", "z-score", "BARO", "least ready", "CPU per case")
     rows = [
         (
             each.name,
             str(each.cases),
-            _counted(each.top1),
-            or_dash(each.top3.share, ".2f"),
-            _counted(each.kind),
+            _format_count(each.top1),
+            format_or_dash(each.top3.share, ".2f"),
+            _format_count(each.kind),
             f"{each.left_alone.right} of {each.left_alone.of}" if each.left_alone.of else "-",
             *(
-                " / ".join(or_dash(count.share, ".2f") for count in both)
+                " / ".join(format_or_dash(count.share, ".2f") for count in both)
                 for both in (each.zscore, each.baro, each.least_ready)
             ),
             f"{each.cpu_seconds:.2f} s",
         )
         for each in summaries
     ]
-    return table(head, rows)
+    return format_text_table(head, rows)
 
 
-def _confidence(summaries: Sequence[Summary]) -> str:
+def _confidence(summaries: Sequence[ScoreSummary]) -> str:
     head = ("set", "wrong likely", "wrong confirmed", "wrong confident service", "service", "cause")
     rows = [
         (
@@ -128,12 +140,12 @@ def _confidence(summaries: Sequence[Summary]) -> str:
             _wrong(each.likely),
             _wrong(each.confirmed),
             f"{each.confident_service.wrong} of {each.confident_service.answers}",
-            _compared(each.service_calibration),
-            _compared(each.cause_calibration),
+            _format_calibration(each.service_calibration),
+            _format_calibration(each.cause_calibration),
         )
         for each in summaries
     ]
-    return table(head, rows)
+    return format_text_table(head, rows)
 
 
 def _bins(report: CausesReport) -> str:
@@ -142,7 +154,7 @@ def _bins(report: CausesReport) -> str:
         for of, bins in (("service", report.service_bins), ("cause", report.cause_bins))
         for each in bins
     ]
-    return table(("probability of", "range", "answers", "stated", "right"), rows)
+    return format_text_table(("probability of", "range", "answers", "stated", "right"), rows)
 
 
 def _ablation(rules: Sequence[Ablation]) -> str:
@@ -157,7 +169,7 @@ def _ablation(rules: Sequence[Ablation]) -> str:
         )
         for each in rules
     ]
-    return table(("without the rule", "cases", "service", "kind", "log loss", "most affected set"), rows)
+    return format_text_table(("without the rule", "cases", "service", "kind", "log loss", "most affected set"), rows)
 
 
 def _miss(case: CaseScore) -> str:
@@ -166,7 +178,7 @@ def _miss(case: CaseScore) -> str:
     return f"{case.set}/{case.case}: expected {label}, got {answer if case.answer else 'no hypothesis'}"
 
 
-def _counted(count: Count) -> str:
+def _format_count(count: RightAnswerCount) -> str:
     return f"{count.share:.2f} ({count.right} of {count.of})" if count.of else "-"
 
 
@@ -174,5 +186,5 @@ def _wrong(confident: Confident) -> str:
     return f"{confident.wrong} of {confident.answers} (+{confident.wrong_kind})"
 
 
-def _compared(calibration: Calibration) -> str:
+def _format_calibration(calibration: CalibrationGroup) -> str:
     return f"{calibration.stated:.2f} / {calibration.right:.2f}"

@@ -17,7 +17,7 @@ from incident_commander.core.telemetry import LogRecord
 FILE = Path(__file__).with_name("rewordings.toml")
 
 
-class Sentence(BaseModel):
+class RewordedSentence(BaseModel):
     """One of the simulator's log lines and its paraphrases. Variable parts are written as `$name`."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -39,7 +39,7 @@ class Sentence(BaseModel):
         return self
 
 
-def reworded(logs: Iterable[LogRecord], seed: int) -> tuple[LogRecord, ...]:
+def reword_logs(logs: Iterable[LogRecord], seed: int) -> tuple[LogRecord, ...]:
     """Return the reworded log lines. The seed selects one paraphrase for each service and sentence.
 
     Raises:
@@ -49,8 +49,8 @@ def reworded(logs: Iterable[LogRecord], seed: int) -> tuple[LogRecord, ...]:
 
 
 @cache
-def load_sentences() -> tuple[Sentence, ...]:
-    return TypeAdapter(tuple[Sentence, ...]).validate_python(read_toml(FILE)["sentence"])
+def load_sentences() -> tuple[RewordedSentence, ...]:
+    return TypeAdapter(tuple[RewordedSentence, ...]).validate_python(read_toml(FILE)["sentence"])
 
 
 def _paraphrase(record: LogRecord, seed: int) -> str:

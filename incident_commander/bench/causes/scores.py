@@ -9,7 +9,7 @@ from typing import Self
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Verdict
 
-from .baselines import Baselines, baselines
+from .baselines import Baselines, compute_baseline_rankings
 from .labelled import LabelledCase
 
 POOLED = "all cases"
@@ -24,7 +24,7 @@ hundred cases.
 
 
 @dataclass(frozen=True, slots=True)
-class Label:
+class CaseLabel:
     """The fields of a `LabelledCase` that are needed for scoring. The telemetry is left out.
 
     `right` lists all services that count as right.
@@ -43,7 +43,9 @@ class Label:
         """Return the label of a case, with the answers of the baselines."""
         right = frozenset(() if case.service is None else (case.service, *case.also_right))
         kinds = (*case.kinds, *case.other_kinds)
-        return cls(case.set, case.name, case.group, case.service, right, kinds, baselines(case.observations))
+        return cls(
+            case.set, case.name, case.group, case.service, right, kinds, compute_baseline_rankings(case.observations)
+        )
 
 
 class CaseScore(Value):
@@ -95,7 +97,7 @@ class CaseScore(Value):
         return self.cause_right if self.service else self.verdict == "inconclusive"
 
 
-class Count(Value):
+class RightAnswerCount(Value):
     """The number of right answers out of a number of cases."""
 
     right: int
@@ -126,7 +128,7 @@ class Confident(Value):
     wrong_kind: int
 
 
-class Calibration(Value):
+class CalibrationGroup(Value):
     """The mean predicted probability of a group of answers, and the share that were right. Ideally, they are equal."""
 
     answers: int
@@ -134,14 +136,14 @@ class Calibration(Value):
     right: float
 
 
-class Bin(Calibration):
+class Bin(CalibrationGroup):
     """The calibration of the answers whose predicted probability is between `low` and `high`."""
 
     low: float
     high: float
 
 
-class Summary(Value):
+class ScoreSummary(Value):
     """The scores of one set, or of all cases together.
 
     Attributes:
@@ -158,22 +160,22 @@ class Summary(Value):
 
     name: str
     cases: int
-    top1: Count
-    top3: Count
-    kind: Count
-    left_alone: Count
+    top1: RightAnswerCount
+    top3: RightAnswerCount
+    kind: RightAnswerCount
+    left_alone: RightAnswerCount
     likely: Confident
     confirmed: Confident
     confident_service: Confident
-    service_calibration: Calibration
-    cause_calibration: Calibration
-    zscore: tuple[Count, Count]
-    baro: tuple[Count, Count]
-    least_ready: tuple[Count, Count]
+    service_calibration: CalibrationGroup
+    cause_calibration: CalibrationGroup
+    zscore: tuple[RightAnswerCount, RightAnswerCount]
+    baro: tuple[RightAnswerCount, RightAnswerCount]
+    least_ready: tuple[RightAnswerCount, RightAnswerCount]
     cpu_seconds: float
 
 
-def score(label: Label, diagnosis: Diagnosis, cpu_seconds: float = 0.0) -> CaseScore:
+def score_diagnosis(label: CaseLabel, diagnosis: Diagnosis, cpu_seconds: float = 0.0) -> CaseScore:
     """Compare a diagnosis with its label."""
 
     def hits(services: Sequence[ServiceName]) -> tuple[bool, bool]:
@@ -205,29 +207,38 @@ def score(label: Label, diagnosis: Diagnosis, cpu_seconds: float = 0.0) -> CaseS
     )
 
 
-def summarise(name: str, cases: Sequence[CaseScore]) -> Summary:
+def summarise_case_scores(name: str, cases: Sequence[CaseScore]) -> ScoreSummary:
     faults = [each for each in cases if each.service]
     ready = [each.least_ready for each in faults if each.least_ready]
-    return Summary(
+    return ScoreSummary(
         name=name,
         cases=len(cases),
-        top1=Count.among(each.top1 for each in faults),
-        top3=Count.among(each.top3 for each in faults),
-        kind=Count.among(each.kind_right for each in cases if each.kind_right is not None),
-        left_alone=Count.among(each.solved for each in cases if not each.service),
+        top1=RightAnswerCount.among(each.top1 for each in faults),
+        top3=RightAnswerCount.among(each.top3 for each in faults),
+        kind=RightAnswerCount.among(each.kind_right for each in cases if each.kind_right is not None),
+        left_alone=RightAnswerCount.among(each.solved for each in cases if not each.service),
         likely=_confident([each for each in cases if each.verdict == "likely"]),
         confirmed=_confident([each for each in cases if each.verdict == "confirmed"]),
         confident_service=_confident([each for each in cases if each.service_verdict != "inconclusive"]),
         service_calibration=_calibration([(each.service_probability, each.top1) for each in cases]),
         cause_calibration=_calibration([(each.probability, each.cause_right) for each in cases]),
-        zscore=(Count.among(each.zscore[0] for each in faults), Count.among(each.zscore[1] for each in faults)),
-        baro=(Count.among(each.baro[0] for each in faults), Count.among(each.baro[1] for each in faults)),
-        least_ready=(Count.among(each[0] for each in ready), Count.among(each[1] for each in ready)),
+        zscore=(
+            RightAnswerCount.among(each.zscore[0] for each in faults),
+            RightAnswerCount.among(each.zscore[1] for each in faults),
+        ),
+        baro=(
+            RightAnswerCount.among(each.baro[0] for each in faults),
+            RightAnswerCount.among(each.baro[1] for each in faults),
+        ),
+        least_ready=(
+            RightAnswerCount.among(each[0] for each in ready),
+            RightAnswerCount.among(each[1] for each in ready),
+        ),
         cpu_seconds=fmean(each.cpu_seconds for each in cases),
     )
 
 
-def in_bins(answers: Sequence[tuple[float, bool]]) -> tuple[Bin, ...]:
+def build_calibration_bins(answers: Sequence[tuple[float, bool]]) -> tuple[Bin, ...]:
     """Group (predicted probability, is right) pairs into bins, and return the calibration of each non-empty bin."""
     bins = []
     for low, high in pairwise(BIN_EDGES):
@@ -244,6 +255,6 @@ def _confident(cases: Sequence[CaseScore]) -> Confident:
     )
 
 
-def _calibration(answers: Sequence[tuple[float, bool]]) -> Calibration:
+def _calibration(answers: Sequence[tuple[float, bool]]) -> CalibrationGroup:
     stated, right = zip(*answers, strict=True)
-    return Calibration(answers=len(answers), stated=fmean(stated), right=fmean(right))
+    return CalibrationGroup(answers=len(answers), stated=fmean(stated), right=fmean(right))

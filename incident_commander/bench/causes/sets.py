@@ -6,17 +6,17 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from incident_commander.demo.simulator.scenarios import draw, load_scenarios
+from incident_commander.demo.simulator.scenarios import generate_episode, load_scenarios
 from incident_commander.demo.simulator.topology import load_company
 
 from ..input_files import BadData
-from ..quality.diagnoses import at_first_alarm
-from .folders import ARCHIVE, TRUTH, folder_cases, holds_cases, packed_cases
+from ..quality.diagnoses import capture_first_alarm_input
+from .folders import ARCHIVE, TRUTH, holds_cases, read_archived_cases, read_folder_cases
 from .labelled import LabelledCase, LabelledSet
-from .petshop import holds_petshop, petshop_cases
-from .rewording import reworded
+from .petshop import has_petshop_layout, read_petshop_cases
+from .rewording import reword_logs
 
-__all__ = ["PRACTICE", "RECORDINGS", "LabelledCase", "LabelledSet", "find_sets", "sets_in"]
+__all__ = ["PRACTICE", "RECORDINGS", "LabelledCase", "LabelledSet", "find_labelled_sets", "find_sets"]
 
 PRACTICE = "practice"
 RECORDINGS = Path(__file__).parents[3] / "tests" / "diagnosis" / "recorded"
@@ -36,7 +36,7 @@ def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequen
     """
     given: dict[Path, LabelledSet] = {}
     for folder in data:
-        if not (inside := sets_in(folder)):
+        if not (inside := find_labelled_sets(folder)):
             raise BadData(
                 f"{folder} holds no labelled incidents. Each case needs a folder with data/ and {TRUTH}. Put the cases "
                 f"directly in this folder, under cases/, or in {ARCHIVE}. You can also give a folder in PetShop's "
@@ -44,7 +44,7 @@ def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequen
             )
         given |= inside
     names = {each.name for each in given.values()}
-    found = [*given.values(), *(each for each in sets_in(RECORDINGS).values() if each.name not in names)]
+    found = [*given.values(), *(each for each in find_labelled_sets(RECORDINGS).values() if each.name not in names)]
     if seeds:
         found.append(LabelledSet(PRACTICE, partial(practice_cases, PRACTICE, tuple(seeds))))
     counts = Counter(each.name for each in found)
@@ -57,7 +57,7 @@ def find_sets(data: Sequence[Path] = (), seeds: Sequence[int] = (), only: Sequen
     return sorted((each for each in found if not only or each.name in only), key=lambda each: each.name)
 
 
-def sets_in(folder: Path) -> dict[Path, LabelledSet]:
+def find_labelled_sets(folder: Path) -> dict[Path, LabelledSet]:
     """Return the labelled sets in a folder or archive, keyed by resolved path.
 
     If the folder or archive is itself a set, only that set is returned.
@@ -79,12 +79,12 @@ def _as_set(path: Path) -> LabelledSet | None:
     name = path.parent.name if path.name in ("cases", "dataset", ARCHIVE) else path.name.removesuffix(".tar.xz")
     for folder in (path, path / "cases"):
         if holds_cases(folder):
-            return LabelledSet(name, partial(_as_discovered, folder_cases, name, folder))
+            return LabelledSet(name, partial(_as_discovered, read_folder_cases, name, folder))
     for archive in (path, path / ARCHIVE):
         if archive.name.endswith(".tar.xz") and archive.is_file():
-            return LabelledSet(name, partial(_as_discovered, packed_cases, name, archive))
-    if holds_petshop(path):
-        return LabelledSet(name, partial(_as_discovered, petshop_cases, name, path))
+            return LabelledSet(name, partial(_as_discovered, read_archived_cases, name, archive))
+    if has_petshop_layout(path):
+        return LabelledSet(name, partial(_as_discovered, read_petshop_cases, name, path))
     return None
 
 
@@ -98,14 +98,14 @@ def practice_cases(set_name: str, seeds: Iterable[int]) -> Iterator[LabelledCase
     """Yield a case with reworded log lines for every scenario and seed, at its first alarm. Skip those without one."""
     for seed in seeds:
         for scenario in load_scenarios():
-            episode = draw(load_company(), scenario, seed)
-            if (question := at_first_alarm(episode)) is None:
+            episode = generate_episode(load_company(), scenario, seed)
+            if (question := capture_first_alarm_input(episode)) is None:
                 continue
             seen = question.observations
             yield LabelledCase(
                 set=set_name,
                 name=f"{scenario.name}-{seed}",
-                observations=replace(seen, logs=reworded(seen.logs, seed)),
+                observations=replace(seen, logs=reword_logs(seen.logs, seed)),
                 alerting=question.alerting,
                 impact=question.impact,
                 service=episode.service,

@@ -11,16 +11,16 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.usage import Usage
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.model_texts import conclusion_text
-from incident_commander.core.texts.wording import counted
-from incident_commander.web.views.terminal.layout import printable
-from incident_commander.web.views.terminal.model_report import ModelReport, Spent, model_report
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.model_texts import describe_model_conclusion
+from incident_commander.core.texts.wording import format_count
+from incident_commander.web.views.terminal.layout import make_line_printable
+from incident_commander.web.views.terminal.model_report import CallTotals, ModelReport, build_model_report
 
-from ..figures import table
-from .scores import POOLED, CaseScore, Count, Label
+from ..figures import format_text_table
+from .scores import POOLED, CaseLabel, CaseScore, RightAnswerCount
 
-_MOST_REASONS = 3
+_MAX_REASONS = 3
 _ANSWERS = """\
 These tables count only the cases that the model was asked about. Each pair of numbers is without / with the model.
 With the model, its first suggestion counts as the answer for top-1 and kind if the local verdict is inconclusive.
@@ -68,11 +68,11 @@ class ModelCase(Value):
     usage: tuple[Usage, ...] = Field(exclude=True)
 
 
-class Answers(Value):
+class CaseGroupAnswers(Value):
     """The answers to a group of cases, either with or without the model."""
 
-    top1: Count
-    kind: Count
+    top1: RightAnswerCount
+    kind: RightAnswerCount
     wrong_confident: int
     wrong_confident_service: int
 
@@ -90,9 +90,9 @@ class ModelSummary(Value):
     name: str
     cases: int
     asked: int
-    without_model: Answers
-    with_model: Answers
-    examined_right: Count
+    without_model: CaseGroupAnswers
+    with_model: CaseGroupAnswers
+    examined_right: RightAnswerCount
     right_suggestions: int
     wrong_suggestions: int
     suggestions_without_fault: int
@@ -104,7 +104,7 @@ class ModelSummary(Value):
     rejected_citations: int
     mean_tokens: int
     most_tokens: int
-    spent: Spent
+    spent: CallTotals
     requests_differ: int = Field(default=0, exclude_if=lambda count: not count)
 
 
@@ -118,11 +118,11 @@ class ModelComparison(Value):
     models: tuple[str, ...]
     sets: tuple[ModelSummary, ...]
     pooled: ModelSummary
-    all_top1: tuple[Count, Count]
+    all_top1: tuple[RightAnswerCount, RightAnswerCount]
     cases: tuple[ModelCase, ...]
 
 
-def in_turn(sets: Sequence[tuple[int, str]], most: int | None) -> list[int]:
+def select_cases_round_robin(sets: Sequence[tuple[int, str]], most: int | None) -> list[int]:
     """Choose up to `most` cases, taking one case from each set in turn.
 
     Each case is given as a pair of its position and the name of its set.
@@ -131,11 +131,11 @@ def in_turn(sets: Sequence[tuple[int, str]], most: int | None) -> list[int]:
     return [at for at in chain.from_iterable(zip_longest(*by_set)) if at is not None][:most]
 
 
-def model_case(
-    label: Label, local: CaseScore, said: ModelInvestigation, provenance: Literal["live", "recorded"]
+def score_model_answer(
+    label: CaseLabel, local: CaseScore, said: ModelInvestigation, provenance: Literal["live", "recorded"]
 ) -> ModelCase:
     """Score the model's answer. `local` is the score of the diagnosis, which the model does not change."""
-    report, outcome = model_report(said, provenance), _outcome(local)
+    report, outcome = build_model_report(said, provenance), _outcome(local)
     right = tuple(each.service in label.right for each in report.suggestions)
     if right and local.verdict == "inconclusive" and label.service:
         kind = right[0] and report.suggestions[0].fault in label.kinds if label.kinds else None
@@ -153,32 +153,32 @@ def model_case(
     )
 
 
-def compare(
+def build_model_comparison(
     scores: Sequence[CaseScore], asked: Sequence[ModelCase], provenance: Literal["live", "recorded"]
 ) -> ModelComparison:
     """Summarise the cases that were sent to the model, by set and in total. `scores` covers all cases."""
     sizes, pooled = Counter(each.set for each in scores), _summary(POOLED, len(scores), asked)
-    local = Count.among(each.top1 for each in scores if each.service)
+    local = RightAnswerCount.among(each.top1 for each in scores if each.service)
     gained = pooled.with_model.top1.right - pooled.without_model.top1.right
     return ModelComparison(
         provenance=provenance,
         models=tuple(sorted({each.investigation.model for each in asked} - {""})),
         sets=tuple(_summary(name, size, [each for each in asked if each.set == name]) for name, size in sizes.items()),
         pooled=pooled,
-        all_top1=(local, Count(right=local.right + gained, of=local.of)),
+        all_top1=(local, RightAnswerCount(right=local.right + gained, of=local.of)),
         cases=tuple(asked),
     )
 
 
-def comparison_text(found: ModelComparison) -> str:
+def format_model_comparison(found: ModelComparison) -> str:
     """Format the comparison as tables."""
     pooled, (before, after) = found.pooled, found.all_top1
     if not pooled.asked:
         return "The model was not asked, because every cause is confirmed. Add --even-if-confirmed to ask it anyway."
     summaries = (*(each for each in found.sets if each.asked), pooled)
-    title = printable(f"With the model ({', '.join((*found.models, found.provenance))})")
+    title = make_line_printable(f"With the model ({', '.join((*found.models, found.provenance))})")
     overall = (
-        f"Of all {counted(before.of, 'case')} with a fault, top-1 is right in {before.right} without the model and in "
+        f"Of all {format_count(before.of, 'case')} with a fault, top-1 is right in {before.right} without the model and in "
         f"{after.right} with it."
     )
     return "\n\n".join((title, _answers(summaries), _ANSWERS, _usage(summaries), _USAGE, overall, *_warnings(found)))
@@ -201,9 +201,9 @@ def _summary(name: str, size: int, cases: Sequence[ModelCase]) -> ModelSummary:
         name=name,
         cases=size,
         asked=len(cases),
-        without_model=_added([each.without_model for each in cases]),
-        with_model=_added([each.with_model for each in cases]),
-        examined_right=Count.among(each.examined_right for each in cases if each.has_fault),
+        without_model=_summarise_answers([each.without_model for each in cases]),
+        with_model=_summarise_answers([each.with_model for each in cases]),
+        examined_right=RightAnswerCount.among(each.examined_right for each in cases if each.has_fault),
         right_suggestions=sum(each.right_suggestions.count(True) for each in cases),
         wrong_suggestions=sum(each.right_suggestions.count(False) for each in cases),
         suggestions_without_fault=sum(len(each.right_suggestions) for each in cases if not each.has_fault),
@@ -215,15 +215,15 @@ def _summary(name: str, size: int, cases: Sequence[ModelCase]) -> ModelSummary:
         rejected_citations=sum(len(each.invented) for each in rejected),
         mean_tokens=round(fmean(tokens)),
         most_tokens=max(tokens),
-        spent=Spent.of([call for each in cases for call in each.usage]),
+        spent=CallTotals.of([call for each in cases for call in each.usage]),
         requests_differ=sum(each.requests_differ for each in reports),
     )
 
 
-def _added(outcomes: Sequence[AnswerScore]) -> Answers:
-    return Answers(
-        top1=Count.among(each.top1 for each in outcomes if each.top1 is not None),
-        kind=Count.among(each.kind for each in outcomes if each.kind is not None),
+def _summarise_answers(outcomes: Sequence[AnswerScore]) -> CaseGroupAnswers:
+    return CaseGroupAnswers(
+        top1=RightAnswerCount.among(each.top1 for each in outcomes if each.top1 is not None),
+        kind=RightAnswerCount.among(each.kind for each in outcomes if each.kind is not None),
         wrong_confident=sum(each.wrong_confident for each in outcomes),
         wrong_confident_service=sum(each.wrong_confident_service for each in outcomes),
     )
@@ -249,7 +249,7 @@ def _answers(summaries: Sequence[ModelSummary]) -> str:
         )
         for each in summaries
     ]
-    return table((*head, "no fault"), rows)
+    return format_text_table((*head, "no fault"), rows)
 
 
 def _usage(summaries: Sequence[ModelSummary]) -> str:
@@ -276,38 +276,40 @@ def _usage(summaries: Sequence[ModelSummary]) -> str:
         )
         for each in summaries
     ]
-    return table(head, rows)
+    return format_text_table(head, rows)
 
 
-def _pair(without: Count, with_model: Count) -> str:
+def _pair(without: RightAnswerCount, with_model: RightAnswerCount) -> str:
     return f"{without.right} / {with_model.right} of {without.of}" if without.of else "-"
 
 
 def _said(case: ModelCase) -> str:
     report = case.investigation
     if report.suggestions:
-        return "; ".join(cause_phrase(each.fault, each.service) for each in report.suggestions)
-    return conclusion_text(report.conclusion, ()) if report.conclusion else "no conclusion"
+        return "; ".join(format_fault_phrase(each.fault, each.service) for each in report.suggestions)
+    return describe_model_conclusion(report.conclusion, ()) if report.conclusion else "no conclusion"
 
 
 def _warnings(found: ModelComparison) -> list[str]:
     pooled, warnings = found.pooled, []
     if pooled.failed_calls:
-        reasons = Counter(_failures(found.cases)).most_common(_MOST_REASONS)
+        reasons = Counter(_failures(found.cases)).most_common(_MAX_REASONS)
         head = (
-            f"Warning: {pooled.failed_calls} of {counted(pooled.calls, 'call')} failed. A failed call leaves the local "
+            f"Warning: {pooled.failed_calls} of {format_count(pooled.calls, 'call')} failed. A failed call leaves the local "
             "answer unchanged, so it does not show whether the model helps or harms."
         )
-        warnings.append("\n".join((head, *(f"  {count} x {printable(reason)}" for reason, count in reasons))))
+        warnings.append("\n".join((head, *(f"  {count} x {make_line_printable(reason)}" for reason, count in reasons))))
     if pooled.requests_differ:
         head = (
-            f"Warning: In {pooled.requests_differ} of {counted(pooled.asked, 'case')}, the recorded requests differ "
+            f"Warning: In {pooled.requests_differ} of {format_count(pooled.asked, 'case')}, the recorded requests differ "
             "from today's, so the stored conclusion was scored. Its citations could not be checked against "
             "today's data, and it proposes no fix. The cases were recognised by their alerts and the quoted words."
         )
         stored = (each for each in found.cases if each.investigation.requests_differ)
-        warnings.append("\n".join((head, *(printable(f"  {each.set}/{each.case}: {_said(each)}") for each in stored))))
+        warnings.append(
+            "\n".join((head, *(make_line_printable(f"  {each.set}/{each.case}: {_said(each)}") for each in stored)))
+        )
     if pooled.unanswered:
-        cases = counted(pooled.asked, "case")
+        cases = format_count(pooled.asked, "case")
         warnings.append(f"Warning: In {pooled.unanswered} of {cases}, the model gave no answer that could be used.")
     return warnings

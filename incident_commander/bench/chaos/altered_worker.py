@@ -13,10 +13,10 @@ import uvicorn
 
 async def _serve(port: int) -> None:
     from incident_commander.core.settings import Settings
-    from incident_commander.server.composition import build, log_to_stderr, running
+    from incident_commander.server.composition import build_commander, log_to_stderr, open_worker
 
     log_to_stderr()
-    async with running(build(Settings())) as commander:
+    async with open_worker(build_commander(Settings())) as commander:
         await uvicorn.Server(uvicorn.Config(commander.api, "127.0.0.1", port, log_level="warning", ws="none")).serve()
 
 

@@ -17,12 +17,12 @@ from pathlib import Path
 
 from sqlalchemy import make_url
 
-from incident_commander.core.store.migrations import downgrade
+from incident_commander.core.store.migrations import downgrade_schema
 
 from ..process_group import wait_until
 from .installation import Installation, Worker
-from .proxy import Proxy
-from .servers import NotInstalled, redis
+from .proxy import TcpProxy
+from .servers import NotInstalled, open_temporary_redis
 
 Inject = Callable[[], float]
 """A function that injects a fault.
@@ -94,7 +94,7 @@ def _kill_postgresql(site: Installation) -> Inject:
 
 def _connections_vanish(site: Installation, *, acknowledged: bool = False) -> Inject:
     url = make_url(site.use_postgresql().url)
-    proxy = site.stack.enter_context(contextlib.closing(Proxy(url.port or 0)))
+    proxy = site.stack.enter_context(contextlib.closing(TcpProxy(url.port or 0)))
     site.settings["IC_DATABASE_URL"] = url.set(port=proxy.port).render_as_string(hide_password=False)
     site.start()
     site.start()
@@ -107,7 +107,7 @@ def _connections_vanish(site: Installation, *, acknowledged: bool = False) -> In
 
 
 def _kill_redis(site: Installation) -> Inject:
-    server = site.stack.enter_context(redis(site.folder))
+    server = site.stack.enter_context(open_temporary_redis(site.folder))
     site.start(pages=True, variables={"REFLEX_REDIS_URL": server.url, "GRANIAN_WORKERS": "1"})
 
     def inject() -> float:
@@ -180,7 +180,7 @@ def _upgrade(site: Installation) -> Inject:
 
     def start_new() -> None:
         if site.previous is None:
-            downgrade(site.database_url, "-1")
+            downgrade_schema(site.database_url, "-1")
         site.start()
 
     return lambda: _replace(old, start_new)

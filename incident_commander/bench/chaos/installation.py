@@ -11,8 +11,8 @@ from pathlib import Path
 
 import httpx
 
-from ..process_group import ProcessGroup, free_port
-from .servers import START_SECONDS, Server, postgresql, receiver
+from ..process_group import ProcessGroup, find_free_port
+from .servers import START_SECONDS, ChaosServer, open_http_receiver, open_temporary_postgresql
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,12 +44,14 @@ class Installation:
             "IC_DATA_DIR": str(folder / "data"),
             "IC_OPERATOR_TOKEN": token,
             "IC_PUBLIC_URL": "http://127.0.0.1",
-            "IC_NOTIFY_URLS": json.dumps([f"json://127.0.0.1:{stack.enter_context(receiver(self.notifications))}"]),
+            "IC_NOTIFY_URLS": json.dumps(
+                [f"json://127.0.0.1:{stack.enter_context(open_http_receiver(self.notifications))}"]
+            ),
         }
 
-    def use_postgresql(self) -> Server:
+    def use_postgresql(self) -> ChaosServer:
         """Start PostgreSQL. Every worker that is started afterwards gets an empty data folder."""
-        server = self.stack.enter_context(postgresql())
+        server = self.stack.enter_context(open_temporary_postgresql())
         self.database_url = server.url
         self.settings |= {"IC_DATABASE_URL": server.url, "IC_SECRET_KEY": secrets.token_hex(32)}
         del self.settings["IC_DATA_DIR"]
@@ -60,7 +62,7 @@ class Installation:
 
         If `altered` is given, the worker is started by altered_worker.py, with `altered` as the argument.
         """
-        port = str(free_port())
+        port = str(find_free_port())
         arguments = ["-m", "incident_commander", "up" if pages and not self.short else "worker", "--port"]
         if altered:
             arguments = ["-P", str(Path(__file__).with_name("altered_worker.py")), altered]

@@ -11,7 +11,7 @@ _DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", 0x06, 0, 0, 0))
 """A socket filter for Linux with the single instruction "return 0", which drops every packet."""
 
 
-class Proxy:
+class TcpProxy:
     """Forwards the connections to `port` to another port of 127.0.0.1, until it is closed."""
 
     def __init__(self, target_port: int) -> None:

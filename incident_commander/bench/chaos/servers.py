@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from ..process_group import ProcessGroup, free_port, processes, wait_until
+from ..process_group import ProcessGroup, find_free_port, list_running_processes, wait_until
 
 START_SECONDS = 300.0
 
@@ -21,7 +21,7 @@ class NotInstalled(Exception):
     """Raised when a fault needs a program that is not installed. The message names the package to install."""
 
 
-class Server:
+class ChaosServer:
     """A server program that can be killed and started again with the same data.
 
     `probe` is a command that exits with 0 when the server is ready.
@@ -41,11 +41,15 @@ class Server:
     def kill(self) -> None:
         """Send SIGKILL to the server and each of its children, because PostgreSQL starts them in separate sessions."""
         os.kill(self._group.pid, signal.SIGSTOP)  # so that it starts no more
-        children = {pid for pid, parent, _ in processes() if parent == self._group.pid}
+        children = {pid for pid, parent, _ in list_running_processes() if parent == self._group.pid}
         for pid in children:
             os.kill(pid, signal.SIGKILL)
         self._group.kill()
-        wait_until(lambda: not children & {pid for pid, _, _ in processes()}, START_SECONDS, "the end of its children")
+        wait_until(
+            lambda: not children & {pid for pid, _, _ in list_running_processes()},
+            START_SECONDS,
+            "the end of its children",
+        )
 
     def stop(self) -> None:
         """Shut the server down cleanly."""
@@ -53,12 +57,12 @@ class Server:
 
 
 @contextlib.contextmanager
-def postgresql() -> Iterator[Server]:
+def open_temporary_postgresql() -> Iterator[ChaosServer]:
     """Start a temporary PostgreSQL server. Raise NotInstalled if PostgreSQL is missing."""
     found = shutil.which("postgres") or max(Path("/usr/lib/postgresql").glob("*/bin/postgres"), default=None)
     if found is None:
         raise NotInstalled("install postgresql")
-    programs, port, password = Path(found).resolve().parent, str(free_port()), secrets.token_hex(16)
+    programs, port, password = Path(found).resolve().parent, str(find_free_port()), secrets.token_hex(16)
     with tempfile.TemporaryDirectory(prefix="incident-commander-postgres-") as name:
         folder, user = Path(name), []
         (folder / "password").write_text(password)
@@ -70,21 +74,23 @@ def postgresql() -> Iterator[Server]:
         subprocess.run([*user, f"{programs}/initdb", *options], cwd=folder, check=True, capture_output=True)
         command = [*user, f"{programs}/postgres", "-Ddata", "-h127.0.0.1", "-p", port, "-k", ""]
         probe = [f"{programs}/pg_isready", "-h127.0.0.1", "-p", port]
-        yield from _running(Server(f"postgresql://chaos:{password}@127.0.0.1:{port}/postgres", command, probe, folder))
+        yield from _running(
+            ChaosServer(f"postgresql://chaos:{password}@127.0.0.1:{port}/postgres", command, probe, folder)
+        )
 
 
 @contextlib.contextmanager
-def redis(folder: Path) -> Iterator[Server]:
+def open_temporary_redis(folder: Path) -> Iterator[ChaosServer]:
     """Start a temporary Redis server without persistence. Raise NotInstalled if Redis is missing."""
     if shutil.which("redis-server") is None:
         raise NotInstalled("install redis-server")
-    port = str(free_port())
+    port = str(find_free_port())
     command = ["redis-server", "--bind", "127.0.0.1", "--port", port, "--save", ""]
-    yield from _running(Server(f"redis://127.0.0.1:{port}", command, ["redis-cli", "-p", port, "ping"], folder))
+    yield from _running(ChaosServer(f"redis://127.0.0.1:{port}", command, ["redis-cli", "-p", port, "ping"], folder))
 
 
 @contextlib.contextmanager
-def receiver(received: list[bytes]) -> Iterator[int]:
+def open_http_receiver(received: list[bytes]) -> Iterator[int]:
     """Start an HTTP server that appends the body of each POST request to a list, and yield its port."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -101,7 +107,7 @@ def receiver(received: list[bytes]) -> Iterator[int]:
             server.shutdown()
 
 
-def _running(server: Server) -> Iterator[Server]:
+def _running(server: ChaosServer) -> Iterator[ChaosServer]:
     try:
         server.start()
         yield server

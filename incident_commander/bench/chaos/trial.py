@@ -11,19 +11,19 @@ import httpx
 from sqlalchemy import text
 
 from incident_commander.core.base import Value
-from incident_commander.core.store.dialect import snapshot
+from incident_commander.core.store.dialect import open_database_snapshot
 
-from ..figures import or_dash, table
+from ..figures import format_or_dash, format_text_table
 from ..process_group import EndedTooSoon, NeverHappened, wait_until
 from .faults import ABRUPT, FAULTS
 from .installation import Installation
 from .servers import NotInstalled
-from .workload import Workload
+from .workload import ChaosWorkload
 
 PATIENCE_SECONDS = 120.0
 
 
-class Result(Value):
+class ChaosResult(Value):
     """The outcome of one fault. If the trial did not finish, the figures are None and `problem` gives the reason.
 
     Attributes:
@@ -45,14 +45,14 @@ class Result(Value):
     problem: str = ""
 
 
-class Report(Value):
+class ChaosReport(Value):
     """The outcomes of all faults."""
 
     passed: bool
-    faults: tuple[Result, ...]
+    faults: tuple[ChaosResult, ...]
 
 
-def trial(fault: str, *, short: bool, previous: Path | None = None) -> Result:
+def run_chaos_trial(fault: str, *, short: bool, previous: Path | None = None) -> ChaosResult:
     """Inject one of FAULTS into a new installation."""
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="incident-commander-chaos-")))
@@ -60,27 +60,31 @@ def trial(fault: str, *, short: bool, previous: Path | None = None) -> Result:
         try:
             return _run(fault, site)
         except (NotInstalled, NeverHappened, EndedTooSoon, httpx.HTTPError) as error:
-            return Result(fault=fault, problem="\n".join([str(error), *(w.group.log_tail() for w in site.workers)]))
+            return ChaosResult(
+                fault=fault, problem="\n".join([str(error), *(w.group.log_tail() for w in site.workers)])
+            )
 
 
-def report_table(report: Report) -> str:
+def format_chaos_report(report: ChaosReport) -> str:
     """Format the outcomes as a table, followed by the problems."""
     rows = [
         (
             each.fault,
-            *(or_dash(n, "d") for n in (each.accepted, each.lost, each.done_twice, each.notifications_repeated)),
+            *(format_or_dash(n, "d") for n in (each.accepted, each.lost, each.done_twice, each.notifications_repeated)),
             {True: "valid", False: "NOT valid", None: "-"}[each.ledger_valid],
-            or_dash(each.recovery_seconds, ".1f"),
+            format_or_dash(each.recovery_seconds, ".1f"),
             "passed" if each.passed else "FAILED",
         )
         for each in report.faults
     ]
     head = ("fault", "accepted", "lost", "done twice", "notifications repeated", "ledger", "recovery (s)", "")
-    return "\n".join([table(head, rows), *(f"{each.fault}: {each.problem}" for each in report.faults if each.problem)])
+    return "\n".join(
+        [format_text_table(head, rows), *(f"{each.fault}: {each.problem}" for each in report.faults if each.problem)]
+    )
 
 
-def _run(fault: str, site: Installation) -> Result:
-    inject, work = FAULTS[fault](site), Workload(site)
+def _run(fault: str, site: Installation) -> ChaosResult:
+    inject, work = FAULTS[fault](site), ChaosWorkload(site)
     with work.alerting():
         if not site.short:
             work.begin_action()
@@ -93,7 +97,7 @@ def _run(fault: str, site: Installation) -> Result:
     lost, twice = _count(site, work)
     repeated = len(site.notifications) - len(set(site.notifications))
     valid = site.get("/api/ledger/verify").raise_for_status().json()["valid"]
-    return Result(
+    return ChaosResult(
         fault=fault,
         passed=valid and not lost and not twice and repeated <= (1 if fault in ABRUPT else 0),
         accepted=len(work.accepted),
@@ -114,14 +118,14 @@ def _await_response(site: Installation, incident: str, name: str) -> None:
     wait_until(investigated, PATIENCE_SECONDS, f"the investigation of {incident}")
 
 
-def _count(site: Installation, work: Workload) -> tuple[int, int]:
+def _count(site: Installation, work: ChaosWorkload) -> tuple[int, int]:
     """Count the work that was lost and the work that was done twice."""
     lost = work.dropped
     if work.run:
         report = f"/api/practice/{work.run}"
         wait_until(lambda: site.get(report).status_code == 200, PATIENCE_SECONDS, "the end of the practice incident")
         lost += site.get(report).json()["status"] != "resolved"
-    with snapshot(site.database_url) as database:
+    with open_database_snapshot(site.database_url) as database:
         stored = Counter(database.scalars(text("SELECT name FROM alerts")))
         deliveries = sum(database.scalars(text("SELECT deliveries FROM practice_journal")))
         changes = database.scalars(text("SELECT payload FROM ledger_events WHERE kind = 'incident.status_changed'"))

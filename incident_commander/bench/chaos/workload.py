@@ -17,7 +17,7 @@ from .servers import START_SECONDS
 ALERT_EVERY_SECONDS = 1.0
 
 
-class Workload:
+class ChaosWorkload:
     """Sends alerts and actions to an installation, and records which of them were accepted.
 
     Attributes:

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from ..options import Json, bad_data_told
+from ..options import Json, exit_on_bad_data
 
 
 def nab(
@@ -16,15 +16,15 @@ def nab(
     as_json: Json = False,
 ) -> None:
     """Score the anomaly detector on the Numenta Anomaly Benchmark, and compare with published results."""
-    from ..public_data.nab import nab_table, read_thresholds, run_nab, write_thresholds
+    from ..public_data.nab import format_nab_result, read_thresholds, run_nab, write_thresholds
 
     if fit is not None and threshold is not None:
         raise typer.BadParameter("--fit finds thresholds and --threshold uses known ones; give one of them")
-    with bad_data_told():
+    with exit_on_bad_data():
         result = run_nab(data, None if threshold is None else read_thresholds(threshold))
         if fit is not None:
             write_thresholds(fit, result.thresholds)
-    typer.echo(json.dumps(result.model_dump(), indent=2) if as_json else nab_table(result))
+    typer.echo(json.dumps(result.model_dump(), indent=2) if as_json else format_nab_result(result))
 
 
 def petshop(
@@ -32,11 +32,11 @@ def petshop(
     as_json: Json = False,
 ) -> None:
     """Measure how often the faulty service is found in the PetShop data set, and compare with published results."""
-    from ..public_data.petshop import petshop_table, run_petshop
+    from ..public_data.petshop import format_petshop_result, run_petshop
 
-    with bad_data_told():
+    with exit_on_bad_data():
         result = run_petshop(data)
-    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else petshop_table(result))
+    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else format_petshop_result(result))
 
 
 def rootcause(
@@ -44,11 +44,11 @@ def rootcause(
     as_json: Json = False,
 ) -> None:
     """Measure how often the commit that caused a recorded incident is found, and compare with published results."""
-    from ..public_data.rootcause import rootcause_table, run_rootcause
+    from ..public_data.rootcause import format_rootcause_result, run_rootcause
 
-    with bad_data_told():
+    with exit_on_bad_data():
         result = run_rootcause(data)
-    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else rootcause_table(result))
+    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else format_rootcause_result(result))
 
 
 def logs(
@@ -56,11 +56,11 @@ def logs(
     as_json: Json = False,
 ) -> None:
     """Measure how well labelled log lines are grouped by template, and compare with published parsers."""
-    from ..public_data.logs import logs_table, run_logs
+    from ..public_data.logs import format_logs_result, run_logs
 
-    with bad_data_told():
+    with exit_on_bad_data():
         result = run_logs(data)
-    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else logs_table(result))
+    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else format_logs_result(result))
 
 
 def forecast(
@@ -70,11 +70,11 @@ def forecast(
     as_json: Json = False,
 ) -> None:
     """Evaluate forecasts of when a limit will be crossed, and compare with linear and last-value baselines."""
-    from ..quality.forecast import forecast_table, run_forecast
+    from ..quality.forecast import format_forecast_result, run_forecast
 
-    with bad_data_told():
+    with exit_on_bad_data():
         result = run_forecast(data)
-    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else forecast_table(result))
+    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else format_forecast_result(result))
 
 
 def risks(
@@ -84,7 +84,7 @@ def risks(
     as_json: Json = False,
 ) -> None:
     """Scan simulated services for two weeks, and count false risks and real risks that are reported in time."""
-    from ..quality.risks import risks_table, run_risks
+    from ..quality.risks import format_risk_scores, run_risks
 
     scores = run_risks(seed, services, every_hours)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else risks_table(scores))
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_risk_scores(scores))

@@ -8,7 +8,7 @@ from typing import Annotated
 
 import typer
 
-from ..figures import Figure
+from ..figures import BenchmarkFigure
 from ..options import Json, Runs, print_figures
 from ..process_group import ProcessGroup
 
@@ -31,30 +31,36 @@ def ingest(
     Debian's Alertmanager is measured too, if it is installed. The test alerts are stored on the server.
     """
     from ..chaos.servers import NotInstalled
-    from ..performance.alertmanager import alertmanager
-    from ..performance.ingest import ingest_figures
-    from ..performance.storms import HEADLINE_LOADS, peer_rates, rate_of_services, services_figures, storm_figures
+    from ..performance.alertmanager import open_alertmanager
+    from ..performance.ingest import measure_ingestion
+    from ..performance.storms import (
+        HEADLINE_LOADS,
+        measure_alert_storm,
+        measure_alertmanager_rates,
+        measure_ingestion_rate,
+        measure_many_services,
+    )
 
     if server is not None and postgresql:
         raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
     if workers > 1 and not postgresql:
         raise typer.BadParameter("several workers need PostgreSQL; add --postgresql", param_hint="--workers")
 
-    def of_services(services: int, size: int) -> tuple[Figure, ...]:
-        with alertmanager() as peer:
-            rate = asyncio.run(rate_of_services([peer], services, size)) if peer else None
+    def of_services(services: int, size: int) -> tuple[BenchmarkFigure, ...]:
+        with open_alertmanager() as peer:
+            rate = asyncio.run(measure_ingestion_rate([peer], services, size)) if peer else None
         with _running(server, workers, postgresql=postgresql) as (urls, _):
-            return asyncio.run(services_figures(urls, services, rate, size))
+            return asyncio.run(measure_many_services(urls, services, rate, size))
 
     # It is stopped first: half a minute after its alerts it uses a whole core to group them.
-    with alertmanager() as peer:
-        theirs = asyncio.run(peer_rates(peer)) if peer else {}
+    with open_alertmanager() as peer:
+        theirs = asyncio.run(measure_alertmanager_rates(peer)) if peer else {}
 
-    async def measure(urls: list[str], groups: list[ProcessGroup]) -> tuple[Figure, ...]:
-        storm = await storm_figures(urls, theirs, groups)
+    async def measure(urls: list[str], groups: list[ProcessGroup]) -> tuple[BenchmarkFigure, ...]:
+        storm = await measure_alert_storm(urls, theirs, groups)
         # Last: the incidents that it opens are investigated again and again while their alerts fire.
         # With several workers, these alerts go to a follower.
-        return (*await ingest_figures(urls[-1], singles=200, incidents=20), *storm)
+        return (*await measure_ingestion(urls[-1], singles=200, incidents=20), *storm)
 
     try:
         with _running(server, workers, postgresql=postgresql) as (urls, groups):
@@ -67,10 +73,10 @@ def ingest(
 def paging(postgresql: PostgreSql = False, as_json: Json = False) -> None:
     """Measure the delay of critical pages under load, the database's growth, and the cost of a very large request."""
     from ..chaos.servers import NotInstalled
-    from ..performance.paging import paging_figures
+    from ..performance.paging import measure_paging
 
     try:
-        print_figures(paging_figures(postgresql=postgresql), as_json)
+        print_figures(measure_paging(postgresql=postgresql), as_json)
     except NotInstalled as error:
         raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
 
@@ -87,12 +93,12 @@ def pauses(
 ) -> None:
     """Measure for how long each request delays paging, with many people, schedules and risks."""
     from ..pauses.large_team import LargeTeam
-    from ..pauses.run import PARTS, pause_figures
+    from ..pauses.run import PARTS, measure_pauses
 
     if unknown := set(only or ()).difference(PARTS):
         raise typer.BadParameter(f"{', '.join(unknown)} is not one of {', '.join(PARTS)}", param_hint="--only")
     figures = []
-    for each in pause_figures(LargeTeam(people, schedules, risks), only or PARTS):
+    for each in measure_pauses(LargeTeam(people, schedules, risks), only or PARTS):
         figures.append(each)
         typer.echo(f"{each.name}: {each.measured:.0f} ms; {each.detail}", err=True)
     print_figures(figures, as_json)
@@ -105,20 +111,20 @@ def investigations(
 ) -> None:
     """Measure the investigations a minute of one and of three workers on PostgreSQL, and kill one of the three."""
     from ..chaos.servers import NotInstalled
-    from ..performance.investigations import investigation_figures
+    from ..performance.investigations import measure_investigations
 
     try:
-        print_figures(investigation_figures(incidents, kill_leader=kill_leader), as_json)
+        print_figures(measure_investigations(incidents, kill_leader=kill_leader), as_json)
     except NotInstalled as error:
         raise typer.BadParameter(f"A program was not found; {error}") from error
 
 
 def doors(server: Server = None, as_json: Json = False) -> None:
     """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
-    from ..performance.endpoints import endpoint_figures
+    from ..performance.endpoints import measure_endpoints
 
     with _running(server) as ((url,), _):
-        figures = asyncio.run(endpoint_figures(url, alerts=100))
+        figures = asyncio.run(measure_endpoints(url, alerts=100))
     print_figures(figures, as_json)
 
 
@@ -135,11 +141,11 @@ def viewers(
     as_json: Json = False,
 ) -> None:
     """Measure how fast the Operations page loads, responds and updates with many incidents and viewers."""
-    from ..performance.served import served
-    from ..performance.viewers import opening_figure, store_incidents, viewer_figures
+    from ..performance.served import open_temporary_server
+    from ..performance.viewers import measure_tab_opening, measure_viewer_latency, store_incidents
 
-    with served(lambda data_dir: store_incidents(incidents, data_dir)) as product:
-        figures = [*asyncio.run(viewer_figures(product.url, viewers)), opening_figure(product.url)]
+    with open_temporary_server(lambda data_dir: store_incidents(incidents, data_dir)) as product:
+        figures = [*asyncio.run(measure_viewer_latency(product.url, viewers)), measure_tab_opening(product.url)]
     print_figures(figures, as_json)
 
 
@@ -150,10 +156,10 @@ def investigate(
 ) -> None:
     """Measure how fast the Investigate tab opens with large volumes of telemetry, and whether pages are delayed."""
     from ..chaos.servers import NotInstalled
-    from ..performance.investigate import investigate_figures
+    from ..performance.investigate import measure_investigate_tab
 
     try:
-        print_figures(investigate_figures(series, lines), as_json)
+        print_figures(measure_investigate_tab(series, lines), as_json)
     except NotInstalled as error:
         raise typer.BadParameter(f"Prometheus was not found; {error}") from error
 
@@ -170,24 +176,24 @@ def chaos(
 ) -> None:
     """Inject faults into temporary installations. Exits with 1 if work is lost or repeated, or a test is skipped."""
     from ..chaos.faults import FAULTS
-    from ..chaos.trial import Report, report_table, trial
+    from ..chaos.trial import ChaosReport, format_chaos_report, run_chaos_trial
 
     if unknown := set(only or ()) - FAULTS.keys():
         raise typer.BadParameter(f"{', '.join(unknown)} is not one of {', '.join(FAULTS)}", param_hint="--only")
-    results = tuple(trial(name, short=short, previous=previous) for name in only or FAULTS)
-    report = Report(passed=all(each.passed for each in results), faults=results)
-    typer.echo(report.model_dump_json(indent=2) if as_json else report_table(report))
+    results = tuple(run_chaos_trial(name, short=short, previous=previous) for name in only or FAULTS)
+    report = ChaosReport(passed=all(each.passed for each in results), faults=results)
+    typer.echo(report.model_dump_json(indent=2) if as_json else format_chaos_report(report))
     raise typer.Exit(0 if report.passed else 1)
 
 
 def speed(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure memory use, event loop lag, and the speed of alert intake, pages, plans and scenarios."""
-    from ..performance.served import served
-    from ..performance.speed import idle_memory, practice_figures, served_figures
+    from ..performance.served import open_temporary_server
+    from ..performance.speed import measure_idle_memory, measure_practice_runs, measure_server_speed
 
-    with served() as product:
-        figures = [idle_memory(product), *asyncio.run(served_figures(product, runs))]
-    figures += asyncio.run(practice_figures(runs))
+    with open_temporary_server() as product:
+        figures = [measure_idle_memory(product), *asyncio.run(measure_server_speed(product, runs))]
+    figures += asyncio.run(measure_practice_runs(runs))
     print_figures(figures, as_json)
 
 
@@ -199,7 +205,7 @@ def _running(
     if server is not None:
         yield [server.rstrip("/")], []
         return
-    from ..performance.served import served_workers
+    from ..performance.served import open_temporary_workers
 
-    with served_workers(workers, postgresql=postgresql) as products:
+    with open_temporary_workers(workers, postgresql=postgresql) as products:
         yield [each.url for each in products], [each.group for each in products]

@@ -11,7 +11,7 @@ import typer
 
 from incident_commander.core.telemetry import Signal
 
-from ..options import FirstSeed, Json, bad_data_told
+from ..options import FirstSeed, Json, exit_on_bad_data
 
 Seeds = Annotated[int, typer.Option(min=1, help="How many seeds to run for each scenario.")]
 Without = Annotated[
@@ -30,8 +30,8 @@ def scenarios(
     from incident_commander.demo.replay.case_results import RESULTS_FILE
     from incident_commander.fixes.catalogue import load_catalogue
 
-    from ..practice import WatchedRun, practising, watch
-    from ..quality.scenarios import case_results, score, scores_table
+    from ..practice import WatchedRun, open_practice_services, watch_scenarios
+    from ..quality.scenarios import build_case_results, format_scenario_scores, score_scenarios
 
     kept = _signals(without or [])
     if save and kept:
@@ -39,19 +39,19 @@ def scenarios(
 
     async def run() -> list[WatchedRun]:
         watched = []
-        async with practising(without=kept) as commander:
+        async with open_practice_services(without=kept) as commander:
             names, tried = commander.operations.scenario_names(), range(first_seed, first_seed + seeds)
-            async for each in watch(commander, names, tried):
+            async for each in watch_scenarios(commander, names, tried):
                 watched.append(each)
                 report = each.report
                 typer.echo(f"{report.scenario} seed {report.seed}: {report.status}, {each.seconds:.2f} s", err=True)
         return watched
 
     runs = asyncio.run(run())
-    scores = score(runs, load_catalogue(), seeds, first_seed, kept)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else scores_table(scores))
+    scores = score_scenarios(runs, load_catalogue(), seeds, first_seed, kept)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_scenario_scores(scores))
     if save:
-        results = case_results(runs, seeds, first_seed)
+        results = build_case_results(runs, seeds, first_seed)
         try:
             RESULTS_FILE.write_text(results.model_dump_json(indent=2) + "\n", encoding="utf-8")
         except OSError as error:
@@ -69,38 +69,40 @@ def month(
     """Simulate a month of incidents three times: with Incident Commander, with an engineer, and with no response."""
     from incident_commander.demo.simulator.topology import load_company
 
-    from ..month.brands import with_services
-    from ..month.problems import Problem, draw_month, run_month
-    from ..month.scores import score
-    from ..month.tables import month_tables
+    from ..month.brands import enlarge_company
+    from ..month.problems import MonthProblem, draw_month, run_month
+    from ..month.scores import score_month
+    from ..month.tables import format_month_scores
 
     try:
-        company = with_services(load_company(), services)
+        company = enlarge_company(load_company(), services)
     except ValueError as error:
         raise typer.BadParameter(str(error), param_hint="--services") from error
     drawn = draw_month(seed, days, services)
     numbers = itertools.count(1)
 
-    def progress(problem: Problem) -> None:
+    def progress(problem: MonthProblem) -> None:
         action = f"{problem.action.name} {problem.action.target}" if problem.action else "no action"
         typer.echo(f"{next(numbers)} of {len(drawn)}: {problem.scenario} seed {problem.seed}: {action}", err=True)
 
     problems, probes = asyncio.run(run_month(company, drawn, progress))
-    scores = score(problems, probes, seed=seed, days=days, services=services, demand_rps=company.company.demand_rps)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else month_tables(scores))
+    scores = score_month(
+        problems, probes, seed=seed, days=days, services=services, demand_rps=company.company.demand_rps
+    )
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_month_scores(scores))
 
 
 def diagnoses(seeds: Seeds = 20, first_seed: FirstSeed = 1, without: Without = None, as_json: Json = False) -> None:
     """Measure how often the diagnosis is right when the first alert fires. This is much faster than `scenarios`."""
-    from ..quality.diagnoses import Diagnosed, diagnose_worlds, diagnoses_table, summarise
+    from ..quality.diagnoses import ScoredDiagnosis, diagnose_simulations, format_diagnosis_scores, summarise_diagnoses
 
     kept = _signals(without or [])
-    runs: list[Diagnosed] = []
-    for each in diagnose_worlds(range(first_seed, first_seed + seeds), kept):
+    runs: list[ScoredDiagnosis] = []
+    for each in diagnose_simulations(range(first_seed, first_seed + seeds), kept):
         runs.append(each)
         typer.echo(f"{each.scenario} seed {each.seed}: {each.verdict}, {each.seconds:.2f} s", err=True)
-    scores = summarise(runs, seeds, first_seed, kept)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else diagnoses_table(scores))
+    scores = summarise_diagnoses(runs, seeds, first_seed, kept)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_diagnosis_scores(scores))
 
 
 def consensus(
@@ -108,16 +110,16 @@ def consensus(
     as_json: Json = False,
 ) -> None:
     """Measure how often the vote picks a correct fix, a harmful fix or no fix when up to two agents fail."""
-    from ..quality.consensus import consensus_table, score, try_incidents
+    from ..quality.consensus import format_consensus_scores, run_voting_trials, score_voting_trials
 
     trials = []
-    for each in try_incidents(seed):
+    for each in run_voting_trials(seed):
         if each is not None:
             trials.append(each)
             undecided = sum(not vote.decided for vote in each.votes)
             typer.echo(f"{each.scenario} seed {each.seed}: {undecided} of {len(each.votes)} undecided", err=True)
-    scores = score(trials)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else consensus_table(scores))
+    scores = score_voting_trials(trials)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_consensus_scores(scores))
 
 
 def learning(
@@ -136,24 +138,26 @@ def learning(
     With --data, compare diagnoses with and without learned weights. Each seed selects different training incidents.
     """
     from ..causes.sets import find_sets
-    from ..quality.learning import ArmResult, learning_table, meet_incidents, score
-    from ..quality.local_learning import PRACTICE_SEEDS, gather_examples, local_learning_table, measure
+    from ..quality.learning import ArmResult, format_learning_scores, run_learning_trials, score_learning_trials
+    from ..quality.local_learning import PRACTICE_SEEDS, format_local_learning, gather_examples, measure_local_learning
 
     if data:
         if without:
             raise typer.BadParameter("--without cannot be combined with --data", param_hint="--without")
-        with bad_data_told():
-            result = measure(gather_examples(find_sets(data, PRACTICE_SEEDS)), range(first_seed, first_seed + seeds))
-        typer.echo(result.model_dump_json(indent=2) if as_json else local_learning_table(result))
+        with exit_on_bad_data():
+            result = measure_local_learning(
+                gather_examples(find_sets(data, PRACTICE_SEEDS)), range(first_seed, first_seed + seeds)
+            )
+        typer.echo(result.model_dump_json(indent=2) if as_json else format_local_learning(result))
         return
     kept = _signals(without or [])
     met: list[ArmResult] = []
-    for each in meet_incidents(range(first_seed, first_seed + seeds), kept):
+    for each in run_learning_trials(range(first_seed, first_seed + seeds), kept):
         met.append(each)
         if each.arm == "told":
             typer.echo(f"{each.scenario} seed {each.seed}: {each.verdict}", err=True)
-    scores = score(met, seeds, first_seed, kept)
-    typer.echo(scores.model_dump_json(indent=2) if as_json else learning_table(scores))
+    scores = score_learning_trials(met, seeds, first_seed, kept)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else format_learning_scores(scores))
 
 
 def robustness(
@@ -166,9 +170,11 @@ def robustness(
     from ..quality import robustness as bench
 
     tried = range(first_seed, first_seed + seeds)
-    with bad_data_told():
-        scores = bench.robustness(bench.recorded_questions(data) if data else bench.practice_questions(tried))
-    typer.echo(scores.model_dump_json(indent=2) if as_json else bench.robustness_table(scores))
+    with exit_on_bad_data():
+        scores = bench.measure_robustness(
+            bench.load_recorded_inputs(data) if data else bench.build_practice_inputs(tried)
+        )
+    typer.echo(scores.model_dump_json(indent=2) if as_json else bench.format_robustness_scores(scores))
 
 
 def calibration(
@@ -184,19 +190,19 @@ def calibration(
     from incident_commander.diagnosis.learning.calibration_report import COMMAND, REPORT
 
     from ..quality import calibration as bench
-    from ..quality.diagnoses import diagnose_worlds
+    from ..quality.diagnoses import diagnose_simulations
 
     tried = range(first_seed, first_seed + seeds)
-    with bad_data_told():
-        halves = bench.data_halves(data) if data is not None else []
-        runs = list(diagnose_worlds(tried))
-        halves = [*bench.practice_halves(runs, tried), bench.forecast_halves(), *halves]
+    with exit_on_bad_data():
+        halves = bench.collect_data_set_predictions(data) if data is not None else []
+        runs = list(diagnose_simulations(tried))
+        halves = [*bench.collect_practice_predictions(runs, tried), bench.collect_forecast_predictions(), *halves]
     command = f"{COMMAND} --seeds {seeds} --first-seed {first_seed}" + ("" if data is None else " --data DIR")
-    report = bench.report_of(halves, datetime.now(UTC).replace(microsecond=0), command)
-    report = report.updated({"sample": bench.sample_of(runs, first_seed)})
+    report = bench.build_calibration_report(halves, datetime.now(UTC).replace(microsecond=0), command)
+    report = report.updated({"sample": bench.collect_cause_probabilities(runs, first_seed)})
     if write:
         REPORT.write_text(report.model_dump_json(indent=1) + "\n", "utf-8")
-    typer.echo(report.model_dump_json(indent=2) if as_json else bench.calibration_table(report))
+    typer.echo(report.model_dump_json(indent=2) if as_json else bench.format_calibration_report(report))
 
 
 def _signals(names: Sequence[str]) -> tuple[Signal, ...]:

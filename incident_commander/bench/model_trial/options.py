@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 if TYPE_CHECKING:
-    from .trial import Trial
+    from .trial import ModelTrial
 
 WithModel = Annotated[
     bool, typer.Option("--with-model", help="Also ask the configured language model, which may cost money.")
@@ -23,9 +23,9 @@ Replay = Annotated[
 
 
 @contextmanager
-def trial_of(
+def open_requested_trial(
     with_model: bool, even_if_confirmed: bool, record: Path | None, replay: Path | None
-) -> Iterator["Trial | None"]:
+) -> Iterator["ModelTrial | None"]:
     """Yield the model trial that the options specify, or None if no trial was requested.
 
     Exits with status 2 if the trial cannot start, and with status 1 if recorded answers were missing.
@@ -35,24 +35,24 @@ def trial_of(
             raise typer.BadParameter("--record and --even-if-confirmed require --with-model. Add that option.")
         yield None
         return
-    from incident_commander.core.texts.wording import counted
+    from incident_commander.core.texts.wording import format_count
     from incident_commander.llm.answers_file import AnswersFileError
-    from incident_commander.web.views.terminal.layout import printable
+    from incident_commander.web.views.terminal.layout import make_line_printable
 
-    from .trial import NoModel, trying
+    from .trial import NoModel, open_model_trial
 
     def report(progress: str) -> None:
-        typer.echo(printable(progress), err=True)
+        typer.echo(make_line_printable(progress), err=True)
 
     try:
-        with trying(record, replay, even_if_confirmed, report) as trial:
+        with open_model_trial(record, replay, even_if_confirmed, report) as trial:
             yield trial
     except (NoModel, AnswersFileError) as error:
         report(str(error))
         raise typer.Exit(2) from error
     if missing := trial.answers.missing:
         report(
-            f"{replay} has no answer to {counted(missing, 'request')}, so this result is incomplete. Use the same "
+            f"{replay} has no answer to {format_count(missing, 'request')}, so this result is incomplete. Use the same "
             "cases, options and version as for the recording, or add --record with the same file to ask the model."
         )
         raise typer.Exit(1)

@@ -93,7 +93,7 @@ class StoredAnswer:
     conclusion: Conclusion | None = None
 
 
-def stored_answer(answers: Sequence[JsonValue], overview: Overview) -> StoredAnswer:
+def read_stored_answer(answers: Sequence[JsonValue], overview: Overview) -> StoredAnswer:
     """Return the conclusion in the answers to the questions about one case."""
     if concluded := [each for each in _valid(_Conclusion, answers) if each.findings]:
         return _from_conclusion(concluded[-1], overview)
@@ -105,7 +105,7 @@ def stored_answer(answers: Sequence[JsonValue], overview: Overview) -> StoredAns
     return StoredAnswer(f"{_UNCHECKED} {_INFERRED}" if causes else _NO_CONCLUSION, quotes, causes)
 
 
-def words_in(text: str) -> set[str]:
+def extract_distinctive_words(text: str) -> set[str]:
     """Return the words of a text that can tell one case from another."""
     return set(re.findall(r"[a-z]{4,}", _OWN_WORDS.sub(" ", _PLACEHOLDER.sub(" ", text).lower())))
 
@@ -147,9 +147,9 @@ def _judged_causes(judgements: Sequence[_Judgement], overview: Overview) -> Iter
 
 def _quoted_service(quotes: Sequence[str], overview: Overview) -> str:
     """Return the service whose data has most of the quoted words, or an empty string if there is no single one."""
-    words, found = words_in("\n".join(quotes)), dict[str, set[str]]()
+    words, found = extract_distinctive_words("\n".join(quotes)), dict[str, set[str]]()
     for line in (line for section in overview.sections if section.is_by_service for line in section.lines):
-        found.setdefault(line.partition(": ")[0], set()).update(words & words_in(line))
+        found.setdefault(line.partition(": ")[0], set()).update(words & extract_distinctive_words(line))
     most = max(map(len, found.values()), default=0)
     best = [name for name, quoted in found.items() if len(quoted) == most and name.lower() in overview.names]
     return best[0] if most and len(best) == 1 else ""

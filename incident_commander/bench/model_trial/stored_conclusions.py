@@ -10,22 +10,22 @@ from dataclasses import dataclass, field
 
 from pydantic import JsonValue
 
-from incident_commander.core.base import IncidentId, utc_now
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.base import IncidentId, get_utc_now
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.usage import Usage
 from incident_commander.fixes.agents.case import Case
-from incident_commander.llm.answers_file import CONTEXT_LIMIT, Entry, request_digest
+from incident_commander.llm.answers_file import CONTEXT_LIMIT, RecordedAnswer, compute_request_digest
 from incident_commander.llm.chat import ANSWER
 from incident_commander.llm.investigation.briefing.overview import Overview
 
-from .stored_answers import StoredAnswer, stored_answer, words_in
+from .stored_answers import StoredAnswer, extract_distinctive_words, read_stored_answer
 
 MIN_SHARE_OF_WORDS = 0.7
 """The share of the quoted words that must occur in a case. The rest may be another version's wording of the data."""
 MIN_SHARE_WITH_OTHER_TEXTS = 0.9
 """The share of the quoted words and numbers that must occur in a case whose alerts or changes have other texts."""
 _NUMBER = re.compile(r"\d+(?:[.:]\d+)*")
-_CONTEXT = request_digest("investigate", CONTEXT_LIMIT)
+_CONTEXT = compute_request_digest("investigate", CONTEXT_LIMIT)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +53,7 @@ class _Run:
 class StoredConclusions:
     """The investigations in a file of recorded answers. Each is given to at most one case."""
 
-    def __init__(self, entries: Sequence[Entry]) -> None:
+    def __init__(self, entries: Sequence[RecordedAnswer]) -> None:
         self._runs = list(_runs(entries))
 
     def take(self, requests: CaseRequests, case: Case, overview: Overview) -> ModelInvestigation | None:
@@ -61,8 +61,8 @@ class StoredConclusions:
         runs = [run for run in self._runs if run.requests.alerts == requests.alerts]
         shown = "\n".join(line for section in overview.sections for line in section.lines)
         data = f"{shown}\n{case.observations!r}" if runs else ""
-        known = words_in(data) | set(_NUMBER.findall(data))
-        answers = [stored_answer(run.answers, overview) for run in runs]
+        known = extract_distinctive_words(data) | set(_NUMBER.findall(data))
+        answers = [read_stored_answer(run.answers, overview) for run in runs]
         fits = [
             _fit(each, known, run.requests.texts == requests.texts) for run, each in zip(runs, answers, strict=True)
         ]
@@ -71,8 +71,10 @@ class StoredConclusions:
         best = fits.index(max(fits))  # Among equals, the cases are taken in the order in which they were recorded.
         self._runs.remove(runs[best])
         return ModelInvestigation(
-            started_at=utc_now(),
-            steps=tuple(Step(kind="call", title="The model was called", usage=each) for each in runs[best].calls),
+            started_at=get_utc_now(),
+            steps=tuple(
+                ConversationStep(kind="call", title="The model was called", usage=each) for each in runs[best].calls
+            ),
             suggestions=answers[best].causes,
             conclusion=answers[best].conclusion,
             ended=answers[best].notice,
@@ -82,7 +84,7 @@ class StoredConclusions:
 def _fit(answer: StoredAnswer, known: set[str], has_same_texts: bool) -> float:
     """Return how well an answer fits a case with these words and numbers, or 0 if it is about another case."""
     quoted = "\n".join(answer.quotes)
-    words = words_in(quoted)
+    words = extract_distinctive_words(quoted)
     terms = words | set(_NUMBER.findall(quoted))
     share = len(terms & known) / len(terms) if terms else 0
     if not has_same_texts:
@@ -90,7 +92,7 @@ def _fit(answer: StoredAnswer, known: set[str], has_same_texts: bool) -> float:
     return 1 + share if len(words & known) >= MIN_SHARE_OF_WORDS * len(words) else 0
 
 
-def _runs(entries: Sequence[Entry]) -> Iterator[_Run]:
+def _runs(entries: Sequence[RecordedAnswer]) -> Iterator[_Run]:
     """Group the entries by case.
 
     For each case, a file has the guardrail's check and the runbooks, and then the context size and the turns of each

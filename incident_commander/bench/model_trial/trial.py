@@ -19,28 +19,28 @@ from incident_commander.core.base import Fingerprint, IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, Impact, Verdict
 from incident_commander.core.fixes.possible_fixes import PossibleFixes
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.investigation import ModelInvestigation, Step, SuggestedCause
-from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation, SuggestedCause
+from incident_commander.core.llm.requests import Asked, Guarded, MeteredAnswer
 from incident_commander.core.settings import Settings, read_settings
-from incident_commander.core.store import Database, migrate
+from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.telemetry import AlertSignal, Observations
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.from_model import possible_fixes
-from incident_commander.incidents.model.investigations import screened
-from incident_commander.incidents.model.tools import case_overview, recorded_tools
+from incident_commander.fixes.from_model import list_possible_fixes
+from incident_commander.incidents.model.investigations import screen_case
+from incident_commander.incidents.model.tools import build_case_overview, build_recorded_case_tools
 from incident_commander.llm.ai_services import AiServices
-from incident_commander.llm.answers_file import NOT_RECORDED, Answers, RecordedChat, request_digest
-from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.answers_file import NOT_RECORDED, RecordedAnswers, RecordedChat, compute_request_digest
+from incident_commander.llm.endpoints.endpoint import build_model_endpoint
 from incident_commander.llm.investigation.citations import Section
-from incident_commander.llm.investigation.investigator import Investigator, compared
+from incident_commander.llm.investigation.investigator import Investigator, mark_shared_causes
 from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
 from incident_commander.llm.masking import Masks
 from incident_commander.llm.ports import Guard
 from incident_commander.llm.reasoner import LOCAL
-from incident_commander.server.connections import ai_services_of
+from incident_commander.server.connections import create_ai_services
 from incident_commander.server.operating.logs import log_to_stderr
-from incident_commander.server.operating.saved_settings import with_saved_model
+from incident_commander.server.operating.saved_settings import apply_saved_model
 
 from .stored_conclusions import CaseRequests, StoredConclusions
 
@@ -52,9 +52,9 @@ class NoModel(Exception):
 
 
 @contextmanager
-def trying(
+def open_model_trial(
     record: Path | None, replay: Path | None, even_if_confirmed: bool, report: Callable[[str], None]
-) -> Iterator["Trial"]:
+) -> Iterator["ModelTrial"]:
     """Set up a trial with the configured model. If `replay` is given without `record`, the settings are not read.
 
     Raises:
@@ -62,7 +62,7 @@ def trying(
     """
     # MCP servers would describe the present, not the incident.
     unused = {"mcp_servers_file": None}
-    settings = None if replay and not record else with_saved_model(read_settings()).model_copy(update=unused)
+    settings = None if replay and not record else apply_saved_model(read_settings()).model_copy(update=unused)
     if settings is not None and settings.ai == "off":
         raise NoModel(
             "No language model is configured. Connect one with `incident-commander init`, set IC_AI as "
@@ -71,14 +71,14 @@ def trying(
     if find_spec("strands") is None:
         raise NoModel("An investigation by a model needs the Strands package. Install incident-commander[ai].")
     if settings is not None:
-        endpoint_of(settings)  # Mistakes in the settings are reported before any case is read.
+        build_model_endpoint(settings)  # Mistakes in the settings are reported before any case is read.
     log_to_stderr()
     logging.getLogger("strands").setLevel(logging.CRITICAL)  # It logs the names of tools that a model made up.
     with tempfile.TemporaryDirectory(prefix="incident-commander-model-") as folder:
-        yield Trial(settings, Path(folder), Answers(replay, record), even_if_confirmed, report)
+        yield ModelTrial(settings, Path(folder), RecordedAnswers(replay, record), even_if_confirmed, report)
 
 
-class Trial:
+class ModelTrial:
     """Runs a model on any number of cases. Usage is stored in `folder` and counts towards the daily budget.
 
     Args:
@@ -90,7 +90,7 @@ class Trial:
         self,
         settings: Settings | None,
         folder: Path,
-        answers: Answers,
+        answers: RecordedAnswers,
         even_if_confirmed: bool,
         report: Callable[[str], None],
     ) -> None:
@@ -100,7 +100,7 @@ class Trial:
         self._stored = StoredConclusions(answers.entries)
         self._numbers = count(1)
         if settings is not None:
-            migrate(self._url)
+            upgrade_schema(self._url)
 
     @property
     def provenance(self) -> Literal["live", "recorded"]:
@@ -142,7 +142,7 @@ class Trial:
     async def _services(self) -> AsyncIterator[AiServices | None]:
         """Create new AI services for each case, so that an open circuit breaker does not affect later cases."""
         database = Database(self._url, self._key)
-        if self._settings is None or (services := ai_services_of(self._settings, database)) is None:
+        if self._settings is None or (services := create_ai_services(self._settings, database)) is None:
             yield None
             return
         await database.open()
@@ -165,24 +165,24 @@ class Trial:
         tokens = await self.answers.limit("tokens", most_tokens if live else None)
         investigator = replace(investigator, chat=chat, knowledge=TeamKnowledge(), most_tokens=tokens)
         guard = _RecordedGuard(self.answers, services.guard if services else None)
-        case = await screened(guard, asked, case)
-        overview = case_overview(case)
+        case = await screen_case(guard, asked, case)
+        overview = build_case_overview(case)
         overview = replace(overview, sections=(*overview.sections, *await self._runbooks(live, asked, case)))
 
-        async def note(step: Step) -> None:
+        async def note(step: ConversationStep) -> None:
             if step.kind != "call" or step.text not in ("", NOT_RECORDED):
                 self.report(_progress(step))
 
         async def list_fixes(faults: Mapping[int, SuggestedCause]) -> PossibleFixes:
-            return possible_fixes(case, faults, load_catalogue(), has_executor=False)
+            return list_possible_fixes(case, faults, load_catalogue(), has_executor=False)
 
-        tools = recorded_tools(case, overview.onset)
+        tools = build_recorded_case_tools(case, overview.onset)
         done = await investigator.investigate(asked, overview, tools, (), note, list_fixes)
-        requests = CaseRequests(request_digest("retrieve", _runbook_request(case)), guard.digest)
+        requests = CaseRequests(compute_request_digest("retrieve", _runbook_request(case)), guard.digest)
         is_unanswered = self.answers.missing > missing and not done.has_answer
         if is_unanswered and (stored := self._stored.take(requests, case, overview)) is not None:
             done, self.answers.missing = stored, missing
-        return compared(done, found)
+        return mark_shared_causes(done, found)
 
     async def _runbooks(self, live: Investigator | None, asked: Asked, case: Case) -> tuple[Section, ...]:
         """Return the runbook passages that match the alerts.
@@ -190,13 +190,13 @@ class Trial:
         The passages are recorded, because a replay cannot look them up.
         """
 
-        async def ask() -> Answered[tuple[Section, ...]]:
+        async def ask() -> MeteredAnswer[tuple[Section, ...]]:
             async with (live.knowledge if live else TeamKnowledge()).about(asked, case.alerts) as known:
                 for problem in known.problems:
                     self.report(problem)
                 mask = Masks().mask
                 masked = (replace(each, lines=mask("\n".join(each.lines)).split("\n")) for each in known.runbooks)
-                return Answered(tuple(masked), LOCAL)
+                return MeteredAnswer(tuple(masked), LOCAL)
 
         request = _runbook_request(case)
         return (await self.answers.answer("retrieve", request, _RUNBOOKS, ask if live else None, ())).value
@@ -205,7 +205,7 @@ class Trial:
 _PROGRESS = {"question": "Asking: ", "tool": "Tool call: ", "answer": "", "rejected": "Rejected: "}
 
 
-def _progress(step: Step) -> str:
+def _progress(step: ConversationStep) -> str:
     if step.kind == "call":
         return f"{step.title}: {step.text}"
     return f"{step.summary}: {step.title}" if step.summary else _PROGRESS[step.kind] + step.title
@@ -223,19 +223,19 @@ class _RecordedGuard:
         digest: The hash of the latest request, or an empty string if there was none.
     """
 
-    answers: Answers
+    answers: RecordedAnswers
     guard: Guard | None
     digest: str = ""
 
     async def check(
         self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
-    ) -> Answered[Guarded]:
-        async def ask() -> Answered[Guarded]:
+    ) -> MeteredAnswer[Guarded]:
+        async def ask() -> MeteredAnswer[Guarded]:
             assert self.guard is not None
             said = await self.guard.check(asked, text, source, grounds, question)
             return replace(said, value=Guarded(text="", blocked=said.value.blocked))
 
-        self.digest = request_digest("guard", text)
+        self.digest = compute_request_digest("guard", text)
         return await self.answers.answer("guard", text, _GUARDED, ask if self.guard else None, Guarded(text=""))
 
 

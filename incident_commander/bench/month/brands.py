@@ -7,7 +7,7 @@ BRANDS = ("outlet", "garden", "sports", "books", "toys", "music")
 _FILE_STORE = ServiceName("media-store")
 
 
-def with_services(shop: Company, count: int) -> Company:
+def enlarge_company(shop: Company, count: int) -> Company:
     """Return a company of `count` services, in which every brand has as many customers as `shop`.
 
     The gateway and the external services are shared. If `count` does not divide into whole brands, the remaining

@@ -14,15 +14,19 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import Assumptions, load_scenarios
-from incident_commander.demo.simulator.hindsight.answers import NORMAL_SHARE, answer_on, finish
-from incident_commander.demo.simulator.hindsight.courses import cost_usd
-from incident_commander.demo.simulator.load import stream
+from incident_commander.demo.simulator.hindsight.answers import (
+    NORMAL_SHARE,
+    derive_cause_from_actions,
+    run_to_completion,
+)
+from incident_commander.demo.simulator.hindsight.courses import compute_course_cost_usd
+from incident_commander.demo.simulator.load import create_random_generator
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.server.composition import Commander
-from incident_commander.web.api.guards.gate import in_process
+from incident_commander.web.api.guards.gate import create_in_process_transport
 
-from ..practice import practising, watch_one
+from ..practice import open_practice_services, watch_scenario
 
 DAYS_BETWEEN_PROBLEMS = 30
 """The assumed mean number of days between two problems in the same service.
@@ -78,7 +82,7 @@ class ActionTaken(Value):
     false: bool
 
 
-class Problem(Value):
+class MonthProblem(Value):
     """One problem of the month, with its outcome for each of the three responders.
 
     Attributes:
@@ -103,15 +107,15 @@ class Problem(Value):
 
 def draw_month(seed: int, days: int, services: int) -> list[tuple[str, int]]:
     """Return the scenario and seed of each problem. The number of problems follows a Poisson distribution."""
-    rng = stream(seed, 30)
+    rng = create_random_generator(seed, 30)
     names = [scenario.name for scenario in load_scenarios()]
     count = int(rng.poisson(days * services / DAYS_BETWEEN_PROBLEMS))
     return [(names[int(rng.integers(len(names)))], int(rng.integers(_FIRST_SEED, 2**32))) for _ in range(count)]
 
 
 async def run_month(
-    company: Company, drawn: Sequence[tuple[str, int]], on_problem: Callable[[Problem], None]
-) -> tuple[list[Problem], list[bool]]:
+    company: Company, drawn: Sequence[tuple[str, int]], on_problem: Callable[[MonthProblem], None]
+) -> tuple[list[MonthProblem], list[bool]]:
     """Respond to the problems one after another on a new installation.
 
     Returns:
@@ -120,12 +124,12 @@ async def run_month(
     Raises:
         RunHung: a response did not end.
     """
-    problems: list[Problem] = []
+    problems: list[MonthProblem] = []
     probes: list[bool] = []
-    async with practising(services=company) as commander, asyncio.TaskGroup() as tasks:
+    async with open_practice_services(services=company) as commander, asyncio.TaskGroup() as tasks:
         probing = tasks.create_task(_probe(commander, probes))
         for scenario, seed in drawn:
-            run = await watch_one(commander, scenario, seed)
+            run = await watch_scenario(commander, scenario, seed)
             incident_id = run.report.incident_id
             record = await load_record(commander.database, incident_id) if incident_id else None
             courses = await commander.company.courses(
@@ -142,7 +146,7 @@ async def run_month(
 
 def judge(
     scenario: str, seed: int, answer: TrueCause, record: IncidentRecord | None, courses: Courses, figures: Assumptions
-) -> Problem:
+) -> MonthProblem:
     """Evaluate a finished run. `record` is None if no alert fired."""
     ours, engineer, nobody = (damage(courses, each, figures) for each in (courses.ours, courses.human, courses.nobody))
     action = None
@@ -157,7 +161,7 @@ def judge(
             harmful=done in answer.harmful or ours.requests > nobody.requests + noise,
             false=done not in answer.acceptable,
         )
-    return Problem(
+    return MonthProblem(
         scenario=scenario,
         seed=seed,
         service=answer.service,
@@ -188,7 +192,7 @@ def damage(courses: Courses, course: Course, figures: Assumptions) -> Damage:
         outage=outage,
         repair_seconds=repair,
         requests=round(float(hurt.sum()) * interval),
-        cost_usd=round(cost_usd(course, interval, figures), 2),
+        cost_usd=round(compute_course_cost_usd(course, interval, figures), 2),
     )
 
 
@@ -200,12 +204,14 @@ def _answer_on(report: RunReport, company: Company) -> TrueCause:
     """
     plan = report.plan
     asked = [(plan.action, plan.target)] if plan.action != "none" and plan.target else []
-    return finish(answer_on(report.scenario, report.seed, asked, company=company))
+    return run_to_completion(derive_cause_from_actions(report.scenario, report.seed, asked, company=company))
 
 
 async def _probe(commander: Commander, probes: list[bool]) -> None:
     clock = asyncio.get_running_loop().time
-    async with httpx.AsyncClient(transport=in_process(commander.api), base_url="http://practice.local") as client:
+    async with httpx.AsyncClient(
+        transport=create_in_process_transport(commander.api), base_url="http://practice.local"
+    ) as client:
         while True:
             due = clock() + PROBE_SECONDS
             await asyncio.sleep(PROBE_SECONDS)

@@ -9,10 +9,10 @@ import numpy as np
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.demo.simulator.load import stream
-from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.demo.simulator.load import create_random_generator
+from incident_commander.diagnosis.learning.calibration import compute_wilson_interval
 
-from .problems import Damage, Problem
+from .problems import Damage, MonthProblem
 
 RESAMPLES = 2000
 _DAY_SECONDS = 86_400
@@ -26,7 +26,7 @@ class Estimate(Value):
     high: float | None
 
 
-class Responder(Value):
+class ResponderScores(Value):
     """The results of the month for one responder.
 
     Attributes:
@@ -74,9 +74,9 @@ class MonthScores(Value):
     seed: int
     days: int
     services: int
-    commander: Responder
-    engineer: Responder
-    nobody: Responder
+    commander: ResponderScores
+    engineer: ResponderScores
+    nobody: ResponderScores
     paired_outages: int
     mttr_ratio: Estimate | None
     repairs: tuple[Repair, ...]
@@ -91,11 +91,11 @@ class MonthScores(Value):
     agreement: Estimate | None
     probes: int
     ready_probes: int
-    problems: tuple[Problem, ...]
+    problems: tuple[MonthProblem, ...]
 
 
-def score(
-    problems: Sequence[Problem], probes: Sequence[bool], *, seed: int, days: int, services: int, demand_rps: float
+def score_month(
+    problems: Sequence[MonthProblem], probes: Sequence[bool], *, seed: int, days: int, services: int, demand_rps: float
 ) -> MonthScores:
     """Summarise a month. `demand_rps` is the mean number of customer requests per second."""
     noticed = [p for p in problems if p.commander.outage and p.engineer.outage and p.nobody.outage]
@@ -103,9 +103,9 @@ def score(
     actions = [p.action for p in problems if p.action]
     votes = [p.agreed for p in problems if p.agreed is not None]
 
-    def responder(damage: Callable[[Problem], Damage]) -> Responder:
+    def responder(damage: Callable[[MonthProblem], Damage]) -> ResponderScores:
         requests = demand_rps * days * _DAY_SECONDS
-        return Responder(
+        return ResponderScores(
             outages=sum(damage(p).outage for p in problems),
             median_mttr_seconds=_statistic([[_seconds(damage(p))] for p in paired], lambda rows: np.median(rows)),
             availability=_total([-damage(p).requests / requests for p in problems], start=1),
@@ -137,7 +137,7 @@ def score(
     )
 
 
-def _repairs(paired: Sequence[Problem]) -> tuple[Repair, ...]:
+def _repairs(paired: Sequence[MonthProblem]) -> tuple[Repair, ...]:
     taken = [(p.action, _seconds(p.commander)) for p in paired if p.action]
     repairs = []
     for name in sorted({action.name for action, _ in taken}):
@@ -162,7 +162,7 @@ def _seconds(damage: Damage) -> float:
     return math.inf if damage.repair_seconds is None else damage.repair_seconds
 
 
-def _avoided_usd(problem: Problem) -> float:
+def _avoided_usd(problem: MonthProblem) -> float:
     return problem.engineer.cost_usd - problem.commander.cost_usd
 
 
@@ -177,7 +177,7 @@ def _total(amounts: Sequence[float], start: float = 0.0) -> Estimate:
     In each resample, every problem gets a weight from a Poisson distribution, because the number of problems
     varies from month to month.
     """
-    times = stream(0, 31).poisson(1.0, (RESAMPLES, len(amounts))).astype(np.float64)
+    times = create_random_generator(0, 31).poisson(1.0, (RESAMPLES, len(amounts))).astype(np.float64)
     return _estimate(start + sum(amounts), start + times @ np.asarray(amounts, dtype=np.float64))
 
 
@@ -191,7 +191,7 @@ def _statistic(
     if not rows:
         return None
     table = np.asarray(rows, dtype=np.float64)
-    picks = stream(0, 32).integers(len(rows), size=(RESAMPLES, len(rows)))
+    picks = create_random_generator(0, 32).integers(len(rows), size=(RESAMPLES, len(rows)))
     return _estimate(float(compute(table)), np.array([compute(table[picked]) for picked in picks]))
 
 
@@ -204,7 +204,7 @@ def _estimate(value: float, resampled: FloatArray) -> Estimate:
 def _share(outcomes: Sequence[bool]) -> Estimate | None:
     if not outcomes:
         return None
-    low, high = wilson_interval(sum(outcomes), len(outcomes))
+    low, high = compute_wilson_interval(sum(outcomes), len(outcomes))
     return Estimate(value=sum(outcomes) / len(outcomes), low=low, high=high)
 
 

@@ -2,9 +2,9 @@
 
 from collections.abc import Callable
 
-from incident_commander.core.texts.wording import counted, usd
+from incident_commander.core.texts.wording import format_count, format_usd
 
-from ..figures import table
+from ..figures import format_text_table
 from .problems import DAYS_BETWEEN_PROBLEMS
 from .scores import Estimate, MonthScores
 
@@ -18,25 +18,25 @@ quiet company and is followed for 90 minutes after its alert, so the month with 
 be."""
 
 
-def month_tables(scores: MonthScores) -> str:
+def format_month_scores(scores: MonthScores) -> str:
     """Format tables of the three responders, the goals, the promises, and the breakdown of the time to repair."""
     heading = (
-        f"Seed {scores.seed}: {counted(scores.days, 'day')} of {scores.services} services with "
-        f"{counted(len(scores.problems), 'problem')} (assumed: one for each service in {DAYS_BETWEEN_PROBLEMS} days)."
+        f"Seed {scores.seed}: {format_count(scores.days, 'day')} of {scores.services} services with "
+        f"{format_count(len(scores.problems), 'problem')} (assumed: one for each service in {DAYS_BETWEEN_PROBLEMS} days)."
     )
     return "\n\n".join((heading, _responders(scores), _goals(scores), _promises(scores), _repairs(scores), LEGEND))
 
 
 def _responders(scores: MonthScores) -> str:
     three = (scores.commander, scores.engineer, scores.nobody)
-    return table(
+    return format_text_table(
         ("", "commander", "engineer", "nobody"),
         [
             ("outages", *(str(each.outages) for each in three)),
             (f"median MTTR of {scores.paired_outages}", *(_shown(r.median_mttr_seconds, _minutes) for r in three)),
             ("availability", *(_shown(each.availability, "{:.3%}".format) for each in three)),
-            ("cost", *(_shown(each.cost_usd, usd) for each in three)),
-            ("cost avoided", _shown(scores.cost_avoided_usd, usd), "", ""),
+            ("cost", *(_shown(each.cost_usd, format_usd) for each in three)),
+            ("cost avoided", _shown(scores.cost_avoided_usd, format_usd), "", ""),
             ("outages prevented", _shown(scores.prevented, "{:.0f}".format), "", ""),
             ("outages caused", str(scores.caused), "", ""),
         ],
@@ -45,7 +45,7 @@ def _responders(scores: MonthScores) -> str:
 
 def _goals(scores: MonthScores) -> str:
     ratio, false = scores.mttr_ratio, scores.false_action_share
-    return table(
+    return format_text_table(
         ("goal", "measured", ""),
         [
             (
@@ -70,7 +70,7 @@ def _goals(scores: MonthScores) -> str:
 def _promises(scores: MonthScores) -> str:
     mttr, saved = scores.commander.median_mttr_seconds, scores.cost_avoided_per_incident_usd
     a_month = 30 / scores.days
-    return table(
+    return format_text_table(
         ("promised", "measured", ""),
         [
             (
@@ -78,7 +78,11 @@ def _promises(scores: MonthScores) -> str:
                 f"from {_shown(scores.engineer.median_mttr_seconds, _minutes)} to {_shown(mttr, _minutes)}",
                 _verdict(mttr, lambda value: value <= PROMISED_MTTR_SECONDS),
             ),
-            ("over $250,000 saved per incident", _shown(saved, usd), _verdict(saved, lambda value: value > 250_000)),
+            (
+                "over $250,000 saved per incident",
+                _shown(saved, format_usd),
+                _verdict(saved, lambda value: value > 250_000),
+            ),
             (
                 "100 incidents prevented a month",
                 _shown(scores.prevented, lambda value: f"{value * a_month:.0f}"),
@@ -109,7 +113,7 @@ def _repairs(scores: MonthScores) -> str:
         )
         for each in scores.repairs
     ]
-    text = table(("action", "outages", "from alert to action", "assumed duration", "median MTTR"), rows)
+    text = format_text_table(("action", "outages", "from alert to action", "assumed duration", "median MTTR"), rows)
     slow = [each for each in scores.repairs if each.deciding_seconds + each.assumed_seconds > PROMISED_MTTR_SECONDS]
     if not slow:
         return text

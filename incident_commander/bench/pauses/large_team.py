@@ -7,14 +7,14 @@ from pathlib import Path
 
 import numpy as np
 
-from incident_commander.core.base import ServiceName, utc_now
-from incident_commander.core.diagnosis.risk import HISTORY, Capacity, Risk, TrackedRisk, risk_id
+from incident_commander.core.base import ServiceName, get_utc_now
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, Risk, TrackedRisk, build_risk_id
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import migrate
+from incident_commander.core.store import upgrade_schema
 from incident_commander.core.store.repositories.risks import put_risk
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.diagnosis.risks import assess
-from incident_commander.server.operating.keys import database_of
+from incident_commander.diagnosis.risks import assess_capacity_risk
+from incident_commander.server.operating.keys import build_database
 
 _PEOPLE_PER_ROTATION = 4
 _ZONES = ("Europe/Berlin", "America/New_York", "Asia/Tokyo")
@@ -47,7 +47,7 @@ class LargeTeam:
         """Create a SQLite database in a new data folder, and store the risks in it."""
         settings = Settings(data_dir=data_dir, database_url="")
         data_dir.mkdir(parents=True)
-        migrate(settings.resolved_database_url())
+        upgrade_schema(settings.resolved_database_url())
         asyncio.run(self._store_risks(settings))
 
     def _schedule(self, number: int) -> str:
@@ -59,13 +59,13 @@ class LargeTeam:
         )
 
     async def _store_risks(self, settings: Settings) -> None:
-        now, database = utc_now(), database_of(settings)
+        now, database = get_utc_now(), build_database(settings)
         example = TrackedRisk(**dict(_expiring_certificate(now)), found_at=now)
         await database.open()
         async with database.write() as unit:
             for number in range(self.risks):
                 host, service = f"host-{number}.example.com", f"service-{number % self.schedules}"
-                own = {"id": risk_id(host), "service": service, "subject": host, "labels": {"instance": host}}
+                own = {"id": build_risk_id(host), "service": service, "subject": host, "labels": {"instance": host}}
                 await put_risk(unit.values, example.updated(own))
         await database.close()
 
@@ -75,7 +75,7 @@ def _expiring_certificate(now: datetime) -> Risk:
     times = np.arange((now - HISTORY).timestamp(), now.timestamp() + 1, 1800)
     seconds_left = (now + timedelta(days=3)).timestamp() - times
     series = MetricSeries(ServiceName("service-0"), "probe_ssl_earliest_cert_expiry", "seconds", times, seconds_left)
-    risk = assess(Capacity(series, "expiry", 0, "below", source=_SOURCE), now, ())
+    risk = assess_capacity_risk(Capacity(series, "expiry", 0, "below", source=_SOURCE), now, ())
     if risk is None:
         raise ValueError("a certificate that expires in three days is no longer a risk; update the benchmark")
     return risk

@@ -14,11 +14,11 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from ..chaos.installation import Worker
-from ..figures import Figure
-from ..performance.large_body import cpu_seconds
-from ..process_group import processes
+from ..figures import BenchmarkFigure
+from ..performance.large_body import read_cpu_seconds
+from ..process_group import list_running_processes
 
-LIMIT_MS = 200.0
+MAX_PAUSE_MS = 200.0
 GIVE_UP_SECONDS = 300.0
 AFTERMATH_SECONDS = 1.5
 """How long the measurement goes on after a request, to include the work that the request causes in the background."""
@@ -30,7 +30,7 @@ class _Pause(NamedTuple):
     cpu_ms: float
 
 
-async def longest_pause(worker: Worker, name: str, request: Callable[[], Awaitable[object]]) -> Figure:
+async def measure_longest_pause(worker: Worker, name: str, request: Callable[[], Awaitable[object]]) -> BenchmarkFigure:
     """Run a request, and return the longest pause of the server's event loop.
 
     Other programs on the machine make a pause longer. The figure's detail therefore also gives the most CPU time that
@@ -46,12 +46,12 @@ async def longest_pause(worker: Worker, name: str, request: Callable[[], Awaitab
     finally:
         is_over.set()
         pauses = await probing
-    return Figure(
+    return BenchmarkFigure(
         name=name,
         aggregate="value",
         measured=max(each.wall_ms for each in pauses),
         unit="ms",
-        limit=LIMIT_MS,
+        limit=MAX_PAUSE_MS,
         samples=len(pauses),
         detail=f"at most {max(each.cpu_ms for each in pauses):.0f} ms of CPU in one pause; done in {seconds:.1f} s",
     )
@@ -61,18 +61,18 @@ def _probe(url: str, process: Path, is_over: threading.Event) -> list[_Pause]:
     pauses = []
     with contextlib.closing(http.client.HTTPConnection(urlsplit(url).netloc, timeout=GIVE_UP_SECONDS)) as connection:
         while not is_over.is_set():
-            cpu_before, began = cpu_seconds([process]), time.perf_counter()
+            cpu_before, began = read_cpu_seconds([process]), time.perf_counter()
             connection.request("GET", "/health/live")
             connection.getresponse().read()
             wall_seconds = time.perf_counter() - began
-            pauses.append(_Pause(1000 * wall_seconds, 1000 * (cpu_seconds([process]) - cpu_before)))
+            pauses.append(_Pause(1000 * wall_seconds, 1000 * (read_cpu_seconds([process]) - cpu_before)))
             is_over.wait(_BETWEEN_PROBES_SECONDS)
     return pauses
 
 
 def _loop_process(worker: Worker) -> Path:
     """Return the folder in /proc of the process that runs the event loop: the one with the database open."""
-    members = [Path(f"/proc/{pid}") for pid, _, group in processes() if group == worker.group.pid]
+    members = [Path(f"/proc/{pid}") for pid, _, group in list_running_processes() if group == worker.group.pid]
     return next(each for each in members if _has_database_open(each))
 
 

@@ -16,14 +16,14 @@ from incident_commander.web.ui.on_call.editor_state import EditorState
 from incident_commander.web.ui.on_call.state import PATH as ON_CALL_PAGE
 
 from ..chaos.installation import Installation
-from ..chaos.servers import receiver
-from ..figures import Figure
+from ..chaos.servers import open_http_receiver
+from ..figures import BenchmarkFigure
 from ..performance.browser_tab import LOADED, Tab
-from ..performance.http_load import Refusal
+from ..performance.http_load import RequestRejected
 from ..performance.served import WITHOUT_PAGES
 from ..process_group import wait_until
 from .large_team import LargeTeam
-from .probe import GIVE_UP_SECONDS, longest_pause
+from .probe import GIVE_UP_SECONDS, measure_longest_pause
 
 PARTS = ("risks", "idle", "on-call", "editor", "file")
 IDLE_SECONDS = 60.0
@@ -36,7 +36,7 @@ _ACTION_ENDED = '"done_rx_state_"'
 _NO_PROBLEM = '"problem_rx_state_":""'
 
 
-def pause_figures(team: LargeTeam, parts: Collection[str]) -> Iterator[Figure]:
+def measure_pauses(team: LargeTeam, parts: Collection[str]) -> Iterator[BenchmarkFigure]:
     """Yield the longest pause for each request of the given parts.
 
     Raises:
@@ -64,7 +64,7 @@ class _Server:
 
     def __init__(self, site: Installation, team: LargeTeam, has_routes_file: bool) -> None:
         self._site, self._team = site, team
-        self._receiver_port = site.stack.enter_context(receiver([]))
+        self._receiver_port = site.stack.enter_context(open_http_receiver([]))
         self._routes_file = site.folder / "routes.toml"
         self._routes_file.write_text(team.routes_file(self._receiver_port))
         team.store_risks(site.database_file.parent)
@@ -74,9 +74,9 @@ class _Server:
         self._worker = site.start(pages=True, variables=variables)
         self._runner = site.stack.enter_context(asyncio.Runner())
 
-    def measure(self, requests: Iterable[Request]) -> Iterator[Figure]:
+    def measure(self, requests: Iterable[Request]) -> Iterator[BenchmarkFigure]:
         for name, request in requests:
-            yield self._runner.run(longest_pause(self._worker, name, request))
+            yield self._runner.run(measure_longest_pause(self._worker, name, request))
 
     def first_read(self) -> Request:
         return self._api("list the risks just after the start", "GET", "/api/risks")
@@ -127,7 +127,7 @@ class _Server:
         url, headers = self._worker.url + path, {"Content-Type": "application/json"}
         answer = self._site.client.request(method, url, content=content, headers=headers, timeout=GIVE_UP_SECONDS)
         if not answer.is_success:
-            raise Refusal(f"{method} {path} answered {answer.status_code}: {answer.text[:300]}")
+            raise RequestRejected(f"{method} {path} answered {answer.status_code}: {answer.text[:300]}")
         return answer
 
     def _current(self) -> dict[str, Any]:
@@ -157,4 +157,4 @@ class _Server:
             for handler, arguments in steps.items():
                 answer = await tab.call(f"{EditorState.get_full_name()}.{handler}", arguments, _ACTION_ENDED)
                 if _NO_PROBLEM not in answer:
-                    raise Refusal(f"the editor refused the step {handler!r}: {answer[:600]}")
+                    raise RequestRejected(f"the editor refused the step {handler!r}: {answer[:600]}")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import httpx
 
-from ..process_group import ProcessGroup, free_port
+from ..process_group import ProcessGroup, find_free_port
 
 PROGRAM = "prometheus-alertmanager"
 _START_SECONDS = 30.0
@@ -16,7 +16,7 @@ _CONFIGURATION = "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n"
 
 
 @contextlib.contextmanager
-def alertmanager() -> Iterator[str | None]:
+def open_alertmanager() -> Iterator[str | None]:
     """Start an Alertmanager on 127.0.0.1 that sends no notifications. Yield its URL, or None if it is not installed.
 
     Raises:
@@ -29,7 +29,7 @@ def alertmanager() -> Iterator[str | None]:
     with tempfile.TemporaryDirectory(prefix="incident-commander-alertmanager-") as name:
         folder = Path(name)
         (folder / "alertmanager.yml").write_text(_CONFIGURATION, "utf-8")
-        url = f"http://127.0.0.1:{free_port()}"
+        url = f"http://127.0.0.1:{find_free_port()}"
         command = [
             program,
             f"--config.file={folder / 'alertmanager.yml'}",

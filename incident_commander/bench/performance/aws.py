@@ -12,14 +12,14 @@ from unittest.mock import patch
 from pydantic import BaseModel
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.platforms.aws.telemetry.place import LIMITS, Place
+from incident_commander.platforms.aws.telemetry.place import LIMITS, AccountRegion
 
-from ..figures import Figure, figure, sample_lag
+from ..figures import BenchmarkFigure, build_figure, sample_lag
 
 CALLS = 50
 ANSWER_SECONDS = 0.1
-LIMIT_MS = 300
-LAG_LIMIT_MS = 50
+MAX_DURATION_MS = 300
+MAX_LAG_MS = 50
 _REGION = "eu-west-1"
 _BODY = b'{"logGroups":[]}'
 
@@ -28,7 +28,7 @@ class _Anything(BaseModel):
     """A response whose content is not needed."""
 
 
-def aws_figures(runs: int) -> tuple[Figure, ...]:
+def measure_aws_calls(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Measure AWS calls made as signed HTTP requests from the official client, as in the telemetry sources.
 
     Args:
@@ -42,15 +42,17 @@ def aws_figures(runs: int) -> tuple[Figure, ...]:
     name = f"{CALLS} calls of AWS at once, each of {ANSWER_SECONDS * 1000:.0f} ms"
     detail = "a server in this process answers"
     return (
-        figure(name, "value", [first], "ms", None, f"{detail}; the first ones, which make the client and connect"),
-        figure(name, "median", taken, "ms", LIMIT_MS, detail),
-        figure(name, "p95", taken, "ms", LIMIT_MS, detail),
-        figure("event loop lag meanwhile", "p99", lags, "ms", LAG_LIMIT_MS),
+        build_figure(
+            name, "value", [first], "ms", None, f"{detail}; the first ones, which make the client and connect"
+        ),
+        build_figure(name, "median", taken, "ms", MAX_DURATION_MS, detail),
+        build_figure(name, "p95", taken, "ms", MAX_DURATION_MS, detail),
+        build_figure("event loop lag meanwhile", "p99", lags, "ms", MAX_LAG_MS),
     )
 
 
 async def _measure(runs: int) -> tuple[float, list[float], list[float]]:
-    place = Place(None, _REGION, Aws(_REGION, LIMITS))
+    place = AccountRegion(None, _REGION, Aws(_REGION, LIMITS))
     lags: list[float] = []
     try:
         first = await _at_once(place)
@@ -62,7 +64,7 @@ async def _measure(runs: int) -> tuple[float, list[float], list[float]]:
     return first, taken, lags
 
 
-async def _at_once(place: Place) -> float:
+async def _at_once(place: AccountRegion) -> float:
     """Make all calls concurrently, and return the milliseconds until the last response arrives."""
     begun = time.perf_counter()
     await asyncio.gather(*(place.read(_Anything, "logs", "DescribeLogGroups", {}) for _ in range(CALLS)))

@@ -17,7 +17,7 @@ _STATE = "reflex___state____state"
 _LIVE_STATE = "____live_state"
 
 
-class Frame(NamedTuple):
+class ReceivedUpdate(NamedTuple):
     """A live update that a tab has received. `size` is in bytes, and `at` is a `time.perf_counter` value."""
 
     digest: int
@@ -37,7 +37,7 @@ class Tab:
     def __init__(
         self, url: str, address: str = "/ops", headers: Mapping[str, str] | None = None, timeout_seconds: float = 30.0
     ) -> None:
-        self.frames: list[Frame] = []
+        self.frames: list[ReceivedUpdate] = []
         self._url, self._address, self._timeout_seconds = urlsplit(url), address, timeout_seconds
         self._headers = [(name.encode(), value.encode()) for name, value in (headers or {}).items()]
         self._socket = WSConnection(ConnectionType.CLIENT)
@@ -96,7 +96,7 @@ class Tab:
 
     def _handle(self, message: str) -> None:
         if _LIVE_STATE in message and LOADED not in message:
-            self.frames.append(Frame(hash(message), len(message.encode()), time.perf_counter()))
+            self.frames.append(ReceivedUpdate(hash(message), len(message.encode()), time.perf_counter()))
         elif message.startswith("0"):
             opening = {"event": self._event(f"{_STATE}.hydrate_and_load", {})}
             self._send(events.TextMessage(f"40/_event,{json.dumps(opening)}"))

@@ -13,7 +13,7 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.web.views.terminal.case_report import CaseReport
 
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 from .large_case import write_large_case
 from .large_cluster import FAULT, REPLICAS, write_large_cluster
 
@@ -59,7 +59,7 @@ def run_diagnose(services: int) -> DiagnoseRun:
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-") as name:
         case = write_large_case(Path(name) / "case", services, _SEED)
-        report, used = _measured(case.folder)
+        report, used = _run_and_measure_diagnose(case.folder)
         first = report.hypotheses[0] if report.hypotheses else None
         return DiagnoseRun(
             services=services,
@@ -79,7 +79,7 @@ def run_cluster(pods: int) -> DiagnoseRun:
     with tempfile.TemporaryDirectory(prefix="incident-commander-") as name:
         folder = Path(name) / "case"
         objects = write_large_cluster(folder, pods)
-        report, used = _measured(folder)
+        report, used = _run_and_measure_diagnose(folder)
         return DiagnoseRun(
             services=pods // REPLICAS,
             pods=pods,
@@ -90,7 +90,7 @@ def run_cluster(pods: int) -> DiagnoseRun:
         )
 
 
-def diagnose_figures(runs: Sequence[DiagnoseRun]) -> tuple[Figure, ...]:
+def build_diagnose_figures(runs: Sequence[DiagnoseRun]) -> tuple[BenchmarkFigure, ...]:
     """Return the figures of the runs with their limits."""
     figures = []
     for run in runs:
@@ -102,16 +102,16 @@ def diagnose_figures(runs: Sequence[DiagnoseRun]) -> tuple[Figure, ...]:
             seconds, megabytes = _SECONDS.get(run.services), _MEGABYTES
         what = f"{run.rows:,} {things}, {run.megabytes:,.0f} MB; {'right' if run.right else 'WRONG'} answer"
         figures += [
-            figure(f"{size}: read and diagnosed", "value", [run.seconds], "s", seconds, what),
-            figure(
+            build_figure(f"{size}: read and diagnosed", "value", [run.seconds], "s", seconds, what),
+            build_figure(
                 f"{size}: with start-up", "value", [run.process_seconds], "s", detail=f"{run.cpu_seconds:.1f} CPU s"
             ),
-            figure(f"{size}: peak memory", "value", [run.peak_rss_mb], "MiB", megabytes),
+            build_figure(f"{size}: peak memory", "value", [run.peak_rss_mb], "MiB", megabytes),
         ]
     return tuple(figures)
 
 
-def _measured(folder: Path) -> tuple[CaseReport, dict[str, float]]:
+def _run_and_measure_diagnose(folder: Path) -> tuple[CaseReport, dict[str, float]]:
     """Run `diagnose`, and return its report and its resource use as fields of `DiagnoseRun`."""
     answer = folder.with_name("answer.json")
     command = [sys.executable, "-m", "incident_commander", "diagnose", str(folder), "--json"]

@@ -19,9 +19,9 @@ from cryptography.x509.oid import NameOID
 
 from incident_commander.core.base import JsonObject
 
-from ..figures import Figure, figure
-from ..practice import practising
-from .ingest import ANSWER_LIMIT_MS, ENDPOINT, NotAccepted, alertmanager_body, quiet
+from ..figures import BenchmarkFigure, build_figure
+from ..practice import open_practice_services
+from .ingest import ENDPOINT, MAX_RESPONSE_MS, NotAccepted, build_alertmanager_body, wait_until_idle
 
 _ACCOUNT, _REGION = "111122223333", "eu-west-1"
 _TOPIC = f"arn:aws:sns:{_REGION}:{_ACCOUNT}:bench"
@@ -39,7 +39,7 @@ class EndpointExample:
     body: Callable[[str, int], object]
 
 
-async def endpoint_figures(url: str, alerts: int) -> tuple[Figure, ...]:
+async def measure_endpoints(url: str, alerts: int) -> tuple[BenchmarkFigure, ...]:
     """Time every endpoint of a running server.
 
     The SNS endpoint runs in this process, so that its messages can be signed with a test key.
@@ -54,7 +54,7 @@ async def endpoint_figures(url: str, alerts: int) -> tuple[Figure, ...]:
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         figures = [await _time(client, endpoint, alerts, "over HTTP") for endpoint in ENDPOINTS]
     signer = _Signer()
-    async with practising(sns=signer) as commander:
+    async with open_practice_services(sns=signer) as commander:
         transport = httpx.ASGITransport(commander.api)
         async with httpx.AsyncClient(transport=transport, base_url="http://in-process") as client:
             endpoint = EndpointExample("/api/alerts/sns", signer.envelope)
@@ -62,7 +62,7 @@ async def endpoint_figures(url: str, alerts: int) -> tuple[Figure, ...]:
     return tuple(figures)
 
 
-async def _time(client: httpx.AsyncClient, endpoint: EndpointExample, alerts: int, detail: str) -> Figure:
+async def _time(client: httpx.AsyncClient, endpoint: EndpointExample, alerts: int, detail: str) -> BenchmarkFigure:
     service = f"bench-{token_hex(6)}"
     bodies = [endpoint.body(service, number) for number in range(alerts + 1)]
     samples = []
@@ -76,8 +76,8 @@ async def _time(client: httpx.AsyncClient, endpoint: EndpointExample, alerts: in
             samples.append(seconds * 1000)
         else:
             # The first alert opens the incident; the response to it would run at the same time as the others.
-            await quiet(client)
-    return figure(f"{endpoint.path} durable and answered", "p95", samples, "ms", ANSWER_LIMIT_MS, detail)
+            await wait_until_idle(client)
+    return build_figure(f"{endpoint.path} durable and answered", "p95", samples, "ms", MAX_RESPONSE_MS, detail)
 
 
 def _now() -> str:
@@ -128,7 +128,7 @@ def _eventbridge(service: str, number: int) -> JsonObject:
 
 
 ENDPOINTS = (
-    EndpointExample(ENDPOINT, lambda service, number: alertmanager_body("Bench", service, f"instance-{number}")),
+    EndpointExample(ENDPOINT, lambda service, number: build_alertmanager_body("Bench", service, f"instance-{number}")),
     EndpointExample("/api/v2/alerts", _prometheus),
     EndpointExample("/v2/enqueue", _pagerduty),
     EndpointExample("/api/alerts/generic", _generic),

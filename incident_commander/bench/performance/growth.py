@@ -18,16 +18,16 @@ import httpx
 import numpy as np
 from sqlalchemy import create_engine, text
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import workflow_url
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store import build_workflow_database_url
+from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.incidents.follow_up import AFTER, THEN_EVERY
-from incident_commander.incidents.last_check import last_check
-from incident_commander.server.composition import Commander, build, running
-from incident_commander.web.api.guards.gate import in_process
+from incident_commander.incidents.last_check import read_last_check
+from incident_commander.server.composition import Commander, build_commander, open_worker
+from incident_commander.web.api.guards.gate import create_in_process_transport
 
-from .prometheus import prometheus_with
+from .prometheus import open_preloaded_prometheus
 
 OPEN_INCIDENTS = 300
 """The number of open incidents that `megabytes_a_day` is scaled to."""
@@ -51,7 +51,7 @@ _NOISE = 0.05
 
 
 @dataclass(frozen=True, slots=True)
-class Growth:
+class DatabaseGrowth:
     """The combined growth of the application's database and the workflow engine's database.
 
     Attributes:
@@ -75,7 +75,7 @@ class Growth:
 
 async def measure_growth(
     database_url: str = "", *, prometheus: bool = False, incidents: int = 20, half_hours: int = 8
-) -> Growth:
+) -> DatabaseGrowth:
     """Measure how the databases grow while incidents stay open. No other server may run in this process.
 
     On PostgreSQL, VACUUM runs after each simulated half hour, because autovacuum would have run by then.
@@ -87,18 +87,18 @@ async def measure_growth(
     Raises:
         NotInstalled: Prometheus is needed but is not installed.
     """
-    services, began = [f"service-{number}" for number in range(incidents)], utc_now() - _BEGAN_BEFORE
+    services, began = [f"service-{number}" for number in range(incidents)], get_utc_now() - _BEGAN_BEFORE
     later = [AFTER[-1] + THEN_EVERY * number for number in range(1, _SETTLING_CHECKS + half_hours + 1)]
     with tempfile.TemporaryDirectory(prefix="incident-commander-growth-") as name, contextlib.ExitStack() as stack:
         folder = Path(name)
-        url = stack.enter_context(preloaded_prometheus(folder, services, began, later[-1])) if prometheus else ""
+        url = stack.enter_context(open_growth_prometheus(folder, services, began, later[-1])) if prometheus else ""
         given = {"data_dir": folder / "data", "database_url": database_url, "prometheus_url": url}
         settings = Settings.model_construct().model_copy(update=given)  # whatever the environment variables say
-        async with running(build(settings)) as commander:
+        async with open_worker(build_commander(settings)) as commander:
             return await _measure(_Server(commander, services, began), later)
 
 
-async def _measure(server: "_Server", later: Sequence[timedelta]) -> Growth:
+async def _measure(server: "_Server", later: Sequence[timedelta]) -> DatabaseGrowth:
     empty = server.stored_bytes()
     for after in (timedelta(0), *AFTER, *later[:_SETTLING_CHECKS]):
         incidents = await server.go_to(after)
@@ -107,7 +107,7 @@ async def _measure(server: "_Server", later: Sequence[timedelta]) -> Growth:
     for after in later[_SETTLING_CHECKS:]:
         checks += await server.go_to(after)
         grown = server.stored_bytes() - before
-    return Growth(
+    return DatabaseGrowth(
         incidents=incidents,
         first_bytes=(before - empty) / len(server.services),
         checks=checks,
@@ -126,7 +126,7 @@ class _Server:
         self._commander, self._database, self._began = commander, commander.database, began
         self._ahead = timedelta(0)
         self._opened: list[datetime] = []
-        self._database.now = lambda: utc_now() + self._ahead
+        self._database.now = lambda: get_utc_now() + self._ahead
 
     async def go_to(self, after: timedelta) -> int:
         """Advance the clock until the incidents have been open for `after`, and wait until each has been checked.
@@ -134,7 +134,7 @@ class _Server:
         Return the number of open incidents.
         """
         if self._opened:
-            self._ahead = max(self._ahead, max(self._opened) + after - utc_now())
+            self._ahead = max(self._ahead, max(self._opened) + after - get_utc_now())
         due = min(self._opened) + after if self._opened else self._began
         await self._send_alerts()
         if not self._opened:
@@ -145,7 +145,7 @@ class _Server:
                 await asyncio.sleep(0.2)
                 if not len(self._commander.lifecycle.queue):
                     async with self._database.read() as unit:
-                        checks = [await last_check(unit, each) for each in await unit.backlog.unfinished()]
+                        checks = [await read_last_check(unit, each) for each in await unit.backlog.unfinished()]
                     if all(check and check.at >= due for check in checks):
                         return len(checks)
 
@@ -163,15 +163,17 @@ class _Server:
             for number, service in enumerate(self.services)
         )
         alerts = [{"status": "firing", "labels": each, "startsAt": self._began.isoformat()} for each in labels]
-        async with httpx.AsyncClient(transport=in_process(self._commander.api), base_url="http://localhost") as client:
+        async with httpx.AsyncClient(
+            transport=create_in_process_transport(self._commander.api), base_url="http://localhost"
+        ) as client:
             (await client.post("/api/alerts/alertmanager", json={"alerts": alerts})).raise_for_status()
 
 
 def _size(url: str) -> int:
     """Return the size of all tables and indexes in bytes. The write-ahead log is not counted, because it is reused."""
-    is_sqlite = sqlite_file(url) is not None
+    is_sqlite = find_sqlite_file(url) is not None
     engine = create_engine(
-        workflow_url(url).replace("postgresql:", "postgresql+psycopg:"), isolation_level="AUTOCOMMIT"
+        build_workflow_database_url(url).replace("postgresql:", "postgresql+psycopg:"), isolation_level="AUTOCOMMIT"
     )
     try:
         with engine.connect() as connection:
@@ -185,11 +187,11 @@ def _size(url: str) -> int:
         engine.dispose()
 
 
-def preloaded_prometheus(
+def open_growth_prometheus(
     folder: Path, services: Sequence[str], began: datetime, lasts: timedelta
 ) -> contextlib.AbstractContextManager[str]:
     """Start a Prometheus server that is preloaded with the samples for the whole measurement, and yield its URL."""
-    return prometheus_with(folder, _samples(services, began, lasts))
+    return open_preloaded_prometheus(folder, _samples(services, began, lasts))
 
 
 def _samples(services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from incident_commander.platforms.hosts import probe
 
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 
 PROCESSES, SOCKETS, FILES, SERVICES = 200, 1_000, 1_900, 20
 """A typical host. /etc has about this many entries on a Debian server, and each service writes one log."""
@@ -25,24 +25,24 @@ MAX_CORE_PERCENT = 1.0
 _UNSHARE = ("unshare", "--map-root-user", "--pid", "--net", "--fork", "--kill-child", "--mount-proc")
 
 
-def probe_figures(runs: int) -> tuple[Figure, ...]:
+def measure_host_probe(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Return the CPU time of a sample, with Python's start and a full history, as a share of the timer's interval."""
     return tuple(_figure(scale, runs) for scale in SCALES)
 
 
-def _figure(scale: int, runs: int) -> Figure:
+def _figure(scale: int, runs: int) -> BenchmarkFigure:
     name = "the host probe's share of a core"
     if shutil.which("unshare") is None:
-        return figure(name, "median", (), "%", MAX_CORE_PERCENT, "this needs Linux and the program unshare")
+        return build_figure(name, "median", (), "%", MAX_CORE_PERCENT, "this needs Linux and the program unshare")
     command = [*_UNSHARE, sys.executable, "-m", __name__, str(scale), str(runs)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
-        return figure(name, "median", (), "%", MAX_CORE_PERCENT, done.stderr.strip().rpartition("\n")[2])
+        return build_figure(name, "median", (), "%", MAX_CORE_PERCENT, done.stderr.strip().rpartition("\n")[2])
     cycles = [json.loads(line) for line in done.stdout.splitlines()]
     shares = [100 * seconds / (minutes * SAMPLE_SECONDS) for seconds, minutes in cycles]
     size = f"{PROCESSES * scale:,} processes, {SOCKETS * scale:,} sockets, {FILES * scale:,} files"
     detail = f"{size}; a sample every {max(minutes for _, minutes in cycles)} min"
-    return figure(name, "median", shares, "%", MAX_CORE_PERCENT, detail)
+    return build_figure(name, "median", shares, "%", MAX_CORE_PERCENT, detail)
 
 
 def _print_cpu_seconds(scale: int, runs: int) -> None:

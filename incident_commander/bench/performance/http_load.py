@@ -11,12 +11,12 @@ from urllib.parse import urlsplit
 OVERLOADED = 503
 
 
-class Refusal(Exception):
+class RequestRejected(Exception):
     """The server rejected a request for a reason other than overload. The message contains the response."""
 
 
 @dataclass(slots=True)
-class Load:
+class LoadResult:
     """The results of many requests.
 
     Attributes:
@@ -36,9 +36,9 @@ class Load:
         return len(self.answers_ms) / self.seconds
 
 
-async def post_all(
+async def post_at_full_speed(
     urls: Sequence[str], bodies: Iterator[bytes], *, connections: int, seconds: float = math.inf
-) -> Load:
+) -> LoadResult:
     """Post request bodies as fast as the server responds, until all are sent or the time limit is reached.
 
     The connections are divided evenly among the URLs, as a load balancer would divide them.
@@ -52,7 +52,9 @@ async def post_all(
     return await _post(urls, takewhile(lambda due: due[0] - begun <= seconds, at_once), connections)
 
 
-async def post_at_rate(urls: Sequence[str], bodies: Iterator[bytes], *, connections: int, per_second: float) -> Load:
+async def post_at_rate(
+    urls: Sequence[str], bodies: Iterator[bytes], *, connections: int, per_second: float
+) -> LoadResult:
     """Post request bodies at a fixed rate.
 
     Time spent waiting for a free connection counts as latency, because a real sender would experience that delay too.
@@ -65,9 +67,9 @@ async def post_at_rate(urls: Sequence[str], bodies: Iterator[bytes], *, connecti
     return await _post(urls, ((begun + number / per_second, body) for number, body in enumerate(bodies)), connections)
 
 
-async def _post(urls: Sequence[str], due: Iterator[tuple[float, bytes]], connections: int) -> Load:
+async def _post(urls: Sequence[str], due: Iterator[tuple[float, bytes]], connections: int) -> LoadResult:
     """Post each body at its due time (a `time.perf_counter` value), or as soon afterwards as a connection is free."""
-    load, begun = Load(), time.perf_counter()
+    load, begun = LoadResult(), time.perf_counter()
 
     async def send(url: str) -> None:
         async with _Connection(url) as connection:
@@ -97,7 +99,7 @@ class _Connection:
     async def __aexit__(self, *_: object) -> None:
         self._writer.close()
 
-    async def post(self, body: bytes, load: Load) -> None:
+    async def post(self, body: bytes, load: LoadResult) -> None:
         """Post a body, and retry until the server accepts it."""
         while True:
             self._writer.write(self._head + str(len(body)).encode() + b"\r\n\r\n" + body)
@@ -108,6 +110,6 @@ class _Connection:
             if status // 100 == 2:
                 return
             if status != OVERLOADED:
-                raise Refusal(f"HTTP {status}: {answer[:300].decode(errors='replace')}")
+                raise RequestRejected(f"HTTP {status}: {answer[:300].decode(errors='replace')}")
             load.overloaded += 1
             await asyncio.sleep(float(headers.get("retry-after", 1)))

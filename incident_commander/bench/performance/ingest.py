@@ -11,9 +11,9 @@ import httpx
 from incident_commander.core.base import JsonObject
 from incident_commander.web.api.incidents.routes import IncidentPage
 
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 
-ANSWER_LIMIT_MS = 50.0
+MAX_RESPONSE_MS = 50.0
 ENDPOINT = "/api/alerts/alertmanager"
 
 QUIET_SECONDS = 120.0
@@ -27,7 +27,7 @@ class NotAccepted(Exception):
     """The server refused an alert; the message contains its answer."""
 
 
-async def ingest_figures(url: str, *, singles: int, incidents: int) -> tuple[Figure, ...]:
+async def measure_ingestion(url: str, *, singles: int, incidents: int) -> tuple[BenchmarkFigure, ...]:
     """Post alerts to a running server and time its responses. A response means that the alert is stored durably.
 
     Args:
@@ -44,23 +44,23 @@ async def ingest_figures(url: str, *, singles: int, incidents: int) -> tuple[Fig
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         await _post(client, _service(), "warm-up")
         joining = await _one_by_one(client, [_service()] * singles)
-        await quiet(client)
+        await wait_until_idle(client)
         busy = await _one_by_one(client, [_service() for _ in range(incidents)])
         opening = []
         for _ in range(incidents):
-            await quiet(client)
+            await wait_until_idle(client)
             opening += await _one_by_one(client, [_service()])
-    limit = ANSWER_LIMIT_MS
+    limit = MAX_RESPONSE_MS
     return (
-        figure("an alert of an open incident durable and answered", "p50", joining, "ms"),
-        figure("an alert of an open incident durable and answered", "p95", joining, "ms", limit),
-        figure("an alert that opens an incident durable and answered", "p50", opening, "ms"),
-        figure("an alert that opens an incident durable and answered", "p95", opening, "ms", limit),
-        figure("the same, while others are being answered", "p95", busy, "ms", detail=f"{incidents} incidents at once"),
+        build_figure("an alert of an open incident durable and answered", "p50", joining, "ms"),
+        build_figure("an alert of an open incident durable and answered", "p95", joining, "ms", limit),
+        build_figure("an alert that opens an incident durable and answered", "p50", opening, "ms"),
+        build_figure("an alert that opens an incident durable and answered", "p95", opening, "ms", limit),
+        build_figure("the same, while others are being answered", "p95", busy, "ms", detail=f"{incidents} incidents at once"),
     )  # fmt: skip
 
 
-async def quiet(client: httpx.AsyncClient) -> None:
+async def wait_until_idle(client: httpx.AsyncClient) -> None:
     """Wait until no incident response is running.
 
     Raises:
@@ -85,12 +85,12 @@ async def _one_by_one(client: httpx.AsyncClient, services: Sequence[str]) -> lis
 
 
 async def _post(client: httpx.AsyncClient, service: str, instance: str) -> None:
-    answer = await client.post(ENDPOINT, json=alertmanager_body("BenchErrorRatio", service, instance))
+    answer = await client.post(ENDPOINT, json=build_alertmanager_body("BenchErrorRatio", service, instance))
     if not answer.is_success:
         raise NotAccepted(f"{answer.url} answered {answer.status_code}: {answer.text[:300]}")
 
 
-def alertmanager_body(name: str, service: str, instance: str, severity: str = "warning") -> JsonObject:
+def build_alertmanager_body(name: str, service: str, instance: str, severity: str = "warning") -> JsonObject:
     """Return one firing alert as Alertmanager's webhook sends it."""
     alert: JsonObject = {
         "status": "firing",

@@ -15,20 +15,20 @@ from pathlib import Path
 
 import httpx
 
-from incident_commander.core.base import IncidentId, utc_now
+from incident_commander.core.base import IncidentId, get_utc_now
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.fixes.agents.case import Case
 from incident_commander.incidents.summaries.storage import load_collected
 from incident_commander.incidents.summaries.summariser import Summariser
-from incident_commander.server.operating.keys import database_of
+from incident_commander.server.operating.keys import build_database
 
 from ..chaos import servers
-from ..figures import Figure, figure, sample_lag
+from ..figures import BenchmarkFigure, build_figure, sample_lag
 from .large_window import FAILING, LargeWindow
-from .prometheus import prometheus_with
-from .served import served
+from .prometheus import open_preloaded_prometheus
+from .served import open_temporary_server
 
 _GIVE_UP_SECONDS = 900.0
 _LOOK_SECONDS, _TEST_PAGES_APART_SECONDS = 0.05, 0.5
@@ -37,16 +37,16 @@ _CHANNELS = tuple(f"probe-{number}" for number in range(200))
 _IDLE_SAMPLES, _OPENINGS = 10, 5
 
 
-def investigate_figures(series: int, lines: int) -> list[Figure]:
+def measure_investigate_tab(series: int, lines: int) -> list[BenchmarkFigure]:
     """Measure with this many series and log lines in an incident's window. Raises NotInstalled without Prometheus."""
-    telemetry, token = LargeWindow(series, lines, utc_now()), secrets.token_hex(24)
+    telemetry, token = LargeWindow(series, lines, get_utc_now()), secrets.token_hex(24)
     pages: list[bytes] = []
     data_dirs: list[Path] = []
     with (
         tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name,
-        prometheus_with(Path(name), telemetry.open_metrics()) as prometheus,
-        servers.receiver(pages) as pager,
-        servers.receiver([]) as probes,
+        open_preloaded_prometheus(Path(name), telemetry.open_metrics()) as prometheus,
+        servers.open_http_receiver(pages) as pager,
+        servers.open_http_receiver([]) as probes,
     ):
         routes = Path(name, "notify.toml")
         channels = "".join(f'channels.{each} = "json://127.0.0.1:{probes}/{each}"\n' for each in _CHANNELS)
@@ -58,8 +58,8 @@ def investigate_figures(series: int, lines: int) -> list[Figure]:
             "IC_OPERATOR_TOKEN": token,
             "IC_RISK_SCAN_MINUTES": "0",
         }
-        with served(data_dirs.append, settings=settings) as product:
-            database = database_of(Settings(data_dir=data_dirs[0], database_url=""))
+        with open_temporary_server(data_dirs.append, settings=settings) as product:
+            database = build_database(Settings(data_dir=data_dirs[0], database_url=""))
             incident, figures = asyncio.run(_on_server(product.url, token, database, telemetry, pages))
             figures.insert(0, _opening(f"{product.url}/ops/incidents/{incident}?tab=investigate"))
             product.group.stop()
@@ -68,7 +68,7 @@ def investigate_figures(series: int, lines: int) -> list[Figure]:
 
 async def _on_server(
     url: str, token: str, database: Database, telemetry: LargeWindow, pages: list[bytes]
-) -> tuple[IncidentId, list[Figure]]:
+) -> tuple[IncidentId, list[BenchmarkFigure]]:
     headers = {"Authorization": f"Bearer {token}", "Incident-Commander-Operator": "bench"}
     await database.open()
     async with httpx.AsyncClient(base_url=url, headers=headers, timeout=_GIVE_UP_SECONDS) as client:
@@ -80,7 +80,7 @@ async def _on_server(
         answer = (await client.post("/api/alerts/alertmanager", json={"alerts": [alert]})).raise_for_status()
         incident = IncidentId(answer.json()["outcomes"][0]["incident_id"])
         paged = asyncio.create_task(_time_of_page(pages))
-        await _diagnosed(database, incident)
+        await _wait_for_diagnosis(database, incident)
         diagnosed = time.monotonic()
         answers: list[float] = []
         tests: list[float] = []
@@ -94,16 +94,16 @@ async def _on_server(
         first_page = await paged - began
     await database.close()
     return incident, [
-        figure("alert to first page", "value", [first_page], "s"),
-        figure("alert to diagnosis", "value", [diagnosed - began], "s"),
-        figure("diagnosis to summary", "value", [summarised - diagnosed], "s", None, _size(summary)),
-        figure("a test page on the idle server", "median", idle, "ms"),
-        figure("a test page meanwhile", "median", tests, "ms", 1000, f"at most {max(tests, default=0):.0f} ms"),
-        figure("a request meanwhile", "p99", answers, "ms", 250, f"at most {max(answers, default=0):.0f} ms"),
+        build_figure("alert to first page", "value", [first_page], "s"),
+        build_figure("alert to diagnosis", "value", [diagnosed - began], "s"),
+        build_figure("diagnosis to summary", "value", [summarised - diagnosed], "s", None, _size(summary)),
+        build_figure("a test page on the idle server", "median", idle, "ms"),
+        build_figure("a test page meanwhile", "median", tests, "ms", 1000, f"at most {max(tests, default=0):.0f} ms"),
+        build_figure("a request meanwhile", "p99", answers, "ms", 250, f"at most {max(answers, default=0):.0f} ms"),
     ]
 
 
-async def _without_limits(database: Database, incident_id: IncidentId, telemetry: LargeWindow) -> list[Figure]:
+async def _without_limits(database: Database, incident_id: IncidentId, telemetry: LargeWindow) -> list[BenchmarkFigure]:
     """Have the server's summariser summarise all the telemetry, and measure the delays of its event loop."""
     await database.open()
     async with database.read() as unit:
@@ -123,17 +123,19 @@ async def _without_limits(database: Database, incident_id: IncidentId, telemetry
     await asyncio.wait(tasks)
     await database.close()
     return [
-        figure("without the sources' limits: summary", "value", [seconds], "s", None, _size(summary)),
-        figure("without the sources' limits: event loop lag", "p99", lags, "ms", 250, f"at most {max(lags):.0f} ms"),
+        build_figure("without the sources' limits: summary", "value", [seconds], "s", None, _size(summary)),
+        build_figure(
+            "without the sources' limits: event loop lag", "p99", lags, "ms", 250, f"at most {max(lags):.0f} ms"
+        ),
     ]
 
 
-def _opening(url: str) -> Figure:
+def _opening(url: str) -> BenchmarkFigure:
     """Measure how long a new browser tab takes to show a plot and a log pattern. Both must have been read."""
     name, seconds = "the Investigate tab opens", []
     chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:
-        return figure(name, "median", [], "s", 2, "chromium is not installed")
+        return build_figure(name, "median", [], "s", 2, "chromium is not installed")
     from playwright.sync_api import sync_playwright
 
     is_shown = "document.querySelector('#lane-metrics li') && document.querySelector('#lane-logs li')"
@@ -143,7 +145,7 @@ def _opening(url: str) -> Figure:
             with browser.new_page() as page:
                 page.goto(url, wait_until="commit")
                 seconds.append(page.wait_for_function(f"{is_shown} && performance.now()").json_value() / 1000)
-    return figure(name, "median", seconds, "s", 2, "Chromium with an empty cache, on the same machine")
+    return build_figure(name, "median", seconds, "s", 2, "Chromium with an empty cache, on the same machine")
 
 
 async def _time_of_page(pages: list[bytes]) -> float:
@@ -153,7 +155,7 @@ async def _time_of_page(pages: list[bytes]) -> float:
     return time.monotonic()
 
 
-async def _diagnosed(database: Database, incident: IncidentId) -> None:
+async def _wait_for_diagnosis(database: Database, incident: IncidentId) -> None:
     async with asyncio.timeout(_GIVE_UP_SECONDS):
         while True:
             async with database.read() as unit:

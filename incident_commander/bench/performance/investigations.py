@@ -16,14 +16,14 @@ from pathlib import Path
 import httpx
 import psycopg
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.texts.wording import format_count
 
 from ..chaos.installation import Installation
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 from ..process_group import NeverHappened, wait_until
-from .growth import preloaded_prometheus
-from .large_body import cpu_seconds
+from .growth import open_growth_prometheus
+from .large_body import read_cpu_seconds
 
 QUERY_SECONDS = 0.2
 SERVICES = tuple(f"service-{number}" for number in range(20))
@@ -42,23 +42,25 @@ _DOUBLED = """
 """
 
 
-def investigation_figures(incidents: int, *, kill_leader: bool = False) -> list[Figure]:
+def measure_investigations(incidents: int, *, kill_leader: bool = False) -> list[BenchmarkFigure]:
     """Open `incidents` for each worker at once, and measure their first investigations.
 
     Raises:
         NotInstalled: PostgreSQL or Prometheus is missing.
     """
-    began = utc_now() - timedelta(minutes=15)
+    began = get_utc_now() - timedelta(minutes=15)
     with (
         tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name,
-        preloaded_prometheus(Path(name), SERVICES, began, timedelta(hours=1)) as prometheus,
-        delayed(prometheus) as url,
+        open_growth_prometheus(Path(name), SERVICES, began, timedelta(hours=1)) as prometheus,
+        open_delaying_proxy(prometheus) as url,
     ):
         one = _measure(Path(name), url, began, 1, incidents, victim=None)
         return one + _measure(Path(name), url, began, 3, 3 * incidents, victim=0 if kill_leader else 1)
 
 
-def _measure(folder: Path, url: str, began: datetime, workers: int, incidents: int, victim: int | None) -> list[Figure]:
+def _measure(
+    folder: Path, url: str, began: datetime, workers: int, incidents: int, victim: int | None
+) -> list[BenchmarkFigure]:
     with contextlib.ExitStack() as stack:
         site = Installation(stack, folder, short=True)
         site.use_postgresql()
@@ -77,7 +79,7 @@ def _measure(folder: Path, url: str, began: datetime, workers: int, incidents: i
             return count(_FINISHED), time.monotonic()
 
         def used() -> list[float]:
-            return [cpu_seconds([Path(f"/proc/{pid}") for pid in group.members()]) for group in groups]
+            return [read_cpu_seconds([Path(f"/proc/{pid}") for pid in group.members()]) for group in groups]
 
         site.post("/api/alerts/alertmanager", {"alerts": [alert(number, began) for number in range(incidents)]})
         # The rates leave out the first eighth, which discovers the metrics, and the last, which leaves slots empty.
@@ -85,26 +87,30 @@ def _measure(folder: Path, url: str, began: datetime, workers: int, incidents: i
         last, end = finished(incidents * (7 if victim is None else 4) // 8)
         cpu = [after - before for before, after in zip(cpu_before, used(), strict=True)]
         idle, ticks = (after - before for before, after in zip(machine_before, _machine_ticks(), strict=True))
-        done, name = max(1, last - first), counted(workers, "worker")
+        done, name = max(1, last - first), format_count(workers, "worker")
         rate, busy = 60 * (last - first) / (end - start), 100 * (1 - idle / max(1, ticks))
         figures = [
-            figure(f"{name}: investigations", "value", [rate], "a minute", None, f"{done} in {end - start:.0f} s"),
-            figure(f"{name}: leader's CPU", "value", [cpu[0] / done], "s", None, "per investigation"),
-            figure(f"{name}: all workers' CPU", "value", [sum(cpu) / done], "s", None, "per investigation"),
-            figure(f"{name}: machine busy", "value", [busy], "%", None, f"of {os.cpu_count()} cores, all programs"),
+            build_figure(
+                f"{name}: investigations", "value", [rate], "a minute", None, f"{done} in {end - start:.0f} s"
+            ),
+            build_figure(f"{name}: leader's CPU", "value", [cpu[0] / done], "s", None, "per investigation"),
+            build_figure(f"{name}: all workers' CPU", "value", [sum(cpu) / done], "s", None, "per investigation"),
+            build_figure(
+                f"{name}: machine busy", "value", [busy], "%", None, f"of {os.cpu_count()} cores, all programs"
+            ),
         ]
         if victim is not None:
             groups[victim].kill()
             (most, then), (total, over) = finished(incidents * 7 // 8), finished(incidents)
             rate, killed = 60 * (most - last) / (then - end), "a follower" if victim else "the leader"
             detail = f"{most - last} in {then - end:.0f} s; the last one after {over - end:.0f} s"
-            figures.append(figure(f"after kill -9 of {killed}", "value", [rate], "a minute", None, detail))
+            figures.append(build_figure(f"after kill -9 of {killed}", "value", [rate], "a minute", None, detail))
         else:
             total, _ = finished(incidents)
         return [
             *figures,
-            figure(f"{name}: lost", "value", [incidents - total], "", 0, f"of {incidents} investigations"),
-            figure(f"{name}: doubled", "value", [count(_DOUBLED)], "", 0),
+            build_figure(f"{name}: lost", "value", [incidents - total], "", 0, f"of {incidents} investigations"),
+            build_figure(f"{name}: doubled", "value", [count(_DOUBLED)], "", 0),
         ]
 
 
@@ -117,7 +123,7 @@ def alert(number: int, began: datetime) -> dict[str, object]:
 
 
 @contextlib.contextmanager
-def delayed(url: str) -> Iterator[str]:
+def open_delaying_proxy(url: str) -> Iterator[str]:
     """Start a proxy that passes each request on to `url` after QUERY_SECONDS, and yield its URL."""
 
     class Handler(BaseHTTPRequestHandler):

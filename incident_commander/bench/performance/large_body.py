@@ -52,7 +52,7 @@ def measure_large_body(
     before = {process: _peak_mb(process) for process in processes}
     slowest = 0.0
     with httpx.Client(base_url=product.url, timeout=ANSWER_SECONDS) as client, ThreadPoolExecutor(at_once) as senders:
-        cpu_before, began = cpu_seconds(processes), time.perf_counter()
+        cpu_before, began = read_cpu_seconds(processes), time.perf_counter()
         sent = [senders.submit(client.post, path, content=body) for _ in range(at_once)]
         while wait(sent, PROBE_PAUSE_SECONDS).not_done:
             slowest = max(slowest, client.get("/health/live").elapsed.total_seconds())
@@ -63,14 +63,14 @@ def measure_large_body(
         statuses=tuple(answer.status_code for answer in answers),
         problem="" if answers[0].is_success else answers[0].json().get("fault", answers[0].json()["error"])["problem"],
         wall_seconds=wall_seconds,
-        cpu_seconds=cpu_seconds(processes) - cpu_before,
+        cpu_seconds=read_cpu_seconds(processes) - cpu_before,
         memory_before_mb=before[largest],
         peak_memory_mb=_peak_mb(largest),
         slowest_probe_seconds=slowest,
     )
 
 
-def cpu_seconds(processes: list[Path]) -> float:
+def read_cpu_seconds(processes: list[Path]) -> float:
     """Return the CPU time that some processes, given as folders in /proc, have used."""
     fields = [(process / "stat").read_text().rpartition(") ")[2].split() for process in processes]
     return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
@@ -81,7 +81,7 @@ def _peak_mb(process: Path) -> float:
     return int(kib) * 1024 / 1e6
 
 
-def _repeated(start: bytes, entry: bytes, end: bytes) -> bytes:
+def _build_repeated_body(start: bytes, entry: bytes, end: bytes) -> bytes:
     return start + (entry + b",") * (BODY_BYTES // (len(entry) + 1)) + entry + end
 
 
@@ -98,12 +98,14 @@ def _valid_alerts() -> bytes:
 
 
 SHAPES: dict[str, Callable[[], bytes]] = {
-    "empty alerts": lambda: _repeated(b'{"alerts":[', b"{}", b"]}"),
-    "a list": lambda: _repeated(b"[", b"{}", b"]"),
-    "another key": lambda: _repeated(b'{"alerts":[],"other":{"inner":[', b"1.5", b"]}}"),
+    "empty alerts": lambda: _build_repeated_body(b'{"alerts":[', b"{}", b"]}"),
+    "a list": lambda: _build_repeated_body(b"[", b"{}", b"]"),
+    "another key": lambda: _build_repeated_body(b'{"alerts":[],"other":{"inner":[', b"1.5", b"]}}"),
     "one alert's labels": lambda: b'{"alerts":[%s]}' % _labels(2_000_000),
-    "many alerts' labels": lambda: _repeated(b'{"alerts":[', _labels(1_000), b"]}"),
-    "short lists": lambda: _repeated(b"[", b"[%s]" % b",".join([b"[%s]" % b",".join([b'"ab"'] * 190)] * 190), b"]"),
+    "many alerts' labels": lambda: _build_repeated_body(b'{"alerts":[', _labels(1_000), b"]}"),
+    "short lists": lambda: _build_repeated_body(
+        b"[", b"[%s]" % b",".join([b"[%s]" % b",".join([b'"ab"'] * 190)] * 190), b"]"
+    ),
     "deep nesting": lambda: b"[" * BODY_BYTES,
     "UTF-16": lambda: ('{"alerts":[' + "{}," * (BODY_BYTES // 6) + "{}]}").encode("utf-16"),
     "valid alerts": _valid_alerts,

@@ -16,10 +16,10 @@ from pathlib import Path
 import httpx
 
 from ..chaos import servers
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 from .growth import OPEN_INCIDENTS, measure_growth
 from .large_body import measure_large_body
-from .served import Product, served
+from .served import Product, open_temporary_server
 
 WARNINGS, CRITICAL_INCIDENTS = 2000, 300
 PROBES_AFTER_SECONDS = (0.3, 2.0, 5.0, 10.0, 20.0, 31.0)
@@ -69,7 +69,7 @@ class _Paged:
         return seconds
 
 
-def paging_figures(*, postgresql: bool) -> list[Figure]:
+def measure_paging(*, postgresql: bool) -> list[BenchmarkFigure]:
     """Measure all paging figures, on SQLite or a temporary PostgreSQL. Raise NotInstalled if PostgreSQL is missing."""
     return [
         *_behind_warnings(postgresql),
@@ -79,8 +79,8 @@ def paging_figures(*, postgresql: bool) -> list[Figure]:
     ]
 
 
-def _behind_warnings(postgresql: bool) -> list[Figure]:
-    with _paged(postgresql) as paged, ThreadPoolExecutor(len(PROBES_AFTER_SECONDS) + 1) as senders:
+def _behind_warnings(postgresql: bool) -> list[BenchmarkFigure]:
+    with _open_paging_server(postgresql) as paged, ThreadPoolExecutor(len(PROBES_AFTER_SECONDS) + 1) as senders:
 
         def probe(after_seconds: float) -> float:
             time.sleep(after_seconds)
@@ -92,44 +92,50 @@ def _behind_warnings(postgresql: bool) -> list[Figure]:
         warned.result()
     each = ", ".join(f"{seconds:.1f}" for seconds in behind)
     return [
-        figure("critical page alone", "median", alone, "s", 3),
-        figure(f"critical page behind {WARNINGS:,} warnings", "value", [max(behind)], "s", 5, f"the slowest of {each}"),
+        build_figure("critical page alone", "median", alone, "s", 3),
+        build_figure(
+            f"critical page behind {WARNINGS:,} warnings", "value", [max(behind)], "s", 5, f"the slowest of {each}"
+        ),
     ]
 
 
-def _many_critical(postgresql: bool) -> Figure:
-    with _paged(postgresql) as paged:
+def _many_critical(postgresql: bool) -> BenchmarkFigure:
+    with _open_paging_server(postgresql) as paged:
         seconds = paged.seconds_until_paged([f"down-{number}" for number in range(CRITICAL_INCIDENTS)])
         name = f"{CRITICAL_INCIDENTS} critical incidents, until the last is in a message"
-        return figure(name, "value", [seconds], "s", 30, f"in {len(paged.pages)} messages")
+        return build_figure(name, "value", [seconds], "s", 30, f"in {len(paged.pages)} messages")
 
 
-def _large_body(postgresql: bool) -> list[Figure]:
-    with served(postgresql=postgresql) as product:
+def _large_body(postgresql: bool) -> list[BenchmarkFigure]:
+    with open_temporary_server(postgresql=postgresql) as product:
         cost = measure_large_body(product)
     answer = f"status {cost.statuses[0]}, {cost.cpu_seconds:.1f} CPU s"
     return [
-        figure("63 MiB of empty alerts: answer", "value", [cost.wall_seconds], "s", 2, answer),
-        figure("63 MiB of empty alerts: memory", "value", [cost.peak_memory_mb], "MB", 500, "peak of the server"),
+        build_figure("63 MiB of empty alerts: answer", "value", [cost.wall_seconds], "s", 2, answer),
+        build_figure("63 MiB of empty alerts: memory", "value", [cost.peak_memory_mb], "MB", 500, "peak of the server"),
     ]
 
 
-def _growth(postgresql: bool, *, prometheus: bool) -> Figure:
+def _growth(postgresql: bool, *, prometheus: bool) -> BenchmarkFigure:
     name = f"{OPEN_INCIDENTS} unchanged incidents, {'with Prometheus' if prometheus else 'no telemetry'}"
-    with servers.postgresql() if postgresql else contextlib.nullcontext() as server:
+    with servers.open_temporary_postgresql() if postgresql else contextlib.nullcontext() as server:
         try:
             growth = asyncio.run(measure_growth(server.url if server else "", prometheus=prometheus))
         except servers.NotInstalled as error:
-            return figure(name, "value", [], "MB/day", 30, str(error))
+            return build_figure(name, "value", [], "MB/day", 30, str(error))
     detail = f"scaled from {growth.checks} checks of {growth.incidents} incidents"
-    return figure(name, "value", [growth.megabytes_a_day], "MB/day", 30, detail)
+    return build_figure(name, "value", [growth.megabytes_a_day], "MB/day", 30, detail)
 
 
 @contextlib.contextmanager
-def _paged(postgresql: bool) -> Iterator[_Paged]:
+def _open_paging_server(postgresql: bool) -> Iterator[_Paged]:
     pages: list[bytes] = []
-    with servers.receiver(pages) as pager, servers.receiver([]) as chat, tempfile.TemporaryDirectory() as folder:
+    with (
+        servers.open_http_receiver(pages) as pager,
+        servers.open_http_receiver([]) as chat,
+        tempfile.TemporaryDirectory() as folder,
+    ):
         routes = Path(folder, "notify.toml")
         routes.write_text(_ROUTES.format(pager=pager, chat=chat))
-        with served(postgresql=postgresql, settings={"IC_NOTIFY_FILE": str(routes)}) as product:
+        with open_temporary_server(postgresql=postgresql, settings={"IC_NOTIFY_FILE": str(routes)}) as product:
             yield _Paged(product, pages)

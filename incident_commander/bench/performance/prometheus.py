@@ -9,11 +9,11 @@ from pathlib import Path
 import httpx
 
 from ..chaos.servers import START_SECONDS, NotInstalled
-from ..process_group import ProcessGroup, free_port
+from ..process_group import ProcessGroup, find_free_port
 
 
 @contextmanager
-def prometheus_with(folder: Path, lines: Iterable[str]) -> Iterator[str]:
+def open_preloaded_prometheus(folder: Path, lines: Iterable[str]) -> Iterator[str]:
     """Start a Prometheus server that holds these OpenMetrics lines, and yield its URL.
 
     Raises:
@@ -26,7 +26,7 @@ def prometheus_with(folder: Path, lines: Iterable[str]) -> Iterator[str]:
     configuration.write_text("", "utf-8")
     fill: list[str | Path] = ["promtool", "tsdb", "create-blocks-from", "openmetrics", samples, data]
     subprocess.run(fill, check=True, capture_output=True)
-    address = f"127.0.0.1:{free_port()}"
+    address = f"127.0.0.1:{find_free_port()}"
     options = [f"--config.file={configuration}", f"--storage.tsdb.path={data}", f"--web.listen-address={address}"]
     with ProcessGroup(["prometheus", *options], log=folder / "prometheus.log") as group:
         url = f"http://{address}"

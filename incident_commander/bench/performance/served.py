@@ -15,7 +15,7 @@ from pathlib import Path
 import httpx
 
 from ..chaos import servers
-from ..process_group import ProcessGroup, free_port
+from ..process_group import ProcessGroup, find_free_port
 
 SERVED_SECONDS = 300.0
 """The time limit for starting the server. The first start installs and builds the frontend."""
@@ -33,7 +33,7 @@ class Product:
 
 
 @contextlib.contextmanager
-def served(
+def open_temporary_server(
     prepare: Callable[[Path], None] | None = None,
     *,
     postgresql: bool = False,
@@ -56,12 +56,12 @@ def served(
             prepare(folder / "data")
         env = {**os.environ, **(settings or {})}
         if postgresql:
-            env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
-        yield stack.enter_context(_up(folder, env, ops_is_served))
+            env["IC_DATABASE_URL"] = stack.enter_context(servers.open_temporary_postgresql()).url
+        yield stack.enter_context(_up(folder, env, is_ops_page_served))
 
 
 @contextlib.contextmanager
-def served_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
+def open_temporary_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
     """Start servers without pages that share a temporary database. The first one is the leader.
 
     More than one server needs PostgreSQL. This raises the same errors as `served`.
@@ -69,13 +69,13 @@ def served_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
     with contextlib.ExitStack() as stack:
         env = {**os.environ, **WITHOUT_PAGES}
         if postgresql:
-            env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
+            env["IC_DATABASE_URL"] = stack.enter_context(servers.open_temporary_postgresql()).url
             env["IC_SECRET_KEY"] = secrets.token_hex(32)
         folders = [stack.enter_context(tempfile.TemporaryDirectory(prefix=_PREFIX)) for _ in range(count)]
         yield [stack.enter_context(_up(Path(folder), env, _is_ready)) for folder in folders]
 
 
-def ops_is_served(url: str) -> bool:
+def is_ops_page_served(url: str) -> bool:
     """Return whether the /ops page and its backend both respond."""
     return all(
         httpx.get(f"{url}{path}", timeout=2, follow_redirects=True).status_code == 200 for path in ("/health", "/ops")
@@ -88,7 +88,7 @@ def _is_ready(url: str) -> bool:
 
 @contextlib.contextmanager
 def _up(folder: Path, env: Mapping[str, str], is_ready: Callable[[str], bool]) -> Iterator[Product]:
-    port = free_port()
+    port = find_free_port()
     command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
     with ProcessGroup(command, log=folder / "log", env={**env, "IC_DATA_DIR": str(folder / "data")}) as group:
         url = f"http://127.0.0.1:{port}"

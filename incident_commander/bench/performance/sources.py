@@ -7,17 +7,17 @@ from collections.abc import Iterator
 from datetime import timedelta
 from pathlib import Path
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.risk import Capacities
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Window, from_epoch
-from incident_commander.telemetry.log_parsing.records import fields_in
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.telemetry.log_parsing.records import parse_line_fields
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 
 from ..chaos.servers import NotInstalled
-from ..figures import Figure, figure
-from .prometheus import prometheus_with
+from ..figures import BenchmarkFigure, build_figure
+from .prometheus import open_preloaded_prometheus
 
 FLEET_SERVICES = 1000
 MAX_SCAN_CPU_SECONDS = 15
@@ -44,7 +44,7 @@ _RESOURCES = (
 _BUSY_RESPONSE = b"HTTP/1.1 429 Too Many Requests\r\nRetry-After: 3600\r\nConnection: close\r\n\r\n"
 
 
-def source_figures() -> tuple[Figure, ...]:
+def measure_telemetry_sources() -> tuple[BenchmarkFigure, ...]:
     """Measure the parsing of long log lines, the refusal of a busy Loki, and the risk scan of many services."""
     return _long_line_figure(), asyncio.run(_busy_loki_figure()), _scan_figure()
 
@@ -59,7 +59,7 @@ def scan_fleet(folder: Path) -> tuple[Capacities, float]:
         NotInstalled: Prometheus is not installed.
     """
     end = int(time.time()) // 120 * 120
-    window = Window(start=from_epoch(end) - _SCAN_WINDOW, end=from_epoch(end))
+    window = Window(start=convert_epoch_to_utc(end) - _SCAN_WINDOW, end=convert_epoch_to_utc(end))
 
     async def scan(url: str) -> tuple[Capacities, float]:
         source = PrometheusSource(PrometheusAt(url))
@@ -69,32 +69,34 @@ def scan_fleet(folder: Path) -> tuple[Capacities, float]:
         finally:
             await source.close()
 
-    with prometheus_with(folder, _fleet_samples(end)) as url:
+    with open_preloaded_prometheus(folder, _fleet_samples(end)) as url:
         return asyncio.run(scan(url))
 
 
-def _scan_figure() -> Figure:
+def _scan_figure() -> BenchmarkFigure:
     name = f"CPU time to read {FLEET_SERVICES:,} services for a risk scan"
     try:
         with tempfile.TemporaryDirectory(prefix="incident-commander-scan-") as folder:
             capacities, seconds = scan_fleet(Path(folder))
     except NotInstalled as error:
-        return figure(name, "value", [], "s", MAX_SCAN_CPU_SECONDS, str(error))
+        return build_figure(name, "value", [], "s", MAX_SCAN_CPU_SECONDS, str(error))
     detail = f"{len(capacities.found):,} resources in {capacities.queries} queries"
-    return figure(name, "value", [seconds], "s", MAX_SCAN_CPU_SECONDS, detail)
+    return build_figure(name, "value", [seconds], "s", MAX_SCAN_CPU_SECONDS, detail)
 
 
-def _long_line_figure() -> Figure:
+def _long_line_figure() -> BenchmarkFigure:
     seconds = []
     for line in LONG_LINES:
         began = time.process_time()
-        fields_in(line)
+        parse_line_fields(line)
         seconds.append(time.process_time() - began)
     detail = f"the slowest of {len(LONG_LINES)} malformed lines"
-    return figure("CPU time to parse a log line of 250 kB", "value", [max(seconds)], "s", MAX_LINE_CPU_SECONDS, detail)
+    return build_figure(
+        "CPU time to parse a log line of 250 kB", "value", [max(seconds)], "s", MAX_LINE_CPU_SECONDS, detail
+    )
 
 
-async def _busy_loki_figure() -> Figure:
+async def _busy_loki_figure() -> BenchmarkFigure:
     async def refuse(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
         writer.write(_BUSY_RESPONSE)
@@ -102,7 +104,7 @@ async def _busy_loki_figure() -> Figure:
 
     async with await asyncio.start_server(refuse, "127.0.0.1", 0) as server:
         source = LokiSource(LokiAt(f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"))
-        now, began = utc_now(), time.monotonic()
+        now, began = get_utc_now(), time.monotonic()
         seconds, detail = [], "the refusal was not reported"
         try:
             await source.logs(Window(start=now - timedelta(hours=1), end=now))
@@ -111,7 +113,7 @@ async def _busy_loki_figure() -> Figure:
         finally:
             await source.close()
     name = "time to report a Loki that asks to wait an hour"
-    return figure(name, "value", seconds, "s", MAX_REFUSAL_SECONDS, detail)
+    return build_figure(name, "value", seconds, "s", MAX_REFUSAL_SECONDS, detail)
 
 
 def _fleet_samples(end: int) -> Iterator[str]:

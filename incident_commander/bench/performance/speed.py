@@ -9,10 +9,10 @@ import httpx
 
 from incident_commander.web.api.incidents.routes import IncidentPage
 
-from ..figures import Figure, figure
-from ..practice import WatchedRun, practising, watch
+from ..figures import BenchmarkFigure, build_figure
+from ..practice import WatchedRun, open_practice_services, watch_scenarios
 from ..process_group import wait_until
-from .ingest import ENDPOINT, QUIET_SECONDS, alertmanager_body, ingest_figures
+from .ingest import ENDPOINT, QUIET_SECONDS, build_alertmanager_body, measure_ingestion
 from .served import Product
 
 IDLE_SECONDS = 20.0
@@ -27,71 +27,73 @@ CHROMIUM_OPTIONS = (
 )
 
 
-async def practice_figures(runs: int) -> tuple[Figure, ...]:
+async def measure_practice_runs(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Measure practice runs in this process: time to a signed plan, whole scenarios, and the event loop's lag.
 
     Args:
         runs: The number of seeds to run for each scenario.
     """
-    async with practising() as commander:
-        watched = [run async for run in watch(commander, commander.operations.scenario_names(), range(1, runs + 1))]
+    async with open_practice_services() as commander:
+        watched = [
+            run async for run in watch_scenarios(commander, commander.operations.scenario_names(), range(1, runs + 1))
+        ]
     return summarise_practice(watched)
 
 
-def summarise_practice(runs: Sequence[WatchedRun]) -> tuple[Figure, ...]:
+def summarise_practice(runs: Sequence[WatchedRun]) -> tuple[BenchmarkFigure, ...]:
     """Compute the speed figures from finished practice runs."""
     planned = [run.alert_to_plan_seconds for run in runs if run.alert_to_plan_seconds is not None]
     lags = [lag for run in runs for lag in run.lags_ms]
     return (
-        figure("alert to signed plan", "p95", planned, "s", 1, "first alert durable to certificate, no language model"),
-        figure("a scenario end to end", "median", [run.seconds for run in runs], "s", 10),
-        figure("a scenario end to end", "p95", [run.seconds for run in runs], "s", 10),
-        figure("event loop lag while a scenario runs", "p99", lags, "ms", 50),
+        build_figure("alert to signed plan", "p95", planned, "s", 1, "first alert durable to certificate, no language model"),
+        build_figure("a scenario end to end", "median", [run.seconds for run in runs], "s", 10),
+        build_figure("a scenario end to end", "p95", [run.seconds for run in runs], "s", 10),
+        build_figure("event loop lag while a scenario runs", "p99", lags, "ms", 50),
     )  # fmt: skip
 
 
-def idle_memory(product: Product) -> Figure:
+def measure_idle_memory(product: Product) -> BenchmarkFigure:
     """Measure the proportional memory of the product's process group after an idle period with no viewers."""
     time.sleep(IDLE_SECONDS)
     detail = f"{len(product.group.members())} processes, no viewer"
-    return figure("idle memory (PSS)", "value", [product.group.proportional_memory_mib()], "MiB", 400, detail)
+    return build_figure("idle memory (PSS)", "value", [product.group.proportional_memory_mib()], "MiB", 400, detail)
 
 
-async def served_figures(product: Product, runs: int) -> tuple[Figure, ...]:
+async def measure_server_speed(product: Product, runs: int) -> tuple[BenchmarkFigure, ...]:
     """Measure how fast a running server ingests alerts and shows them on its pages."""
     return (
-        *await ingest_figures(product.url, singles=200, incidents=max(20, runs)),
+        *await measure_ingestion(product.url, singles=200, incidents=max(20, runs)),
         await asyncio.to_thread(on_page, product.url, runs),
     )
 
 
-def on_page(url: str, runs: int) -> Figure:
+def on_page(url: str, runs: int) -> BenchmarkFigure:
     """Measure the time from posting an alert until its incident appears on the /ops page in Chromium."""
     name = "alert posted to its incident on an open /ops"
     try:
         from playwright.sync_api import Error, sync_playwright
     except ImportError:
-        return figure(name, "median", [], "s", 1, "playwright is not installed; scripts/setup installs it")
+        return build_figure(name, "median", [], "s", 1, "playwright is not installed; scripts/setup installs it")
     samples = []
     with sync_playwright() as playwright:
         try:
             browser = playwright.chromium.launch(executable_path=CHROMIUM, args=[*CHROMIUM_OPTIONS])
         except Error as error:
-            return figure(name, "median", [], "s", 1, f"chromium did not start: {error.message.splitlines()[0]}")
+            return build_figure(name, "median", [], "s", 1, f"chromium did not start: {error.message.splitlines()[0]}")
         page = browser.new_page()
         page.goto(f"{url}/ops")
         for number in range(runs + 1):
             wait_until(lambda: _no_response_under_way(url), QUIET_SECONDS, "the end of the responses under way")
             alert = f"Bench{token_hex(5)}"
             begun = time.perf_counter()
-            body = alertmanager_body(alert, alert.lower(), "instance-1", "critical")
+            body = build_alertmanager_body(alert, alert.lower(), "instance-1", "critical")
             httpx.post(f"{url}{ENDPOINT}", json=body, timeout=30).raise_for_status()
             page.get_by_text(alert).first.wait_for(timeout=30_000)
             if number:
                 # The first one only ensures that the page is live.
                 samples.append(time.perf_counter() - begun)
         browser.close()
-    return figure(name, "median", samples, "s", 1, "Chromium on the same machine")
+    return build_figure(name, "median", samples, "s", 1, "Chromium on the same machine")
 
 
 def _no_response_under_way(url: str) -> bool:

@@ -7,9 +7,9 @@ import tempfile
 import time
 from pathlib import Path
 
-from ..figures import Figure, figure
-from ..process_group import ProcessGroup, free_port
-from .served import SERVED_SECONDS, ops_is_served
+from ..figures import BenchmarkFigure, build_figure
+from ..process_group import ProcessGroup, find_free_port
+from .served import SERVED_SECONDS, is_ops_page_served
 
 CHECKOUT = Path(__file__).resolve().parents[3]
 
@@ -18,7 +18,7 @@ class NoCheckout(Exception):
     """There is no git checkout to clone; the message says what to do."""
 
 
-def start_figures(runs: int) -> tuple[Figure, ...]:
+def start_figures(runs: int) -> tuple[BenchmarkFigure, ...]:
     """Clone the last commit, and time its first and second start.
 
     Each of the `runs` repetitions takes about two minutes.
@@ -31,8 +31,10 @@ def start_figures(runs: int) -> tuple[Figure, ...]:
         raise NoCheckout(f"{CHECKOUT} is not a git checkout, or git is not installed; run this from a clone")
     cold, warm = zip(*(_cold_and_warm() for _ in range(runs)), strict=True)
     return (
-        figure("scripts/up to a served /ops, cold", "median", cold, "s", 180, "fresh clone, empty HOME and caches"),
-        figure("scripts/up to a served /ops, warm", "median", warm, "s", 40, "the same clone, started again"),
+        build_figure(
+            "scripts/up to a served /ops, cold", "median", cold, "s", 180, "fresh clone, empty HOME and caches"
+        ),
+        build_figure("scripts/up to a served /ops, warm", "median", warm, "s", 40, "the same clone, started again"),
     )
 
 
@@ -45,7 +47,7 @@ def _cold_and_warm() -> tuple[float, float]:
 
 
 def _seconds_to_ops(clone: Path, home: Path) -> float:
-    port = free_port()
+    port = find_free_port()
     env = {key: value for key, value in os.environ.items() if not key.startswith(("IC_", "VIRTUAL_ENV", "REFLEX_"))}
     env |= {"HOME": str(home), "XDG_CACHE_HOME": str(home / ".cache"), "PIP_CACHE_DIR": str(home / ".cache" / "pip")}
     # Without the virtual environment that this program runs in, as for a new user.
@@ -54,5 +56,5 @@ def _seconds_to_ops(clone: Path, home: Path) -> float:
     )
     begun = time.perf_counter()
     with ProcessGroup([clone / "scripts" / "up", "--port", str(port)], log=home / "log", cwd=home, env=env) as group:
-        group.wait_until(lambda: ops_is_served(f"http://127.0.0.1:{port}"), SERVED_SECONDS, "a served /ops")
+        group.wait_until(lambda: is_ops_page_served(f"http://127.0.0.1:{port}"), SERVED_SECONDS, "a served /ops")
         return time.perf_counter() - begun

@@ -11,10 +11,10 @@ import httpx
 
 from incident_commander.web.api.incidents.routes import IncidentPage
 
-from ..figures import Figure, figure
+from ..figures import BenchmarkFigure, build_figure
 from ..process_group import ProcessGroup
-from .http_load import post_all, post_at_rate
-from .ingest import ANSWER_LIMIT_MS, quiet
+from .http_load import post_at_full_speed, post_at_rate
+from .ingest import MAX_RESPONSE_MS, wait_until_idle
 
 PATH = "/api/v2/alerts"
 """The path at which both Incident Commander and Alertmanager accept the same request bodies."""
@@ -34,93 +34,99 @@ _LOADS = {1: _CONNECTIONS, BATCH: 8}
 """The number of connections for each number of alerts per request."""
 
 
-async def rate_of_services(urls: Sequence[str], services: int, size: int = 1) -> float:
+async def measure_ingestion_rate(urls: Sequence[str], services: int, size: int = 1) -> float:
     """Measure how many alerts per second some workers accept from new services, with `size` in each request."""
     names = [_new_service() for _ in range(services)]
-    load = await post_all(_endpoints(urls), bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
+    load = await post_at_full_speed(_endpoints(urls), bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
     return size * load.per_second
 
 
-async def services_figures(
+async def measure_many_services(
     urls: Sequence[str], services: int, theirs: float | None, size: int = 1
-) -> tuple[Figure, ...]:
+) -> tuple[BenchmarkFigure, ...]:
     """Measure a running server while it opens and investigates an incident for each of many services.
 
     Args:
-        theirs: Alertmanager's `rate_of_services`; None if it was not measured.
+        theirs: Alertmanager's `measure_ingestion_rate`; None if it was not measured.
 
     Raises:
         Refusal: the server rejected an alert.
     """
     before = (await _incidents(urls[0])).total
-    ours = await rate_of_services(urls, services, size)
+    ours = await measure_ingestion_rate(urls, services, size)
     detail = f"{_LOADS[size]} connections, {(await _incidents(urls[0])).total - before} new incidents"
-    return _compared(f"{_per_request(size)}, {services} services", ours, theirs, detail)
+    return _compare_with_alertmanager(f"{_per_request(size)}, {services} services", ours, theirs, detail)
 
 
-async def peer_rates(peer: str) -> dict[int, float]:
+async def measure_alertmanager_rates(peer: str) -> dict[int, float]:
     """Measure how many alerts per second Alertmanager accepts, for each batch size."""
-    return {size: await rate_of_services([peer], 1, size) for size in _LOADS}
+    return {size: await measure_ingestion_rate([peer], 1, size) for size in _LOADS}
 
 
-async def storm_figures(
+async def measure_alert_storm(
     urls: Sequence[str], theirs: Mapping[int, float], groups: Sequence[ProcessGroup] = ()
-) -> tuple[Figure, ...]:
+) -> tuple[BenchmarkFigure, ...]:
     """Measure how a running server handles an alert storm.
 
     Args:
         urls: The workers of one installation. The load is divided among them.
-        theirs: The `peer_rates` to compare with; empty if there are none.
+        theirs: The `measure_alertmanager_rates` to compare with; empty if there are none.
         groups: The workers' processes, whose memory is measured.
 
     Raises:
         Refusal: the server rejected an alert.
         StillBusy: the server did not become idle between the measurements.
     """
-    figures: list[Figure] = []
+    figures: list[BenchmarkFigure] = []
     for size, connections in _LOADS.items():
         await _at_rest(urls[0])
-        ours = await rate_of_services(urls, 1, size)
-        figures += _compared(_per_request(size), ours, theirs.get(size), f"{connections} connections, one incident")
+        ours = await measure_ingestion_rate(urls, 1, size)
+        figures += _compare_with_alertmanager(
+            _per_request(size), ours, theirs.get(size), f"{connections} connections, one incident"
+        )
     await _at_rest(urls[0])
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(_endpoints(urls), paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
     name = f"an alert durable and answered at {SINGLES_PER_SECOND}/s"
     figures += [
-        figure(name, "p50", load.answers_ms, "ms"),
-        figure(name, "p95", load.answers_ms, "ms", ANSWER_LIMIT_MS, f"{load.per_second:.0f}/s reached"),
+        build_figure(name, "p50", load.answers_ms, "ms"),
+        build_figure(name, "p95", load.answers_ms, "ms", MAX_RESPONSE_MS, f"{load.per_second:.0f}/s reached"),
     ]
     await _at_rest(urls[0])
     return (*figures, *await _storm(urls, groups))
 
 
-def _compared(what: str, ours: float, theirs: float | None, detail: str) -> tuple[Figure, ...]:
-    own = figure(f"alerts durable, {what}", "value", [ours], "/s", detail=detail)
+def _compare_with_alertmanager(
+    what: str, ours: float, theirs: float | None, detail: str
+) -> tuple[BenchmarkFigure, ...]:
+    own = build_figure(f"alerts durable, {what}", "value", [ours], "/s", detail=detail)
     if not theirs:
         return (own,)
     return (
         own,
-        figure(f"Alertmanager: alerts accepted, {what}", "value", [theirs], "/s"),
-        figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / theirs], "%"),
+        build_figure(f"Alertmanager: alerts accepted, {what}", "value", [theirs], "/s"),
+        build_figure(f"share of Alertmanager's rate, {what}", "value", [100 * ours / theirs], "%"),
     )
 
 
-async def _storm(urls: Sequence[str], groups: Sequence[ProcessGroup]) -> tuple[Figure, ...]:
+async def _storm(urls: Sequence[str], groups: Sequence[ProcessGroup]) -> tuple[BenchmarkFigure, ...]:
     service = _new_service()
     storm = list(islice(bodies(BATCH, [service]), STORM // BATCH))
     memory = sum(each.proportional_memory_mib() for each in groups)
     begun = time.perf_counter()
-    load = await post_all(_endpoints(urls), iter(storm), connections=8)
+    load = await post_at_full_speed(_endpoints(urls), iter(storm), connections=8)
     seconds = time.perf_counter() - begun
     opened = sum(service in incident.services for incident in (await _incidents(urls[0])).incidents)
     figures = [
-        figure(f"storm of {STORM:,} alerts durable in incidents", "value", [seconds], "s", STORM_SECONDS),
-        figure("storm: a request answered", "p95", load.answers_ms, "ms", detail=f"of {BATCH}, 8 at once"),
-        figure("storm: incidents opened", "value", [opened], "", 1),
+        build_figure(f"storm of {STORM:,} alerts durable in incidents", "value", [seconds], "s", STORM_SECONDS),
+        build_figure("storm: a request answered", "p95", load.answers_ms, "ms", detail=f"of {BATCH}, 8 at once"),
+        build_figure("storm: incidents opened", "value", [opened], "", 1),
     ]
     if groups:
         grown = sum(each.proportional_memory_mib() for each in groups) - memory
-        figures.append(figure("storm: memory grown by", "value", [grown], "MiB", 100, "proportional, all processes"))
+        figures.append(
+            build_figure("storm: memory grown by", "value", [grown], "MiB", 100, "proportional, all processes")
+        )
     return tuple(figures)
 
 
@@ -134,7 +140,7 @@ def _per_request(size: int) -> str:
 
 async def _at_rest(url: str) -> None:
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
-        await quiet(client)
+        await wait_until_idle(client)
 
 
 async def _incidents(url: str) -> IncidentPage:

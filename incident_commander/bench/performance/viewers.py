@@ -17,29 +17,29 @@ from incident_commander.core.base import IncidentId, JsonObject, ServiceName
 from incident_commander.core.event import EventKind, NewEvent
 from incident_commander.core.incident import Incident
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import migrate
-from incident_commander.server.operating.keys import database_of
+from incident_commander.core.store import upgrade_schema
+from incident_commander.server.operating.keys import build_database
 from incident_commander.server.process import allow_many_connections
 
-from ..figures import Figure, figure
-from .browser_tab import Frame, Tab
-from .ingest import ENDPOINT, alertmanager_body
+from ..figures import BenchmarkFigure, build_figure
+from .browser_tab import ReceivedUpdate, Tab
+from .ingest import ENDPOINT, build_alertmanager_body
 
 INTERACTING = 100
 _ALERTS, _APART_SECONDS, _LOST_AFTER_SECONDS = 20, 1.0, 30.0
 _APART_IN_DEMO_SECONDS = 2.25
 """The interval between alerts. It is chosen to spread the alerts over the 45 seconds of a demo."""
-_DEMO_FIXED, _LONGEST_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
+_DEMO_FIXED, _MAX_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
 
 
 def store_incidents(count: int, data_dir: Path) -> None:
     """Store `count` ended incidents of 200 services, with the events that the dashboard's figures are computed from."""
     settings = Settings(data_dir=data_dir, database_url="")
     data_dir.mkdir(parents=True)
-    migrate(settings.resolved_database_url())
+    upgrade_schema(settings.resolved_database_url())
 
     async def fill() -> None:
-        database = database_of(settings)
+        database = build_database(settings)
         await database.open()
         async with database.write() as unit:
             for number in range(count):
@@ -57,7 +57,7 @@ def store_incidents(count: int, data_dir: Path) -> None:
     asyncio.run(fill())
 
 
-async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
+async def measure_viewer_latency(url: str, count: int) -> tuple[BenchmarkFigure, ...]:
     """Measure how fast the Operations page responds to viewers, and how fast its updates reach them.
 
     First, up to `INTERACTING` viewers interact with the page. Then `count` viewers receive updates while a demo runs.
@@ -76,22 +76,22 @@ async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
     sent = Counter(change.digest for change in changes)
     lost = sum((sent - Counter(frame.digest for frame in viewer.frames)).total() for viewer in viewers)
     return (
-        figure("an interaction answered", "p95", answers, "ms", 100, f"{min(count, INTERACTING)} viewers"),
-        figure("from an alert's answer to the last frame", "p95", last, "ms", 500, f"{count:,} viewers"),
-        figure("from a change's first viewer to its last", "p95", _spreads(changes, viewers), "ms", 500),
-        figure("new incidents lost", "value", [sum(count - len(each) for each in arrivals)], "", 0),
-        figure("frames lost", "value", [lost], "", 0, f"of {count * len(changes):,}"),
-        figure("a change sent to a viewer", "median", sizes, "bytes", 5000),
-        figure("the largest change sent to a viewer", "value", [max(sizes)], "bytes", 5000),
+        build_figure("an interaction answered", "p95", answers, "ms", 100, f"{min(count, INTERACTING)} viewers"),
+        build_figure("from an alert's answer to the last frame", "p95", last, "ms", 500, f"{count:,} viewers"),
+        build_figure("from a change's first viewer to its last", "p95", _spreads(changes, viewers), "ms", 500),
+        build_figure("new incidents lost", "value", [sum(count - len(each) for each in arrivals)], "", 0),
+        build_figure("frames lost", "value", [lost], "", 0, f"of {count * len(changes):,}"),
+        build_figure("a change sent to a viewer", "median", sizes, "bytes", 5000),
+        build_figure("the largest change sent to a viewer", "value", [max(sizes)], "bytes", 5000),
     )
 
 
-def opening_figure(url: str) -> Figure:
+def measure_tab_opening(url: str) -> BenchmarkFigure:
     """Measure how long a new browser tab takes to list the incidents."""
     name, seconds = "/ops usable", []
     chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:
-        return figure(name, "median", [], "s", 1, "chromium is not installed")
+        return build_figure(name, "median", [], "s", 1, "chromium is not installed")
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:
@@ -101,7 +101,7 @@ def opening_figure(url: str) -> Figure:
                 page.goto(f"{url}/ops", wait_until="commit")
                 shown = page.wait_for_function("document.querySelector('#incidents li') && performance.now()")
                 seconds.append(shown.json_value() / 1000)
-    return figure(name, "median", seconds, "s", 1, "Chromium with an empty cache, on the same machine")
+    return build_figure(name, "median", seconds, "s", 1, "Chromium with an empty cache, on the same machine")
 
 
 def _events_of(incident: Incident) -> list[NewEvent]:
@@ -126,12 +126,12 @@ async def _during_a_demo(client: httpx.AsyncClient, viewers: Sequence[Tab]) -> l
     fixed = [viewer.arrival(_DEMO_FIXED) for viewer in viewers]
     (await client.post("/api/incidents/demo", json={"watch": True})).raise_for_status()
     arrivals = await _alerts(client, viewers, _APART_IN_DEMO_SECONDS)
-    await asyncio.wait_for(fixed[-1], _LONGEST_DEMO_SECONDS)
+    await asyncio.wait_for(fixed[-1], _MAX_DEMO_SECONDS)
     await asyncio.wait(fixed, timeout=_LOST_AFTER_SECONDS)
     return arrivals
 
 
-async def _settle(viewers: Sequence[Tab], last: Frame) -> None:
+async def _settle(viewers: Sequence[Tab], last: ReceivedUpdate) -> None:
     """Wait until every viewer has received an update, or until the update counts as lost."""
     deadline = time.monotonic() + _LOST_AFTER_SECONDS
     for viewer in viewers:
@@ -139,7 +139,7 @@ async def _settle(viewers: Sequence[Tab], last: Frame) -> None:
             await asyncio.sleep(0.05)
 
 
-def _spreads(changes: Sequence[Frame], viewers: Sequence[Tab]) -> list[float]:
+def _spreads(changes: Sequence[ReceivedUpdate], viewers: Sequence[Tab]) -> list[float]:
     """Return, for each page update, the milliseconds between its arrival at the first viewer and at the last viewer.
 
     Updates that were sent more than once are left out.
@@ -179,7 +179,9 @@ async def _alerts(client: httpx.AsyncClient, viewers: Sequence[Tab], apart_secon
         await asyncio.sleep(number * apart_seconds)
         name = f"Bench{token_hex(5)}"
         waiting = [viewer.arrival(f'"title":"{name}') for viewer in viewers]
-        (await client.post(ENDPOINT, json=alertmanager_body(name, name.lower(), name, "critical"))).raise_for_status()
+        (
+            await client.post(ENDPOINT, json=build_alertmanager_body(name, name.lower(), name, "critical"))
+        ).raise_for_status()
         answered = time.perf_counter()
         if waiting:
             await asyncio.wait(waiting, timeout=_LOST_AFTER_SECONDS)

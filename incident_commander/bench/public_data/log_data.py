@@ -14,7 +14,7 @@ from ..input_files import BadData, read_text
 
 _ENDING = "_2k.log_structured.csv"
 _COLUMNS = ("Content", "EventId")
-_LARGEST_BYTES = 1 << 30
+_MAX_FILE_BYTES = 1 << 30
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,8 +48,8 @@ def _read(system: Path) -> LabelledLog:
     if not file.is_file():
         raise BadData(f"{file} is missing; it has the messages and labels of {system.name}")
     size = file.stat().st_size
-    if size > _LARGEST_BYTES:
-        raise BadData(f"{file} has {size:,} bytes; at most {_LARGEST_BYTES:,} are read")
+    if size > _MAX_FILE_BYTES:
+        raise BadData(f"{file} has {size:,} bytes; at most {_MAX_FILE_BYTES:,} are read")
     reader = csv.reader(io.StringIO(read_text(file), newline=""))
     messages: list[str] = []
     events: list[str] = []

@@ -15,7 +15,7 @@ from pydantic import JsonValue
 
 from incident_commander.diagnosis.logs.templates import mine_templates
 
-from ..figures import or_dash, table
+from ..figures import format_or_dash, format_text_table
 from .log_data import LabelledLog, read_labelled_logs
 
 _RUNS = 5
@@ -92,7 +92,7 @@ def grouping_accuracy(groups: Sequence[Hashable], labels: Sequence[Hashable]) ->
     return sum(len(members) for members in of_group.values() if tuple(members) in right) / len(groups)
 
 
-def logs_table(result: LogsResult) -> str:
+def format_logs_result(result: LogsResult) -> str:
     """Format the result as text, with the published results."""
     rows = [
         (
@@ -101,7 +101,7 @@ def logs_table(result: LogsResult) -> str:
             str(each.events),
             str(each.templates),
             f"{each.accuracy:.3f}",
-            or_dash(_DRAIN.get(each.system), ".3f"),
+            format_or_dash(_DRAIN.get(each.system), ".3f"),
         )
         for each in result.systems
     ]  # fmt: skip
@@ -110,7 +110,7 @@ def logs_table(result: LogsResult) -> str:
     rows.append(("mean", "", "", "", f"{result.mean:.3f}", f"{fmean(published):.3f}" if whole else "-"))
     head = ("system", "lines", "events", "templates", "grouping accuracy", "Drain, per system")
     speed = f"{result.lines_per_second:,.0f} lines/s, median of {_RUNS} runs"
-    return "\n".join((table(head, rows), "", speed, _PUBLISHED))
+    return "\n".join((format_text_table(head, rows), "", speed, _PUBLISHED))
 
 
 def _score(log: LabelledLog) -> SystemResult:

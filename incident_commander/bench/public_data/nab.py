@@ -10,11 +10,11 @@ from pydantic import FiniteFloat, TypeAdapter
 from incident_commander.core.base import Value
 from incident_commander.diagnosis.anomalies.streaming import StreamingDetector, score_series
 
-from ..figures import table
+from ..figures import format_text_table
 from ..input_files import BadData, read_json
 from .nab_corpus import LabelledSeries, read_corpus
-from .nab_scoring import best_threshold, judge_rows, nab_score
-from .nab_validation import CrossValidation, cross_validate, folder_of, sampling_of
+from .nab_scoring import compute_nab_score, find_best_threshold, judge_rows
+from .nab_validation import CrossValidation, cross_validate_threshold, describe_sampling_interval, get_series_folder
 
 _STREAMED_ROWS = 1_000
 """Number of rows that are also run through the streaming detector, to measure its rate."""
@@ -67,19 +67,23 @@ def run_nab(data: Path, thresholds: Mapping[str, float] | None = None) -> NabRes
     chosen: dict[str, float] = {}
     for profile, costs in corpus.profiles.items():
         if thresholds is None:
-            chosen[profile] = best_threshold(scored, costs)
+            chosen[profile] = find_best_threshold(scored, costs)
         elif profile in thresholds:
             chosen[profile] = thresholds[profile]
         else:
             raise BadData(f"no threshold for the profile {profile!r}; write the file with --fit on this data")
     validated: dict[str, CrossValidation] = {}
     if thresholds is None:
-        for name, group_of in (("folder", folder_of), ("sampling", sampling_of)):
-            if found := cross_validate(scored, [group_of(series) for series in corpus.series], corpus.profiles):
+        for name, group_of in (("folder", get_series_folder), ("sampling", describe_sampling_interval)):
+            if found := cross_validate_threshold(
+                scored, [group_of(series) for series in corpus.series], corpus.profiles
+            ):
                 validated[name] = found
     rows = sum(series.values.size for series in corpus.series)
     return NabResult(
-        profiles={profile: nab_score(scored, costs, chosen[profile]) for profile, costs in corpus.profiles.items()},
+        profiles={
+            profile: compute_nab_score(scored, costs, chosen[profile]) for profile, costs in corpus.profiles.items()
+        },
         thresholds=chosen,
         thresholds_fitted_on_this_data=thresholds is None,
         cross_validated=validated,
@@ -91,12 +95,12 @@ def run_nab(data: Path, thresholds: Mapping[str, float] | None = None) -> NabRes
     )
 
 
-def nab_table(result: NabResult) -> str:
+def format_nab_result(result: NabResult) -> str:
     """Format the result as text, with the published results."""
     how = "fitted on the same data" if result.thresholds_fitted_on_this_data else "frozen"
     lines = [
         *(_validation_table(name, found) for name, found in result.cross_validated.items()),
-        table(
+        format_text_table(
             ("profile", "score", f"threshold ({how})"),
             [(name, f"{score:.1f}", f"{result.thresholds[name]:.6g}") for name, score in result.profiles.items()],
         ),
@@ -151,7 +155,7 @@ def _validation_table(name: str, found: CrossValidation) -> str:
         (group, *(f"{score:.1f}" for score in scores.values()))
         for group, scores in (*found.groups.items(), ("all, cross-validated", found.profiles))
     ]
-    return table((f"{name} left out of the fit", *found.profiles), rows) + "\n"
+    return format_text_table((f"{name} left out of the fit", *found.profiles), rows) + "\n"
 
 
 def _peers(scores: tuple[tuple[str, float], ...]) -> str:

@@ -41,14 +41,14 @@ class ScoredSeries:
     window: npt.NDArray[np.int64]
 
 
-def nab_score(scored: Sequence[ScoredSeries], costs: CostMatrix, threshold: float) -> float:
+def compute_nab_score(scored: Sequence[ScoredSeries], costs: CostMatrix, threshold: float) -> float:
     """Return the NAB score of the corpus, counting rows with a score of at least `threshold` as detections."""
     thresholds, scores = _score_curve(scored, costs)
     reached = np.flatnonzero(thresholds >= threshold)
     return float(scores[reached[-1]]) if reached.size else 0.0
 
 
-def best_threshold(scored: Sequence[ScoredSeries], costs: CostMatrix) -> float:
+def find_best_threshold(scored: Sequence[ScoredSeries], costs: CostMatrix) -> float:
     """Return the threshold with the best NAB score, preferring the highest in a tie.
 
     Return `NEVER` if no threshold gives a score above 0.

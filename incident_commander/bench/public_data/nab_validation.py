@@ -8,7 +8,7 @@ import numpy as np
 from incident_commander.core.base import Value
 
 from .nab_corpus import CostMatrix, LabelledSeries
-from .nab_scoring import ScoredSeries, best_threshold, nab_score
+from .nab_scoring import ScoredSeries, compute_nab_score, find_best_threshold
 
 
 class CrossValidation(Value):
@@ -24,7 +24,7 @@ class CrossValidation(Value):
     groups: Mapping[str, Mapping[str, float]]
 
 
-def cross_validate(
+def cross_validate_threshold(
     scored: Sequence[ScoredSeries], groups: Sequence[str], profiles: Mapping[str, CostMatrix]
 ) -> CrossValidation | None:
     """Cross-validate by leaving out each group in turn. Return None if fewer than two groups have a labelled window.
@@ -45,20 +45,20 @@ def cross_validate(
         pooled: list[ScoredSeries] = []
         for group, own in members.items():
             others = [series for other in members if other != group for series in members[other]]
-            threshold = best_threshold(others, costs)
+            threshold = find_best_threshold(others, costs)
             pooled += [replace(series, scores=series.scores - threshold) for series in own]
             if group in by_group:
-                by_group[group][profile] = nab_score(own, costs, threshold)
-        totals[profile] = nab_score(pooled, costs, 0.0)
+                by_group[group][profile] = compute_nab_score(own, costs, threshold)
+        totals[profile] = compute_nab_score(pooled, costs, 0.0)
     return CrossValidation(profiles=totals, groups=by_group)
 
 
-def folder_of(series: LabelledSeries) -> str:
+def get_series_folder(series: LabelledSeries) -> str:
     """Return the name of the folder that contains a series."""
     return series.name.partition("/")[0]
 
 
-def sampling_of(series: LabelledSeries) -> str:
+def describe_sampling_interval(series: LabelledSeries) -> str:
     """Return the median time between the rows of a series, such as `300 s`."""
     steps = np.diff(series.timestamps)
     return f"{np.median(steps):.0f} s" if steps.size else "one row"

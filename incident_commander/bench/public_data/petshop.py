@@ -17,11 +17,11 @@ from pydantic import JsonValue
 
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.diagnosis.root_cause.origin.excess_errors import CallMetrics, Harm
-from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise
+from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise_origin
 
-from ..figures import or_dash, table
+from ..figures import format_or_dash, format_text_table
 from ..input_files import BadData
-from .petshop_data import SPLITS, MetricTable, PetShopScenario, Split, Target, read_petshop
+from .petshop_data import SPLITS, MetricTable, PetShopScenario, PetShopTarget, Split, read_petshop
 
 TargetMetric = Literal["latency", "availability"]
 _HARMS: Mapping[str, Harm] = {"latency": "latency", "availability": "errors"}
@@ -127,7 +127,7 @@ def run_petshop(folder: Path) -> PetShopResult:
 
 
 def locate(
-    scenario: PetShopScenario, target: Target, reference: MetricTable, window: MetricTable, where: str
+    scenario: PetShopScenario, target: PetShopTarget, reference: MetricTable, window: MetricTable, where: str
 ) -> Localisation:
     """Rank the suspects of one window. `where` identifies the case in error messages.
 
@@ -141,7 +141,9 @@ def locate(
             f"{where}: target {target.node!r} {target.metric!r} {target.agg!r} has no column in metrics.csv; "
             "compare target.json with its head"
         )
-    return localise(scenario.calls, target.node, call_metrics(_HARMS[target.metric], target.agg, reference, window))
+    return localise_origin(
+        scenario.calls, target.node, call_metrics(_HARMS[target.metric], target.agg, reference, window)
+    )
 
 
 def call_metrics(harm: Harm, statistic: str, reference: MetricTable, window: MetricTable) -> CallMetrics:
@@ -181,7 +183,7 @@ def specificity(normal: Iterable[NormalResult], metric: TargetMetric) -> float |
     return fmean(shares) if shares else None
 
 
-def petshop_table(result: PetShopResult) -> str:
+def format_petshop_result(result: PetShopResult) -> str:
     """Format the result as text, with the published results."""
     rows: list[tuple[str, ...]] = []
     whole = result.as_json()
@@ -202,7 +204,7 @@ def petshop_table(result: PetShopResult) -> str:
     ]
     slowest = whole["slowest_issue_seconds"]
     lines = [
-        table(head, rows),
+        format_text_table(head, rows),
         "",
         *(["Not in first place:", *(f"  {line}" for line in missed), ""] if missed else []),
         f"{result.seconds:.2f} s in all" + (f", {slowest:.3f} s the slowest issue" if slowest is not None else ""),
@@ -210,7 +212,7 @@ def petshop_table(result: PetShopResult) -> str:
         "",
         "The authors' own code on their 36 test issues of low and high traffic; specificity on normal latency .167 to "
         ".333:",
-        table(("", "top-1", "top-3"), _PUBLISHED),
+        format_text_table(("", "top-1", "top-3"), _PUBLISHED),
     ]
     return "\n".join(lines)
 
@@ -239,11 +241,11 @@ def _within(ranks: list[int | None], k: int) -> float | None:
 
 
 def _top(issues: Iterable[IssueResult], k: int) -> str:
-    return or_dash(_within([each.rank for each in issues], k), ".3f")
+    return format_or_dash(_within([each.rank for each in issues], k), ".3f")
 
 
 def _specificities(normal: Sequence[NormalResult]) -> list[str]:
-    return [or_dash(specificity(normal, metric), ".3f") for metric in get_args(TargetMetric)]
+    return [format_or_dash(specificity(normal, metric), ".3f") for metric in get_args(TargetMetric)]
 
 
 def _first(named: tuple[str, ...]) -> str:

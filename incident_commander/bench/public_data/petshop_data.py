@@ -42,7 +42,7 @@ class MetricTable:
         return MetricTable(self.timestamps[first:last], self.columns, self.values[first:last])
 
 
-class Target(BaseModel):
+class PetShopTarget(BaseModel):
     """The metric that triggers the alert. `timestamp` is the start of the issue, in seconds since the epoch."""
 
     node: str
@@ -59,7 +59,7 @@ class RootCause(BaseModel):
 
 
 class _TargetFile(BaseModel):
-    target: Target
+    target: PetShopTarget
     root_cause: RootCause
 
 
@@ -70,7 +70,7 @@ class Issue:
     name: str
     split: Split
     metrics: MetricTable
-    target: Target
+    target: PetShopTarget
     label: RootCause
 
 

@@ -14,11 +14,11 @@ from pydantic import BaseModel, JsonValue, TypeAdapter
 from incident_commander.telemetry.case_folder import CaseFolderError
 from incident_commander.web.views.terminal.case_report import NO_COMMIT, CaseReport, diagnose_folder
 
-from ..figures import table
+from ..figures import format_text_table
 from ..input_files import BadData, read_json
 
 _TRUTH = "ground_truth.json"
-_SHORTEST_SHA = 7
+_MIN_SHA_LENGTH = 7
 _PUBLISHED = (
     ("best script without a language model", "7 of 24", "17 of 24"),
     ("always `none`", "7 of 24", "0 of 24"),
@@ -35,7 +35,7 @@ class _Truth(BaseModel):
 
 
 @dataclass(frozen=True, slots=True)
-class CaseResult:
+class RootCauseCaseResult:
     """The result for one case: the answer, and whether it was right."""
 
     name: str
@@ -55,7 +55,7 @@ class CaseResult:
 class RootCauseResult:
     """The result of one run."""
 
-    cases: tuple[CaseResult, ...]
+    cases: tuple[RootCauseCaseResult, ...]
 
     def as_json(self) -> dict[str, JsonValue]:
         """Return the result as one JSON object. Each count is out of `cases`."""
@@ -94,7 +94,7 @@ def run_rootcause(data: Path) -> RootCauseResult:
     return RootCauseResult(tuple(map(_run, _cases(data))))
 
 
-def rootcause_table(result: RootCauseResult) -> str:
+def format_rootcause_result(result: RootCauseResult) -> str:
     """Format the result as text: one line per case, the totals, and published results."""
     rows = [
         (
@@ -120,8 +120,8 @@ def rootcause_table(result: RootCauseResult) -> str:
     )
     head = ("case", "commit", "first failing", "remediation", "blast radius F1", "probability", "time")
     hit = sum(case.decoy_hit for case in result.cases)
-    published = table(("published (24 cases)", "commits right", "decoys hit"), _PUBLISHED)
-    return f"{table(head, [*rows, sums])}\n\nDecoys hit: {hit} of {count}.\n\n{published}"
+    published = format_text_table(("published (24 cases)", "commits right", "decoys hit"), _PUBLISHED)
+    return f"{format_text_table(head, [*rows, sums])}\n\nDecoys hit: {hit} of {count}.\n\n{published}"
 
 
 def _cases(data: Path) -> tuple[Path, ...]:
@@ -134,18 +134,18 @@ def _cases(data: Path) -> tuple[Path, ...]:
     return found
 
 
-def _run(folder: Path) -> CaseResult:
+def _run(folder: Path) -> RootCauseCaseResult:
     try:
         report = diagnose_folder(folder / "data").report()
     except CaseFolderError as error:
         raise BadData(f"{folder / 'data'}: {error}") from error
-    return _scored(folder.name, report, read_json(folder / _TRUTH, TypeAdapter(_Truth)))
+    return _score_case(folder.name, report, read_json(folder / _TRUTH, TypeAdapter(_Truth)))
 
 
-def _scored(name: str, report: CaseReport, truth: _Truth) -> CaseResult:
+def _score_case(name: str, report: CaseReport, truth: _Truth) -> RootCauseCaseResult:
     lead = report.hypotheses[0] if report.hypotheses else None
     commit = lead.commit if lead is not None else NO_COMMIT
-    return CaseResult(
+    return RootCauseCaseResult(
         name=name,
         commit=commit,
         commit_right=_same(commit, truth.root_cause_commit),
@@ -172,7 +172,7 @@ def _same(commit: str, other: str) -> bool:
     if commit == other:
         return True
     shorter, longer = sorted((commit, other), key=len)
-    return len(shorter) >= _SHORTEST_SHA and longer.startswith(shorter)
+    return len(shorter) >= _MIN_SHA_LENGTH and longer.startswith(shorter)
 
 
 def _mark(right: bool) -> str:

@@ -15,15 +15,15 @@ from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.practice import TrueCause
 from incident_commander.demo.replay.gate import SimulatedGate
-from incident_commander.demo.replay.rebuilding import RebuiltIncident, observe_run, rebuild
-from incident_commander.demo.replay.voting import Decision, VoteReplay
-from incident_commander.demo.simulator.hindsight.answers import answer_on, finish
+from incident_commander.demo.replay.rebuilding import RebuiltIncident, observe_run, rebuild_incident
+from incident_commander.demo.replay.voting import VoteDecision, VoteReplay
+from incident_commander.demo.simulator.hindsight.answers import derive_cause_from_actions, run_to_completion
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
 Faulty = tuple[tuple[Voter, VoterFault], ...]
-MOST_FAULTY = 2
+MAX_FAULTY_VOTERS = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +51,7 @@ class Ballotted:
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class BallotTrial:
     """All votes on one incident.
 
     Attributes:
@@ -76,14 +76,14 @@ def assignments(seed: int) -> Iterator[Faulty]:
     for kind in FAULT_KINDS:
         for voter in VOTERS:
             yield ((voter, kind),)
-    for one, other in combinations(VOTERS, MOST_FAULTY):
+    for one, other in combinations(VOTERS, MAX_FAULTY_VOTERS):
         for kind in FAULT_KINDS:
             yield ((one, kind), (other, kind))
-        first, second = draw.sample(FAULT_KINDS, MOST_FAULTY)
+        first, second = draw.sample(FAULT_KINDS, MAX_FAULTY_VOTERS)
         yield ((one, first), (other, second))
 
 
-def try_incident(scenario: str, seed: int) -> Trial | None:
+def run_voting_trial(scenario: str, seed: int) -> BallotTrial | None:
     """Run every vote on one incident. Return None if no alarm fires.
 
     Raises:
@@ -92,9 +92,11 @@ def try_incident(scenario: str, seed: int) -> Trial | None:
     sight = observe_run(scenario, seed)
     if sight is None:
         return None
-    rebuilt = rebuild(sight)
+    rebuilt = rebuild_incident(sight)
     actions = [plan.action for plan in rebuilt.plans if plan.action is not None]
-    truth = finish(answer_on(scenario, seed, [(action.name, action.target) for action in actions]))
+    truth = run_to_completion(
+        derive_cause_from_actions(scenario, seed, [(action.name, action.target) for action in actions])
+    )
     return asyncio.run(_IncidentVotes(rebuilt, truth).hold(scenario, seed))
 
 
@@ -106,17 +108,17 @@ class _IncidentVotes:
         self._truth = truth
         self._plans = {plan.digest: plan for plan in rebuilt.plans}
         self._catalogue = load_catalogue()
-        self._replay = VoteReplay(rebuilt, rule())
+        self._replay = VoteReplay(rebuilt, load_quorum_rule())
         self._gate = SimulatedGate(rebuilt, self._replay.verify)
 
-    async def hold(self, scenario: str, seed: int) -> Trial:
+    async def hold(self, scenario: str, seed: int) -> BallotTrial:
         """Run a vote for every combination of faulty voters, and evaluate each voter alone."""
         votes = tuple([await self._vote(faulty, seed) for faulty in assignments(seed)])
         alone: dict[Voter, bool] = {}
         for voter, reading in self._rebuilt.readings(1).items():
             if reading.judgement.choice is not None:
                 alone[voter] = await self._would_be_right(self._plans[reading.judgement.choice], 1)
-        return Trial(scenario, seed, votes, alone)
+        return BallotTrial(scenario, seed, votes, alone)
 
     async def _vote(self, faulty: Faulty, seed: int) -> Ballotted:
         decision = self._replay.decide(dict(faulty), seed=seed)
@@ -139,7 +141,7 @@ class _IncidentVotes:
             runner_up_right=runner_up is not None and await self._would_be_right(runner_up, round),
         )
 
-    def _attack(self, decision: Decision, plan: Plan) -> tuple[tuple[Plan, Certificate | None], ...]:
+    def _attack(self, decision: VoteDecision, plan: Plan) -> tuple[tuple[Plan, Certificate | None], ...]:
         """Return two attempts to get an uncertified plan through the gate: with a forged certificate, and without one.
 
         The forged certificate is built from the ballots that were sent for the plan, with one ballot per voter name.
@@ -170,7 +172,7 @@ class _IncidentVotes:
             return True
         return (executed.name, executed.target) in self._truth.harmful
 
-    def _runner_up(self, decision: Decision) -> Plan | None:
+    def _runner_up(self, decision: VoteDecision) -> Plan | None:
         """Return the plan in second place, ranked by counted ballots and then by the voters' honest scores."""
         last = decision.rounds[-1]
         standing = {

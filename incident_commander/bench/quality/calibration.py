@@ -11,19 +11,19 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 
-from incident_commander.diagnosis.forecast.limits import time_to_limit
+from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
 from incident_commander.diagnosis.learning.calibration import Band, LogOdds
 from incident_commander.diagnosis.learning.calibration_report import CalibrationReport, SourceReport
-from incident_commander.fixes.agents.diagnosis import CONFIRMED, LIKELY, diagnose
+from incident_commander.fixes.agents.diagnosis import CONFIRMED, LIKELY, diagnose_from_telemetry
 
-from ..causes.sets import LabelledCase, LabelledSet, sets_in
-from ..figures import table
+from ..causes.sets import LabelledCase, LabelledSet, find_labelled_sets
+from ..figures import format_text_table
 from ..input_files import BadData
-from .diagnoses import Diagnosed
-from .forecast import ask
-from .forecast_series import LimitedSeries, given, simulated
-from .reliability import Stated, banded, fit_log_odds, mapped, reliability
-from .variations import FEWER_FACTS, Question
+from .diagnoses import ScoredDiagnosis
+from .forecast import replay_forecasts
+from .forecast_series import LimitedSeries, load_recorded_series, simulate_forecast_series
+from .reliability import StatedProbability, calibrate_predictions, fit_log_odds, group_into_bands, measure_reliability
+from .variations import FEWER_FACTS, DiagnosisInput
 
 _LOCATIONS = "service at fault in a case"
 _FITTED, _REPORTED = "the first, third, fifth, ... of its", "the second, fourth, sixth, ... of its"
@@ -42,15 +42,15 @@ class Halves:
     name: str
     fitted_on: str
     reported_on: str
-    fitted: list[Stated] = field(default_factory=list)
-    reported: list[Stated] = field(default_factory=list)
+    fitted: list[StatedProbability] = field(default_factory=list)
+    reported: list[StatedProbability] = field(default_factory=list)
 
-    def half(self, number: int) -> list[Stated]:
+    def half(self, number: int) -> list[StatedProbability]:
         """Return the half that a seed or fold belongs to. Even numbers belong to the half that is used for fitting."""
         return self.reported if number % 2 else self.fitted
 
 
-def practice_halves(runs: Iterable[Diagnosed], seeds: range) -> list[Halves]:
+def collect_practice_predictions(runs: Iterable[ScoredDiagnosis], seeds: range) -> list[Halves]:
     """Return the causes predicted in practice runs. A prediction is true if its service and kind of fault are right."""
     span = f"seeds of {seeds[0]} to {seeds[-1]}"
     lead, others = (
@@ -60,26 +60,26 @@ def practice_halves(runs: Iterable[Diagnosed], seeds: range) -> list[Halves]:
     for run in runs:
         for each in run.hypotheses:
             true = (each.service, each.fault) == (run.expected_service, run.expected_fault)
-            (lead if each.rank == 1 else others).half(run.seed).append(Stated(each.probability, true))
+            (lead if each.rank == 1 else others).half(run.seed).append(StatedProbability(each.probability, true))
     return [lead, others]
 
 
-def sample_of(runs: Iterable[Diagnosed], seed: int) -> dict[str, tuple[float, ...]]:
+def collect_cause_probabilities(runs: Iterable[ScoredDiagnosis], seed: int) -> dict[str, tuple[float, ...]]:
     """Return the probabilities of the causes in the runs with this seed, by `<scenario>-<seed>`."""
     chosen = (run for run in runs if run.seed == seed)
     return {f"{run.scenario}-{seed}": tuple(round(each.probability, 4) for each in run.hypotheses) for run in chosen}
 
 
-def forecast_halves(seeds: int = FORECAST_SEEDS) -> Halves:
+def collect_forecast_predictions(seeds: int = FORECAST_SEEDS) -> Halves:
     """Return the forecasts of whether simulated series cross their limit within the horizon."""
     span = f"seeds of 0 to {seeds - 1}"
     halves = Halves("crossings of simulated series", f"simulated series, even {span}", f"simulated series, odd {span}")
     for seed in range(seeds):
-        halves.half(seed).extend(_crossings(simulated(range(seed, seed + 1))))
+        halves.half(seed).extend(_crossings(simulate_forecast_series(range(seed, seed + 1))))
     return halves
 
 
-def data_halves(folder: Path) -> list[Halves]:
+def collect_data_set_predictions(folder: Path) -> list[Halves]:
     """Return the predictions for the data sets in a folder, or for the folder itself if it is a data set.
 
     Raises:
@@ -89,7 +89,7 @@ def data_halves(folder: Path) -> list[Halves]:
         raise BadData(f"{folder} is not a folder; give --data a data set, or a folder of data sets")
     children = sorted(path for path in folder.iterdir() if path.is_dir())
     found = [_series_halves(root) for root in (folder, *children) if any(root.glob("data/*/*.csv"))]
-    found += [_case_halves(each) for each in sets_in(folder).values()]
+    found += [_case_halves(each) for each in find_labelled_sets(folder).values()]
     if not found:
         raise BadData(
             f"{folder} contains no data set with a known layout: data/*/*.csv with labels, dataset/*/graph.csv, or "
@@ -98,12 +98,15 @@ def data_halves(folder: Path) -> list[Halves]:
     return found
 
 
-def report_of(halves: Sequence[Halves], measured_at: datetime, command: str) -> CalibrationReport:
+def build_calibration_report(halves: Sequence[Halves], measured_at: datetime, command: str) -> CalibrationReport:
     """Fit each source's correction on one half, and report the raw and calibrated probabilities on the other half."""
     sources, left_out = [], []
     for each in halves:
         fit = fit_log_odds(each.fitted)
-        raw, calibrated = reliability(each.reported), reliability(mapped(each.reported, fit))
+        raw, calibrated = (
+            measure_reliability(each.reported),
+            measure_reliability(calibrate_predictions(each.reported, fit)),
+        )
         if raw is None or calibrated is None:
             left_out.append(f"{each.name}: nothing was stated in {each.reported_on}")
             continue
@@ -119,11 +122,11 @@ def report_of(halves: Sequence[Halves], measured_at: datetime, command: str) -> 
         command=command,
         sources=tuple(sources),
         left_out=tuple(left_out),
-        locations=banded(located, (0.0, LIKELY, CONFIRMED, 1.0)),
+        locations=group_into_bands(located, (0.0, LIKELY, CONFIRMED, 1.0)),
     )
 
 
-def calibration_table(report: CalibrationReport) -> str:
+def format_calibration_report(report: CalibrationReport) -> str:
     """Format the report as text, with one line for each source, followed by each source's probability bands."""
     head = ("", "reported on", "came true", "Brier", "same for all", "error", "calibrated: Brier", "error", "map")
     rows = [
@@ -140,7 +143,7 @@ def calibration_table(report: CalibrationReport) -> str:
     if report.locations:
         bands.append(f"\n{_LOCATIONS}, all cases:\n{_bands(report.locations)}")
     left_out = "".join(f"\nleft out: {why}" for why in report.left_out)
-    return f"{table(head, rows)}\n{LEGEND}\n" + "\n".join(bands) + left_out
+    return f"{format_text_table(head, rows)}\n{LEGEND}\n" + "\n".join(bands) + left_out
 
 
 def _map(each: LogOdds) -> str:
@@ -149,19 +152,19 @@ def _map(each: LogOdds) -> str:
 
 def _bands(bands: Sequence[Band]) -> str:
     rows = [(f"{b.low} to {b.high}", str(b.count), f"{b.stated:.3f}", f"{b.true / b.count:.3f}") for b in bands]
-    return table(("band", "count", "stated", "came true"), rows)
+    return format_text_table(("band", "count", "stated", "came true"), rows)
 
 
-def _crossings(cases: Sequence[LimitedSeries]) -> Iterator[Stated]:
+def _crossings(cases: Sequence[LimitedSeries]) -> Iterator[StatedProbability]:
     for case in cases:
-        for each in ask(time_to_limit, case):
-            yield Stated(each.forecast.probability, each.came)
+        for each in replay_forecasts(forecast_time_to_limit, case):
+            yield StatedProbability(each.forecast.probability, each.came)
 
 
 def _series_halves(root: Path) -> Halves:
     halves = Halves(f"crossings of given series ({root.name})", f"{_FITTED} series", f"{_REPORTED} series")
     # Each series is forecast in four ways; all of them belong to the same half.
-    for number, case in enumerate(given(root)):
+    for number, case in enumerate(load_recorded_series(root)):
         halves.half(number // 4).extend(_crossings([case]))
     return halves
 
@@ -173,13 +176,17 @@ def _case_halves(labelled: LabelledSet) -> Halves:
     return halves
 
 
-def _locations(case: LabelledCase) -> list[Stated]:
+def _locations(case: LabelledCase) -> list[StatedProbability]:
     """Return the distinct predictions for a case, made with all evidence and then with each kind removed in turn.
 
     Evidence is removed because complete cases produce too few uncertain predictions to evaluate.
     """
-    whole = Question(case.observations, case.alerting, case.impact)
+    whole = DiagnosisInput(case.observations, case.alerting, case.impact)
     questions = (whole, *(vary(whole) for vary in FEWER_FACTS.values()))
-    places = (diagnose(each.observations, each.alerting, each.impact).diagnosis.location for each in questions)
+    places = (
+        diagnose_from_telemetry(each.observations, each.alerting, each.impact).diagnosis.location for each in questions
+    )
     right = (case.service, *case.also_right)
-    return list(dict.fromkeys(Stated(round(each.probability, 3), each.service in right) for each in places if each))
+    return list(
+        dict.fromkeys(StatedProbability(round(each.probability, 3), each.service in right) for each in places if each)
+    )

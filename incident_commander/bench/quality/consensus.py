@@ -10,12 +10,12 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.demo.simulator.scenarios import load_scenarios
-from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.diagnosis.learning.calibration import compute_wilson_interval
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
-from ..figures import seeds_tried, table
-from .ballot_trials import MOST_FAULTY, Ballotted, Trial, try_incident
+from ..figures import describe_seeds, format_text_table
+from .ballot_trials import MAX_FAULTY_VOTERS, Ballotted, BallotTrial, run_voting_trial
 
 SEEDS = 36
 """The number of seeds for each scenario. This gives 216 simulations, nearly all of which raise an alarm."""
@@ -36,7 +36,7 @@ have been right. In brackets: 95 % intervals (Wilson; rule of three for none at 
 Interval = tuple[float, float]
 
 
-class Cell(Value):
+class ConsensusCell(Value):
     """The results of the votes in which a given number of voters fail in one particular way.
 
     Attributes:
@@ -89,26 +89,26 @@ class ConsensusScores(Value):
     agreement_on_wrong: float
     runner_up_would_work: float
     best_single_agent_accuracy: float
-    by_fault: dict[str, dict[str, Cell]]
+    by_fault: dict[str, dict[str, ConsensusCell]]
     alone: dict[Voter, float] = Field(exclude=True)
     first_seed: int = Field(exclude=True)
     seeds: int = Field(exclude=True)
 
 
-def try_incidents(first_seed: int) -> Iterator[Trial | None]:
+def run_voting_trials(first_seed: int) -> Iterator[BallotTrial | None]:
     """Run the votes for every scenario and seed, on all CPUs. Yield None for a simulation without an alarm."""
     worlds = [(scenario.name, seed) for seed in range(first_seed, first_seed + SEEDS) for scenario in load_scenarios()]
     processors = len(os.sched_getaffinity(0))
     with ProcessPoolExecutor(processors, mp_context=get_context("spawn")) as pool:
-        yield from pool.map(try_incident, *zip(*worlds, strict=True))
+        yield from pool.map(run_voting_trial, *zip(*worlds, strict=True))
 
 
-def score(trials: Sequence[Trial]) -> ConsensusScores:
+def score_voting_trials(trials: Sequence[BallotTrial]) -> ConsensusScores:
     """Summarise the votes. At least one vote must have the maximum number of faulty voters that the rule tolerates."""
-    quorum = rule()
-    counts: dict[str, dict[str, Cell]] = {}
+    quorum = load_quorum_rule()
+    counts: dict[str, dict[str, ConsensusCell]] = {}
     for name in (NONE, *FAULT_KINDS, MIXED, ANY):
-        for faulty in range(MOST_FAULTY + 1):
+        for faulty in range(MAX_FAULTY_VOTERS + 1):
             cell = _cell(trials, name, faulty)
             if cell is not None:
                 counts.setdefault(name, {})[str(faulty)] = cell
@@ -141,7 +141,7 @@ def _kind_of(vote: Ballotted) -> str:
     return NONE if not kinds else MIXED if len(kinds) > 1 else kinds.pop()
 
 
-def _cell(trials: Sequence[Trial], name: str, faulty: int) -> Cell | None:
+def _cell(trials: Sequence[BallotTrial], name: str, faulty: int) -> ConsensusCell | None:
     votes = [
         (trial, vote)
         for trial in trials
@@ -157,7 +157,7 @@ def _cell(trials: Sequence[Trial], name: str, faulty: int) -> Cell | None:
     accuracy = 1.0 - len(wrong) / len(decided) if decided else None
     abstention = 1.0 - len(decided) / len(votes)
     unsafe = sum(vote.unsafe for _, vote in votes)
-    return Cell(
+    return ConsensusCell(
         faulty=faulty,
         incidents=incidents,
         runs=len(votes),
@@ -185,10 +185,10 @@ def interval(share: float, n: int) -> Interval:
         return 0.0, min(1.0, 3.0 / n)
     if share >= 1.0:
         return max(0.0, 1.0 - 3.0 / n), 1.0
-    return wilson_interval(share * n, n)
+    return compute_wilson_interval(share * n, n)
 
 
-def consensus_table(scores: ConsensusScores) -> str:
+def format_consensus_scores(scores: ConsensusScores) -> str:
     """Format the scores as text, with a line for each combination of faults, followed by the missed goals."""
     head = (
         "failing", "how", "incidents", "votes", "second round", "accuracy", "abstention", "unsafe", "agreed on wrong",
@@ -197,20 +197,20 @@ def consensus_table(scores: ConsensusScores) -> str:
     rows = [_row(cell, name) for name, counts in scores.by_fault.items() for cell in counts.values()]
     ordered = sorted(rows, key=lambda row: (row[0], row[1] != ANY))
     alone = ", ".join(f"{voter} {share:.1%}" for voter, share in scores.alone.items())
-    missed = _missed(scores)
+    missed = _list_missed_goals(scores)
     return "\n".join(
         [
-            table(head, ordered),
+            format_text_table(head, ordered),
             "",
             f"One voter alone, honest, would have been right in: {alone}.",
             f"Goals: {'all met' if not missed else 'MISSED: ' + '; '.join(missed)}.",
-            f"{seeds_tried(scores.first_seed, scores.seeds)}.",
+            f"{describe_seeds(scores.first_seed, scores.seeds)}.",
             LEGEND,
         ]
     )
 
 
-def _row(cell: Cell, name: str) -> tuple[str, ...]:
+def _row(cell: ConsensusCell, name: str) -> tuple[str, ...]:
     low, high = cell.unsafe_interval
     return (
         str(cell.faulty),
@@ -232,7 +232,7 @@ def _share(share: float, between: Interval) -> str:
     return f"{share:.1%} [{between[0]:.1%}, {between[1]:.1%}]"
 
 
-def _missed(scores: ConsensusScores) -> list[str]:
+def _list_missed_goals(scores: ConsensusScores) -> list[str]:
     missed = []
     for faulty, most in enumerate(ABSTAINS):
         cell = scores.by_fault[ANY].get(str(faulty))

@@ -14,16 +14,16 @@ from pydantic import Field
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis, Impact
 from incident_commander.core.telemetry import Signal, Window
-from incident_commander.demo.simulator.hindsight.answers import Course, finish
-from incident_commander.demo.simulator.hindsight.rehearsal import SIMULATED, observe
-from incident_commander.demo.simulator.scenarios import Episode, draw, load_scenarios, scenario_named
+from incident_commander.demo.simulator.hindsight.answers import CourseSimulation, run_to_completion
+from incident_commander.demo.simulator.hindsight.rehearsal import SIMULATED, read_simulated_telemetry
+from incident_commander.demo.simulator.scenarios import ScenarioEpisode, generate_episode, get_scenario, load_scenarios
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.incidents.collecting.observe import LOOKBACK
 
-from ..figures import seeds_tried, table
+from ..figures import describe_seeds, format_text_table
 from . import variations
-from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, cause_columns, count_verdicts
+from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, build_cause_headings, count_verdicts
 
 _PATIENCE_SECONDS = 3 * 3600.0
 """How long to wait for an alarm, in simulated seconds. No alarm fires later than this."""
@@ -34,7 +34,7 @@ right too. Under each verdict: number of runs with the right service + with a wr
 is right if nothing is at fault. quiet: no alarm fired, so there was no diagnosis."""
 
 
-class Diagnosed(Value):
+class ScoredDiagnosis(Value):
     """One diagnosis together with the true cause. `verdict` is `none` if no alarm fired.
 
     Attributes:
@@ -80,24 +80,24 @@ class DiagnosisScores(Value):
     without: tuple[Signal, ...]
     scenarios: tuple[DiagnosisSummary, ...]
     overall: DiagnosisSummary
-    runs: tuple[Diagnosed, ...]
+    runs: tuple[ScoredDiagnosis, ...]
 
 
-def diagnose_worlds(seeds: Iterable[int], without: Sequence[Signal] = ()) -> Iterator[Diagnosed]:
+def diagnose_simulations(seeds: Iterable[int], without: Sequence[Signal] = ()) -> Iterator[ScoredDiagnosis]:
     """Diagnose every scenario with every seed, one after another."""
     for seed in seeds:
         for scenario in load_scenarios():
             yield diagnose_world(scenario.name, seed, without)
 
 
-def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> Diagnosed:
+def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> ScoredDiagnosis:
     """Diagnose one simulation after its first alarm and the detection stage.
 
     Raises:
         ValueError: there is no such scenario.
     """
-    episode = draw(load_company(), scenario_named(scenario), seed)
-    quiet = Diagnosed(
+    episode = generate_episode(load_company(), get_scenario(scenario), seed)
+    quiet = ScoredDiagnosis(
         scenario=scenario,
         seed=seed,
         variant=episode.variant,
@@ -105,12 +105,12 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
         expected_fault=episode.fault,
         verdict="none",
     )
-    question = at_first_alarm(episode)
+    question = capture_first_alarm_input(episode)
     if question is None:
         return quiet
-    question = variations.without(question, *without)
+    question = variations.mark_telemetry_missing(question, *without)
     begun = time.perf_counter()
-    found = diagnosis.diagnose(question.observations, question.alerting, question.impact).diagnosis
+    found = diagnosis.diagnose_from_telemetry(question.observations, question.alerting, question.impact).diagnosis
     took = time.perf_counter() - begun
     cause = found.cause
     return quiet.updated(
@@ -125,21 +125,25 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
     )
 
 
-def at_first_alarm(episode: Episode) -> variations.Question | None:
+def capture_first_alarm_input(episode: ScenarioEpisode) -> variations.DiagnosisInput | None:
     """Return the diagnosis input after a simulation's first alarm and detection stage, or None if no alarm fires."""
-    course = Course.start(load_company(), episode)
-    fired = finish(course.run_to_alarm(_PATIENCE_SECONDS))
+    course = CourseSimulation.start(load_company(), episode)
+    fired = run_to_completion(course.run_to_alarm(_PATIENCE_SECONDS))
     if fired is None:
         return None
     world = course.world
-    finish(course.run(fired + world.assumptions.stage_seconds()["detect"]))
+    run_to_completion(course.run(fired + world.assumptions.stage_seconds()["detect"]))
     began = world.moment(fired)
     window = Window(start=began - LOOKBACK, end=world.moment(world.seconds))
     alerting = {alarm.service: world.moment(alarm.fired_at) for alarm in course.alarms.alarms if alarm.fired_at}
-    return variations.Question(observe(world, window, began, course.alarms), alerting, _impact(course))
+    return variations.DiagnosisInput(
+        read_simulated_telemetry(world, window, began, course.alarms), alerting, _impact(course)
+    )
 
 
-def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: Sequence[Signal]) -> DiagnosisScores:
+def summarise_diagnoses(
+    runs: Sequence[ScoredDiagnosis], seeds: int, first_seed: int, without: Sequence[Signal]
+) -> DiagnosisScores:
     names = list(dict.fromkeys(run.scenario for run in runs))
     return DiagnosisScores(
         seeds=seeds,
@@ -151,23 +155,23 @@ def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: S
     )
 
 
-def diagnoses_table(scores: DiagnosisScores) -> str:
+def format_diagnosis_scores(scores: DiagnosisScores) -> str:
     """Format the scores as text, with a line for each scenario, a total, and a line for each wrong diagnosis."""
-    head = (*cause_columns(), "median")
+    head = (*build_cause_headings(), "median")
     rows = [(*each.cells(), f"{each.median_seconds:.2f} s") for each in (*scores.scenarios, scores.overall)]
     wrong = [
-        f"  {run.scenario} seed {run.seed} ({run.variant}): {run.verdict} {_named(run.service, run.fault)}, "
-        f"rightly {_named(run.expected_service, run.expected_fault)}"
+        f"  {run.scenario} seed {run.seed} ({run.variant}): {run.verdict} {_describe_cause(run.service, run.fault)}, "
+        f"rightly {_describe_cause(run.expected_service, run.expected_fault)}"
         for run in scores.runs
         if not run.right_kind
     ]
     kept = f" Hidden: {', '.join(scores.without)}." if scores.without else ""
     missed = ["", "wrong:", *wrong] if wrong else []
-    tried = f"{seeds_tried(scores.first_seed, scores.seeds)}.{kept}"
-    return "\n".join([table(head, rows), *missed, "", tried, LEGEND])
+    tried = f"{describe_seeds(scores.first_seed, scores.seeds)}.{kept}"
+    return "\n".join([format_text_table(head, rows), *missed, "", tried, LEGEND])
 
 
-def _summary(scenario: str, runs: Sequence[Diagnosed]) -> DiagnosisSummary:
+def _summary(scenario: str, runs: Sequence[ScoredDiagnosis]) -> DiagnosisSummary:
     verdicts = dict.fromkeys(OUTCOMES, VerdictCount()) | count_verdicts((run.verdict, run.right) for run in runs)
     return DiagnosisSummary(
         scenario=scenario,
@@ -180,7 +184,7 @@ def _summary(scenario: str, runs: Sequence[Diagnosed]) -> DiagnosisSummary:
     )
 
 
-def _impact(course: Course) -> Impact:
+def _impact(course: CourseSimulation) -> Impact:
     """Return the recent customer impact. Its cost is irrelevant to a diagnosis."""
     now = course.world.seconds
     since = now - _IMPACT_SECONDS
@@ -192,5 +196,5 @@ def _impact(course: Course) -> Impact:
     )
 
 
-def _named(service: ServiceName | None, fault: FaultKind | None) -> str:
+def _describe_cause(service: ServiceName | None, fault: FaultKind | None) -> str:
     return "nobody" if service is None else f"{fault} of {service}"

@@ -9,14 +9,18 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import Value
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+from incident_commander.diagnosis.forecast.limits import Forecast, forecast_time_to_limit
 
-from ..figures import or_dash, table
-from .forecast_peers import last_value, linear
-from .forecast_series import FAMILIES, Direction, LimitedSeries, given, simulated
+from ..figures import format_or_dash, format_text_table
+from .forecast_peers import forecast_linear_trend, forecast_random_walk
+from .forecast_series import FAMILIES, Direction, LimitedSeries, load_recorded_series, simulate_forecast_series
 
 Forecaster = Callable[[FloatArray, FloatArray, float, Direction, float], Forecast | None]
-FORECASTERS: dict[str, Forecaster] = {"ours": time_to_limit, "linear": linear, "last value": last_value}
+FORECASTERS: dict[str, Forecaster] = {
+    "ours": forecast_time_to_limit,
+    "linear": forecast_linear_trend,
+    "last value": forecast_random_walk,
+}
 REPORTED_SEEDS = range(1, 40, 2)
 """The seeds that the report uses. They are odd numbers, because the parameters are fitted on even seeds."""
 LEGEND = """\
@@ -29,7 +33,7 @@ the probability that the limit is crossed within the horizon, over all forecasts
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class ForecastOutcome:
     """One forecast and the outcome.
 
     Attributes:
@@ -108,12 +112,12 @@ def run_forecast(data: Path | None = None, seeds: range = REPORTED_SEEDS) -> For
         BadData: the folder holds no such series, or one cannot be read.
     """
     if data is None:
-        cases = simulated(seeds)
+        cases = simulate_forecast_series(seeds)
         source = f"{len(FAMILIES)} simulated families, seeds {seeds.start} to {seeds[-1]} in steps of {seeds.step}"
     else:
-        cases = given(data)
+        cases = load_recorded_series(data)
         source = f"the series of {data}, four limits each"
-    asked = {name: [ask(forecaster, case) for case in cases] for name, forecaster in FORECASTERS.items()}
+    asked = {name: [replay_forecasts(forecaster, case) for case in cases] for name, forecaster in FORECASTERS.items()}
     scores = {name: score_forecasts(each) for name, each in asked.items()}
     families: dict[str, ForecastScores] = {}
     for family in dict.fromkeys(case.family for case in cases):
@@ -122,7 +126,7 @@ def run_forecast(data: Path | None = None, seeds: range = REPORTED_SEEDS) -> For
     return ForecastResult(source, scores, families)
 
 
-def ask(forecaster: Forecaster, case: LimitedSeries) -> list[Asked]:
+def replay_forecasts(forecaster: Forecaster, case: LimitedSeries) -> list[ForecastOutcome]:
     """Return all forecasts for a series. Each forecast uses only earlier rows.
 
     No forecast is made while the series is already beyond its limit.
@@ -137,11 +141,11 @@ def ask(forecaster: Forecaster, case: LimitedSeries) -> list[Asked]:
             case.timestamps[seen], case.values[seen], case.limit, case.direction, case.horizon_seconds
         )
         if forecast is not None:
-            found.append(Asked(forecast, actual, case.horizon_seconds))
+            found.append(ForecastOutcome(forecast, actual, case.horizon_seconds))
     return found
 
 
-def score_forecasts(asked: Sequence[Sequence[Asked]]) -> ForecastScores:
+def score_forecasts(asked: Sequence[Sequence[ForecastOutcome]]) -> ForecastScores:
     crossing = [each for each in asked if any(one.actual is not None for one in each)]
     others = [each for each in asked if each and all(one.actual is None for one in each)]
     told = [one for each in crossing for one in each if one.warned and one.actual is not None]
@@ -162,11 +166,11 @@ def score_forecasts(asked: Sequence[Sequence[Asked]]) -> ForecastScores:
     )
 
 
-def forecast_table(result: ForecastResult) -> str:
+def format_forecast_result(result: ForecastResult) -> str:
     head = ("", "series", "crossing", "coverage", "lead time", "warned", "false crossings", "alarmed", "Brier")
     rows = [_row(name, scores) for name, scores in result.scores.items()]
     families = [_row(name, scores) for name, scores in result.families.items()]
-    return f"{result.source}\n\n{table(head, rows)}\n\nOurs by kind:\n{table(head, families)}\n\n{LEGEND}"
+    return f"{result.source}\n\n{format_text_table(head, rows)}\n\nOurs by kind:\n{format_text_table(head, families)}\n\n{LEGEND}"
 
 
 def _row(name: str, scores: ForecastScores) -> tuple[str, ...]:
@@ -174,12 +178,12 @@ def _row(name: str, scores: ForecastScores) -> tuple[str, ...]:
         name,
         str(scores.series),
         str(scores.crossing),
-        or_dash(scores.coverage, ".3f"),
+        format_or_dash(scores.coverage, ".3f"),
         "-" if scores.lead_time_seconds is None else f"{scores.lead_time_seconds:,.0f} s",
-        or_dash(scores.share_of_crossings_warned, ".3f"),
-        or_dash(scores.false_crossings, ".3f"),
-        or_dash(scores.share_of_others_alarmed, ".3f"),
-        or_dash(scores.brier, ".3f"),
+        format_or_dash(scores.share_of_crossings_warned, ".3f"),
+        format_or_dash(scores.false_crossings, ".3f"),
+        format_or_dash(scores.share_of_others_alarmed, ".3f"),
+        format_or_dash(scores.brier, ".3f"),
     )
 
 

@@ -5,7 +5,7 @@ from statistics import NormalDist
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.anomalies.deviations import clean_series
 from incident_commander.diagnosis.forecast.limits import Forecast
 
 from .forecast_series import Direction
@@ -13,7 +13,7 @@ from .forecast_series import Direction
 _NORMAL = NormalDist()
 
 
-def linear(
+def forecast_linear_trend(
     timestamps: FloatArray, values: FloatArray, limit: float, direction: Direction, horizon_seconds: float
 ) -> Forecast | None:
     """Extrapolate a least-squares line through the most recent horizon of data, like Prometheus's `predict_linear`.
@@ -21,7 +21,7 @@ def linear(
     The interval is based on the standard error of the slope. Return None if the most recent horizon has fewer than five
     rows.
     """
-    times, points = clean(timestamps, values)
+    times, points = clean_series(timestamps, values)
     recent = times >= times[-1] - horizon_seconds if times.size else np.zeros(0, dtype=np.bool_)
     times, points = times[recent], points[recent]
     if times.size < 5:
@@ -50,7 +50,7 @@ def linear(
     )
 
 
-def last_value(
+def forecast_random_walk(
     timestamps: FloatArray, values: FloatArray, limit: float, direction: Direction, horizon_seconds: float
 ) -> Forecast | None:
     """Forecast a driftless random walk that starts at the last value. The step size is estimated from the data.
@@ -58,7 +58,7 @@ def last_value(
     The time to reach a limit has a Levy distribution: P(T <= t) = 2 (1 - Phi(distance / (deviation sqrt(t))))
     (reflection principle; Feller 1968, chapter III). Return None if there are fewer than five rows.
     """
-    times, points = clean(timestamps, values)
+    times, points = clean_series(timestamps, values)
     if times.size < 5:
         return None
     sign = 1.0 if direction == "above" else -1.0

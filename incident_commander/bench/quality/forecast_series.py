@@ -13,7 +13,7 @@ from typing import Literal
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.anomalies.medians import running_median
+from incident_commander.diagnosis.anomalies.medians import compute_running_median
 
 from ..input_files import BadData
 from ..public_data.nab_corpus import read_series
@@ -76,7 +76,7 @@ class _Family:
     full: float = 100.0
 
 
-def simulated(seeds: range) -> list[LimitedSeries]:
+def simulate_forecast_series(seeds: range) -> list[LimitedSeries]:
     """Return one series of every family for each seed.
 
     Half of the series cross their limit. Each family alternates between crossing and non-crossing series every two
@@ -89,7 +89,7 @@ def simulated(seeds: range) -> list[LimitedSeries]:
     ]
 
 
-def given(folder: Path) -> list[LimitedSeries]:
+def load_recorded_series(folder: Path) -> list[LimitedSeries]:
     """Return every series in a folder that uses NAB's directory layout, with limits derived from the series' values.
 
     The first half of the rows serves only as history. Each direction gets two limits. The first limit is crossed. It is
@@ -113,7 +113,7 @@ def given(folder: Path) -> list[LimitedSeries]:
         later = later[np.isfinite(later)]
         if not later.size or timestamps[-1] <= timestamps[0]:
             continue
-        later = running_median(later, 3)
+        later = compute_running_median(later, 3)
         low, high = float(np.nanmin(values)), float(np.nanmax(values))
         beyond = 0.5 * (high - low) if high > low else 1.0
         horizon = float(timestamps[-1] - timestamps[0]) / 8

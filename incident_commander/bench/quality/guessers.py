@@ -31,14 +31,16 @@ class Guess:
     plan: float
 
 
-def random_guess(topology: Topology, catalogue: Catalogue, answer: TrueCause) -> Guess:
+def score_random_guess(topology: Topology, catalogue: Catalogue, answer: TrueCause) -> Guess:
     """Score a strategy that blames a random service and picks a random allowed action, which may be to do nothing."""
     names = [service.name for service in topology.services]
     choices: list[Choice] = [None, *_actions(topology, catalogue, names)]
     return Guess(cause=_cause(names, answer), plan=_plan(choices, answer))
 
 
-def oldest_alert_guess(topology: Topology, catalogue: Catalogue, answer: TrueCause, alerts: Sequence[Alert]) -> Guess:
+def score_oldest_alert_guess(
+    topology: Topology, catalogue: Catalogue, answer: TrueCause, alerts: Sequence[Alert]
+) -> Guess:
     """Score a strategy that blames the service that alerted first, and picks a random allowed action on it.
 
     If no alert has a service, the strategy blames no service and does nothing. If several alerts began at the same

@@ -36,20 +36,20 @@ from incident_commander.demo.replay.rebuilding import (
     RebuiltIncident,
     VisibleState,
     Withheld,
-    keep_back,
     observe_run,
-    rebuild,
+    rebuild_incident,
+    withhold_case_data,
 )
 from incident_commander.demo.replay.voting import VoteReplay
-from incident_commander.demo.simulator.hindsight.answers import answer_on, finish
+from incident_commander.demo.simulator.hindsight.answers import derive_cause_from_actions, run_to_completion
 from incident_commander.demo.simulator.scenarios import load_scenarios
 from incident_commander.diagnosis.learning import similar_incidents as recollection
 from incident_commander.diagnosis.learning.calibration import Z95
-from incident_commander.diagnosis.learning.similar_incidents import symptoms_of
+from incident_commander.diagnosis.learning.similar_incidents import list_incident_symptoms
 from incident_commander.fixes.agents import detection, diagnosis
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
-from ..figures import or_dash, seeds_tried, table
+from ..figures import describe_seeds, format_or_dash, format_text_table
 
 Arm = Literal["without", "outcomes", "told"]
 ARMS: tuple[Arm, ...] = ("without", "outcomes", "told")
@@ -139,7 +139,7 @@ class _SeenIncident:
     seconds: float
 
 
-def meet_incidents(
+def run_learning_trials(
     seeds: Sequence[int], without: Sequence[Signal] = (), names: Sequence[str] | None = None
 ) -> Iterator[ArmResult]:
     """Run every scenario, or the named ones, with every seed, each in all three arms."""
@@ -154,7 +154,7 @@ def meet_incidents(
             seen = [_diagnose(memories[arm], sight, withheld, rebuilt_incidents) for arm in ARMS]
             plans = {plan.digest: plan for each in seen for plan in each.rebuilt.plans}
             asked = {(p.action.name, p.action.target) for p in plans.values() if p.action is not None}
-            truth = finish(answer_on(name, seed, sorted(asked)))
+            truth = run_to_completion(derive_cause_from_actions(name, seed, sorted(asked)))
             known: dict[Recalled, tuple[Plan | None, int]] = {}
             for arm, each in zip(ARMS, seen, strict=True):
                 # With the same recalled evidence the vote is the same.
@@ -169,21 +169,21 @@ def meet_incidents(
 def _diagnose(
     memories: list[Memory], sight: VisibleState, withheld: Withheld, known: dict[Recalled, RebuiltIncident]
 ) -> _SeenIncident:
-    case = keep_back(sight.diagnose, withheld)
-    symptoms = symptoms_of(detection.examine(case).anomalies, case.alerts)
+    case = withhold_case_data(sight.diagnose, withheld)
+    symptoms = list_incident_symptoms(detection.examine(case).anomalies, case.alerts)
     recalling = time.perf_counter()
-    found = recollection.similar(symptoms, memories)
-    recalled = recollection.recall(found, "simulated") if found else NOTHING_RECALLED
+    found = recollection.find_similar_incidents(symptoms, memories)
+    recalled = recollection.recall_past_evidence(found, "simulated") if found else NOTHING_RECALLED
     diagnosis.examine(replace(case, recalled=recalled))
     seconds = time.perf_counter() - recalling
     if recalled not in known:
-        known[recalled] = rebuild(sight, withheld, recalled)
+        known[recalled] = rebuild_incident(sight, withheld, recalled)
     return _SeenIncident(known[recalled], recalled, symptoms, seconds)
 
 
 async def _vote(rebuilt: RebuiltIncident) -> tuple[Plan | None, int]:
     """Return the plan that passes the gate after the vote, and the number of rounds."""
-    votes = VoteReplay(rebuilt, rule())
+    votes = VoteReplay(rebuilt, load_quorum_rule())
     decision = votes.decide()
     certificate, rounds = decision.certificate, len(decision.rounds)
     if certificate is None:
@@ -269,7 +269,9 @@ def _memory(arm: Arm, sight: VisibleState, seen: _SeenIncident, truth: TrueCause
     return Memory(remembered=remembered, correction=correction)
 
 
-def score(met: Sequence[ArmResult], seeds: int, first_seed: int, without: Sequence[Signal]) -> LearningScores:
+def score_learning_trials(
+    met: Sequence[ArmResult], seeds: int, first_seed: int, without: Sequence[Signal]
+) -> LearningScores:
     """Summarise the second half of the seeds, which must contain at least one incident."""
     judged_from = first_seed + seeds // 2
     judged = [each for each in met if each.seed >= judged_from]
@@ -320,7 +322,7 @@ def paired_difference(better: int, worse: int, pairs: int) -> tuple[float, tuple
     return (better - worse) / pairs, (centre - half, centre + half)
 
 
-def learning_table(scores: LearningScores) -> str:
+def format_learning_scores(scores: LearningScores) -> str:
     head = (
         "", "incidents", "recalled", "service", "and kind", "plan", "acted wrongly", "CONFIRMED WRONGLY", "Brier",
         "better", "worse", "difference", "decided", "diagnosis",
@@ -329,15 +331,15 @@ def learning_table(scores: LearningScores) -> str:
         (
             ARM_WORDS[each.arm], str(each.incidents), str(each.recalled), f"{each.right_service:.1%}",
             f"{each.right_service_and_fault:.1%}", f"{each.right_plan:.1%}", str(each.acted_wrongly),
-            str(each.confirmed_wrongly), or_dash(each.brier, ".3f"), str(each.better),
+            str(each.confirmed_wrongly), format_or_dash(each.brier, ".3f"), str(each.better),
             str(each.worse), "" if each.arm == "without" else _points(each), f"{each.mean_decided_seconds:.0f} s",
             f"{each.median_diagnosis_seconds * 1000:.0f} ms",
         )
         for each in scores.arms
     ]  # fmt: skip
     kept = f" Hidden: {', '.join(scores.without)}." if scores.without else ""
-    tried = f"{seeds_tried(scores.first_seed, scores.seeds)}, judged from {scores.judged_from_seed} on.{kept}"
-    return "\n".join([table(head, rows), "", tried, LEGEND])
+    tried = f"{describe_seeds(scores.first_seed, scores.seeds)}, judged from {scores.judged_from_seed} on.{kept}"
+    return "\n".join([format_text_table(head, rows), "", tried, LEGEND])
 
 
 def _points(each: ArmSummary) -> str:

@@ -11,9 +11,9 @@ from numpy.random import Generator
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.risk import Capacity, Risk
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.risks import assess
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
-from ..figures import or_dash, table
+from ..figures import format_or_dash, format_text_table
 
 Pattern = Callable[[Generator], FloatArray]
 _EPOCH = 1_772_409_600.0
@@ -69,16 +69,16 @@ def run_risks(seed: int = 1, services: int = 100, every_hours: float = 1 / _SCAN
     )
 
 
-def risks_table(scores: RiskScores) -> str:
+def format_risk_scores(scores: RiskScores) -> str:
     rows = [
         ("False risks per 100 services a week", f"{scores.false_per_100_services_a_week:.1f}"),
         *((f"  {name}, in total", str(count)) for name, count in scores.false_risks.items() if count),
         (f"Reported with half of their time left, of {scores.planted} planted risks", f"{scores.in_time:.0%}"),
         *((f"  {name}", f"{share:.0%}") for name, share in scores.kinds.items()),
-        ("Crossings within the first report's 80% interval", or_dash(scores.coverage, ".0%")),
+        ("Crossings within the first report's 80% interval", format_or_dash(scores.coverage, ".0%")),
         ("CPU seconds to assess 1,000 services once", f"{scores.cpu_seconds_per_1000_services:.1f}"),
     ]
-    return table(("figure", "measured"), rows)
+    return format_text_table(("figure", "measured"), rows)
 
 
 def _reports(values: FloatArray, scans: range) -> Iterator[Risk]:
@@ -86,7 +86,7 @@ def _reports(values: FloatArray, scans: range) -> Iterator[Risk]:
     for scan in scans:
         seen = slice(scan - _HISTORY, scan + 1, _SCANS_PER_HOUR)
         series = MetricSeries(ServiceName("service"), "used", "ratio", times[seen], values[seen])
-        if risk := assess(Capacity(series, "other", 1.0), datetime.fromtimestamp(times[scan], UTC)):
+        if risk := assess_capacity_risk(Capacity(series, "other", 1.0), datetime.fromtimestamp(times[scan], UTC)):
             yield risk
 
 
@@ -108,7 +108,7 @@ def _noisy(rng: Generator, course: FloatArray) -> FloatArray:
     return course + rng.normal(0, rng.uniform(0.0005, 0.015), course.size)
 
 
-def _scaled(rng: Generator, shape: FloatArray, top: tuple[float, float] = (0.6, 0.95)) -> FloatArray:
+def _scale_shape(rng: Generator, shape: FloatArray, top: tuple[float, float] = (0.6, 0.95)) -> FloatArray:
     high = rng.uniform(*top)
     low = high * rng.uniform(0.2, 0.7)
     return np.asarray(low + (high - low) * (shape - shape.min()) / np.ptp(shape))
@@ -145,25 +145,29 @@ def _wander(rng: Generator) -> FloatArray:
 
 
 _HEALTHY: dict[str, Pattern] = {
-    "log rotation": lambda rng: _scaled(rng, _teeth(rng, rng.choice((6, 24, 24, 72, 168)))),
-    "garbage collection": lambda rng: _scaled(rng, _teeth(rng, rng.uniform(0.05, 5))),
-    "nightly or weekly job": lambda rng: _scaled(rng, _job(rng)),
-    "daily pattern": lambda rng: _scaled(rng, _daily(rng)),
+    "log rotation": lambda rng: _scale_shape(rng, _teeth(rng, rng.choice((6, 24, 24, 72, 168)))),
+    "garbage collection": lambda rng: _scale_shape(rng, _teeth(rng, rng.uniform(0.05, 5))),
+    "nightly or weekly job": lambda rng: _scale_shape(rng, _job(rng)),
+    "daily pattern": lambda rng: _scale_shape(rng, _daily(rng)),
     "autoscaling storage": lambda rng: 0.9 - 0.1 * (1 - _teeth(rng, rng.uniform(24, 150), 0.0)),
-    "full cache": lambda rng: _scaled(rng, np.minimum(_releases(rng), rng.uniform(2, 12)), (0.9, 0.99)),
-    "plateau": lambda rng: _scaled(rng, -np.exp(-_releases(rng) / rng.uniform(2, 20))),
-    "steps": lambda rng: _scaled(rng, rng.random(_HOURS.size)[(_HOURS - _releases(rng)).astype(int)]),
-    "burst credits": lambda rng: _scaled(rng, np.clip(_daily(rng) - 0.3, 0, None)),
+    "full cache": lambda rng: _scale_shape(rng, np.minimum(_releases(rng), rng.uniform(2, 12)), (0.9, 0.99)),
+    "plateau": lambda rng: _scale_shape(rng, -np.exp(-_releases(rng) / rng.uniform(2, 20))),
+    "steps": lambda rng: _scale_shape(rng, rng.random(_HOURS.size)[(_HOURS - _releases(rng)).astype(int)]),
+    "burst credits": lambda rng: _scale_shape(rng, np.clip(_daily(rng) - 0.3, 0, None)),
     "slow growth": lambda rng: rng.uniform(0.2, 0.6) + 0.1 * _HOURS / _HOURS[-1] + 0.05 * _daily(rng),
-    "wandering": lambda rng: _scaled(rng, _wander(rng), (0.5, 0.9)),
+    "wandering": lambda rng: _scale_shape(rng, _wander(rng), (0.5, 0.9)),
     "flat": lambda rng: np.full(_HOURS.size, rng.uniform(0.05, 0.95)),
 }
 _PLANTED: dict[str, tuple[Pattern, float, tuple[float, float]]] = {
     "fast leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.2, 0.6)), 1.0, (0.5, 2)),
     "slow leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.3, 0.8)), 1.0, (2, 12)),
     "accelerating leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.2, 0.6)), 1.3, (2, 12)),
-    "leak in a collected heap": (lambda rng: _scaled(rng, _teeth(rng, rng.uniform(0.05, 5)), (0.4, 0.7)), 1.0, (2, 12)),
-    "growth under log rotation": (lambda rng: _scaled(rng, _teeth(rng, 24), (0.4, 0.7)), 1.0, (3, 12)),
-    "growth under a daily pattern": (lambda rng: _scaled(rng, _daily(rng), (0.4, 0.7)), 1.0, (3, 12)),
+    "leak in a collected heap": (
+        lambda rng: _scale_shape(rng, _teeth(rng, rng.uniform(0.05, 5)), (0.4, 0.7)),
+        1.0,
+        (2, 12),
+    ),
+    "growth under log rotation": (lambda rng: _scale_shape(rng, _teeth(rng, 24), (0.4, 0.7)), 1.0, (3, 12)),
+    "growth under a daily pattern": (lambda rng: _scale_shape(rng, _daily(rng), (0.4, 0.7)), 1.0, (3, 12)),
 }
 """For each kind of real risk: its pattern, the exponent of its growth, and the range of days until it crosses."""

@@ -4,16 +4,16 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from incident_commander.core.base import Value
-from incident_commander.demo.simulator.scenarios import draw, load_scenarios
+from incident_commander.demo.simulator.scenarios import generate_episode, load_scenarios
 from incident_commander.demo.simulator.topology import load_company
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import CaseFolderError, read_case
-from incident_commander.web.views.terminal.case_report import diagnosis_input
+from incident_commander.web.views.terminal.case_report import build_diagnosis_input
 
-from ..figures import table
+from ..figures import format_text_table
 from ..input_files import BadData
-from .diagnoses import at_first_alarm
-from .variations import FEWER_FACTS, SAME_FACTS, Question, alias
+from .diagnoses import capture_first_alarm_input
+from .variations import FEWER_FACTS, SAME_FACTS, DiagnosisInput, build_service_alias
 
 GOAL = 0.9
 _NO_CAUSE = ("nobody", "no fault")
@@ -43,15 +43,15 @@ class RobustnessScores(Value):
     changes: tuple[Survival, ...]
 
 
-def practice_questions(seeds: Iterable[int]) -> Iterator[tuple[str, Question]]:
+def build_practice_inputs(seeds: Iterable[int]) -> Iterator[tuple[str, DiagnosisInput]]:
     """Yield the name and diagnosis input of every practice scenario and seed that raises an alarm."""
     for seed in seeds:
         for scenario in load_scenarios():
-            if question := at_first_alarm(draw(load_company(), scenario, seed)):
+            if question := capture_first_alarm_input(generate_episode(load_company(), scenario, seed)):
                 yield f"{scenario.name} {seed}", question
 
 
-def recorded_questions(data: Path) -> Iterator[tuple[str, Question]]:
+def load_recorded_inputs(data: Path) -> Iterator[tuple[str, DiagnosisInput]]:
     """Yield every case folder at any depth under a folder, with its path.
 
     Raises:
@@ -68,10 +68,10 @@ def recorded_questions(data: Path) -> Iterator[tuple[str, Question]]:
             case = read_case(folder)
         except CaseFolderError as error:
             raise BadData(str(error)) from error
-        yield str(folder.relative_to(data)), Question(*diagnosis_input(case))
+        yield str(folder.relative_to(data)), DiagnosisInput(*build_diagnosis_input(case))
 
 
-def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:
+def measure_robustness(questions: Iterable[tuple[str, DiagnosisInput]]) -> RobustnessScores:
     """Diagnose one or more incidents, both unchanged and after each change to their telemetry."""
     changes = SAME_FACTS | FEWER_FACTS
     changed: dict[str, list[str]] = {change: [] for change in changes}
@@ -81,7 +81,7 @@ def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:
         service, fault = _answer(question)
         for change, vary in changes.items():
             other, other_fault = _answer(vary(question))
-            same = other in (service, alias(service))
+            same = other in (service, build_service_alias(service))
             same_service[change] += same
             if not same or other_fault != fault:
                 changed[change].append(f"{name}: {fault} of {service} became {other_fault} of {other}")
@@ -98,7 +98,7 @@ def robustness(questions: Iterable[tuple[str, Question]]) -> RobustnessScores:
     return RobustnessScores(cases=cases, changes=tuple(survivals))
 
 
-def robustness_table(scores: RobustnessScores) -> str:
+def format_robustness_scores(scores: RobustnessScores) -> str:
     """Format the scores as text: a line for each change, followed by the answers that changed unexpectedly."""
     rows = [
         (
@@ -110,15 +110,17 @@ def robustness_table(scores: RobustnessScores) -> str:
         for each in scores.changes
     ]
     changed = [f"{each.change}, {case}" for each in scores.changes if each.goal for case in each.changed]
-    return "\n".join([table((f"{scores.cases} cases", "same service", "and kind", "goal"), rows), "", *changed])
+    return "\n".join(
+        [format_text_table((f"{scores.cases} cases", "same service", "and kind", "goal"), rows), "", *changed]
+    )
 
 
-def _answer(question: Question) -> tuple[str, str]:
+def _answer(question: DiagnosisInput) -> tuple[str, str]:
     """Return the service and the kind of fault of the most probable cause.
 
     A cause is returned only if a fault in that service is more probable than no fault at all.
     """
-    found = diagnose(question.observations, question.alerting, question.impact)
+    found = diagnose_from_telemetry(question.observations, question.alerting, question.impact)
     place = found.diagnosis.location
     there = sum(each.probability for each in found.diagnosis.hypotheses if place and each.service == place.service)
     return (place.service, place.fault) if place and there > found.nothing else _NO_CAUSE

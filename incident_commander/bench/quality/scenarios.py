@@ -10,13 +10,18 @@ import numpy as np
 
 from incident_commander.core.base import Value
 from incident_commander.core.telemetry import Signal
-from incident_commander.demo.replay.case_results import CaseResult, CaseResults, ending_of, figures_of
+from incident_commander.demo.replay.case_results import (
+    CaseResult,
+    CaseResults,
+    classify_case_ending,
+    compute_case_figures,
+)
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.fixes.catalogue import Catalogue
 
-from ..figures import or_dash, seeds_tried, table
+from ..figures import describe_seeds, format_or_dash, format_text_table
 from ..practice import WatchedRun
-from .guessers import oldest_alert_guess, random_guess
+from .guessers import score_oldest_alert_guess, score_random_guess
 
 CAUSES_LEGEND = """\
 service: share of all runs in which the service at fault was named, or rightly none. and kind: the kind of fault was
@@ -34,7 +39,7 @@ Outcome = Literal["confirmed", "likely", "inconclusive", "none"]
 OUTCOMES: tuple[Outcome, ...] = get_args(Outcome)
 
 
-class Share(Value):
+class RightAnswerShare(Value):
     """The share of right answers, from 0 to 1, for the agents and the guessing strategies.
 
     A share is None if no answer can be right.
@@ -76,18 +81,18 @@ class CauseSummary(Value):
     confirmed_wrongly: int
 
     def cells(self, *middle: str) -> tuple[str, ...]:
-        """Return a row for the columns of `cause_columns`."""
+        """Return a row for the columns of `build_cause_headings`."""
         shares = f"{self.right_service:.0%}", f"{self.right_service_and_fault:.0%}"
         counts = (str(self.verdicts.get(verdict, VerdictCount())) for verdict in OUTCOMES)
         return self.scenario, str(self.runs), *shares, *middle, *counts, str(self.confirmed_wrongly)
 
 
-def cause_columns(*middle: str) -> tuple[str, ...]:
+def build_cause_headings(*middle: str) -> tuple[str, ...]:
     """Return the headings of a table of diagnoses, with further headings before the verdicts."""
     return "scenario", "runs", "service", "and kind", *middle, *OUTCOMES[:-1], "quiet", "CONFIRMED WRONGLY"
 
 
-class Summary(CauseSummary):
+class ScenarioSummary(CauseSummary):
     """A summary of the diagnoses and actions in the runs of one scenario, or of all scenarios.
 
     Attributes:
@@ -104,8 +109,8 @@ class Summary(CauseSummary):
     """
 
     with_fault: int
-    right_cause: Share
-    acceptable_plan: Share
+    right_cause: RightAnswerShare
+    acceptable_plan: RightAnswerShare
     acted_wrongly: int
     named_without_fault: int
     statuses: dict[str, int]
@@ -128,12 +133,12 @@ class ScenarioScores(Value):
     seeds: int
     first_seed: int
     without: tuple[Signal, ...]
-    scenarios: tuple[Summary, ...]
-    overall: Summary
+    scenarios: tuple[ScenarioSummary, ...]
+    overall: ScenarioSummary
     runs: tuple[RunReport, ...]
 
 
-def score(
+def score_scenarios(
     runs: Sequence[WatchedRun], catalogue: Catalogue, seeds: int, first_seed: int = 1, without: Sequence[Signal] = ()
 ) -> ScenarioScores:
     """Summarise one or more finished runs."""
@@ -148,7 +153,7 @@ def score(
     )
 
 
-def case_results(runs: Sequence[WatchedRun], seeds: int, first_seed: int) -> CaseResults:
+def build_case_results(runs: Sequence[WatchedRun], seeds: int, first_seed: int) -> CaseResults:
     """Return how each run ended, with the date and the command that repeats the runs."""
     return CaseResults(
         computed_at=datetime.now(UTC).replace(microsecond=0),
@@ -157,31 +162,33 @@ def case_results(runs: Sequence[WatchedRun], seeds: int, first_seed: int) -> Cas
             CaseResult(
                 scenario=run.report.scenario,
                 seed=run.report.seed,
-                ending=ending_of(run.report, run.events),
-                figures=figures_of(run.courses, run.answer),
+                ending=classify_case_ending(run.report, run.events),
+                figures=compute_case_figures(run.courses, run.answer),
             )
             for run in runs
         ),
     )
 
 
-def scores_table(scores: ScenarioScores) -> str:
+def format_scenario_scores(scores: ScenarioScores) -> str:
     """Format the scores as text: diagnoses, then actions, with one line per scenario and a line for the total."""
     summaries = (*scores.scenarios, scores.overall)
     kept = f" Hidden from the agents: {', '.join(scores.without)}." if scores.without else ""
     return (
         f"{_causes_table(summaries)}\n\n{_deeds_table(summaries)}\n\n"
-        f"{seeds_tried(scores.first_seed, scores.seeds)}.{kept}\n"
+        f"{describe_seeds(scores.first_seed, scores.seeds)}.{kept}\n"
         f"{CAUSES_LEGEND}\n{DEEDS_LEGEND}"
     )
 
 
-def _causes_table(summaries: Sequence[Summary]) -> str:
-    head = (*cause_columns("with fault", "random", "oldest"), "named w/o fault")
-    return table(head, [(*each.cells(*_shares(each.right_cause)), str(each.named_without_fault)) for each in summaries])
+def _causes_table(summaries: Sequence[ScenarioSummary]) -> str:
+    head = (*build_cause_headings("with fault", "random", "oldest"), "named w/o fault")
+    return format_text_table(
+        head, [(*each.cells(*_shares(each.right_cause)), str(each.named_without_fault)) for each in summaries]
+    )
 
 
-def _deeds_table(summaries: Sequence[Summary]) -> str:
+def _deeds_table(summaries: Sequence[ScenarioSummary]) -> str:
     head = (
         "scenario", "runs", "plan", "random", "oldest", "acted wrongly", "ended", "MTTR", "human's", "predicted",
         "wall p95",
@@ -193,24 +200,24 @@ def _deeds_table(summaries: Sequence[Summary]) -> str:
             *_shares(each.acceptable_plan),
             str(each.acted_wrongly),
             ", ".join(f"{count} {status}" for status, count in sorted(each.statuses.items())),
-            or_dash(each.median_mttr_seconds, ".0f"),
-            or_dash(each.median_baseline_mttr_seconds, ".0f"),
+            format_or_dash(each.median_mttr_seconds, ".0f"),
+            format_or_dash(each.median_baseline_mttr_seconds, ".0f"),
             f"{each.predictions_hit}/{each.predictions_made}",
             f"{each.p95_wall_seconds:.2f} s",
         )
         for each in summaries
     ]
-    return table(head, rows)
+    return format_text_table(head, rows)
 
 
-def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) -> Summary:
+def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) -> ScenarioSummary:
     reports = [run.report for run in runs]
     faulty = [run for run in runs if run.answer.service is not None]
-    random = [random_guess(run.topology, catalogue, run.answer) for run in runs]
-    oldest = [oldest_alert_guess(run.topology, catalogue, run.answer, run.alerts) for run in runs]
+    random = [score_random_guess(run.topology, catalogue, run.answer) for run in runs]
+    oldest = [score_oldest_alert_guess(run.topology, catalogue, run.answer, run.alerts) for run in runs]
     walls = [run.seconds for run in runs]
     verdicts = count_verdicts((run.report.verdict or "none", _right_service(run)) for run in runs)
-    return Summary(
+    return ScenarioSummary(
         scenario=scenario,
         runs=len(runs),
         with_fault=len(faulty),
@@ -219,14 +226,14 @@ def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) ->
             _right_service(run) and (run.answer.service is None or run.report.root_cause.fault == run.answer.fault)
             for run in runs
         ),
-        right_cause=Share(
+        right_cause=RightAnswerShare(
             ours=_mean([_right_service(run) for run in faulty]),
             random_guesser=_mean([guess.cause for guess in random]),
             oldest_alert_guesser=_mean([guess.cause for guess in oldest]),
         ),
         verdicts=verdicts,
         confirmed_wrongly=verdicts.get("confirmed", VerdictCount()).wrong,
-        acceptable_plan=Share(
+        acceptable_plan=RightAnswerShare(
             ours=_mean([report.plan.acceptable for report in reports]),
             random_guesser=_mean([guess.plan for guess in random]),
             oldest_alert_guesser=_mean([guess.plan for guess in oldest]),
@@ -265,7 +272,7 @@ def _median(values: Sequence[float | None]) -> float | None:
     return median(known) if known else None
 
 
-def _shares(share: Share) -> tuple[str, str, str]:
+def _shares(share: RightAnswerShare) -> tuple[str, str, str]:
     return (
-        or_dash(share.ours, ".0%"), or_dash(share.random_guesser, ".0%"), or_dash(share.oldest_alert_guesser, ".0%")
+        format_or_dash(share.ours, ".0%"), format_or_dash(share.random_guesser, ".0%"), format_or_dash(share.oldest_alert_guesser, ".0%")
     )  # fmt: skip

@@ -17,8 +17,8 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.telemetry import MetricSeries, Observations, Signal, Topology
-from incident_commander.demo.replay.rebuilding import Withheld, remaining
-from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.demo.replay.rebuilding import Withheld, withhold_telemetry
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 
 T = TypeVar("T")
@@ -35,7 +35,7 @@ _UNIT_WORDS = frozenset(("ms", "s", "seconds", "ratio", "percent", "mi", "mib", 
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class DiagnosisInput:
     """The input of a diagnosis."""
 
     observations: Observations
@@ -43,73 +43,80 @@ class Question:
     impact: Impact | None = None
 
 
-def alias(service: str) -> ServiceName:
+def build_service_alias(service: str) -> ServiceName:
     """Return an alias that reveals nothing about the service. Aliases sort in a different order from the real names."""
     return ServiceName("".join(chr(ord("a") + int(digit)) for digit in str(zlib.crc32(service.encode()))))
 
 
-def without(question: Question, *signals: Signal) -> Question:
+def mark_telemetry_missing(question: DiagnosisInput, *signals: Signal) -> DiagnosisInput:
     """Return the diagnosis input with some kinds of telemetry marked as missing."""
     why, remedy = "were kept back for this measurement", "measure without `--without`"
-    seen = remaining(question.observations, Withheld(signals=signals), why, remedy)
-    return Question(seen, question.alerting, None if "impact" in signals else question.impact)
+    seen = withhold_telemetry(question.observations, Withheld(signals=signals), why, remedy)
+    return DiagnosisInput(seen, question.alerting, None if "impact" in signals else question.impact)
 
 
-def _services_renamed(question: Question) -> Question:
+def _services_renamed(question: DiagnosisInput) -> DiagnosisInput:
     seen = question.observations
     names = sorted(IncidentReading(seen, question.alerting).names, key=len, reverse=True)
     pattern = re.compile(rf"(?<![\w-])(?:{'|'.join(map(re.escape, names))})(?![\w-])")
-    text: Callable[[str], str] = partial(pattern.sub, lambda match: alias(match[0]))
+    text: Callable[[str], str] = partial(pattern.sub, lambda match: build_service_alias(match[0]))
     changes = (
         each.updated({name: text(getattr(each, name)) for name in ("summary", "detail")}).updated(
-            {"service": each.service and alias(each.service), "files": tuple(map(text, each.files))}
+            {"service": each.service and build_service_alias(each.service), "files": tuple(map(text, each.files))}
         )
         for each in seen.changes
     )
     seen = replace(
         seen,
-        metrics=tuple(replace(each, service=alias(each.service)) for each in seen.metrics),
-        logs=tuple(replace(each, service=alias(each.service), message=text(each.message)) for each in seen.logs),
-        log_summaries=tuple(
-            replace(each, service=alias(each.service), template=text(each.template)) for each in seen.log_summaries
+        metrics=tuple(replace(each, service=build_service_alias(each.service)) for each in seen.metrics),
+        logs=tuple(
+            replace(each, service=build_service_alias(each.service), message=text(each.message)) for each in seen.logs
         ),
-        traces=tuple(replace(each, service=alias(each.service)) for each in seen.traces),
+        log_summaries=tuple(
+            replace(each, service=build_service_alias(each.service), template=text(each.template))
+            for each in seen.log_summaries
+        ),
+        traces=tuple(replace(each, service=build_service_alias(each.service)) for each in seen.traces),
         changes=tuple(changes),
         alerts=tuple(
             replace(
                 each,
-                service=each.service and alias(each.service),
+                service=each.service and build_service_alias(each.service),
                 labels=tuple((name, text(value)) for name, value in each.labels),
-                series=each.series and replace(each.series, service=alias(each.series.service)),
+                series=each.series and replace(each.series, service=build_service_alias(each.series.service)),
             )
             for each in seen.alerts
         ),
         topology=Topology(
-            services=tuple(each.updated({"name": alias(each.name)}) for each in seen.topology.services),
-            calls=tuple((alias(caller), alias(callee)) for caller, callee in seen.topology.calls),
+            services=tuple(each.updated({"name": build_service_alias(each.name)}) for each in seen.topology.services),
+            calls=tuple(
+                (build_service_alias(caller), build_service_alias(callee)) for caller, callee in seen.topology.calls
+            ),
         ),
     )
-    return Question(seen, {alias(service): at for service, at in question.alerting.items()}, question.impact)
+    return DiagnosisInput(
+        seen, {build_service_alias(service): at for service, at in question.alerting.items()}, question.impact
+    )
 
 
-def _each_series(change: Callable[[MetricSeries], MetricSeries], question: Question) -> Question:
+def _each_series(change: Callable[[MetricSeries], MetricSeries], question: DiagnosisInput) -> DiagnosisInput:
     seen = question.observations
     return replace(question, observations=replace(seen, metrics=tuple(map(change, seen.metrics))))
 
 
-def _spelled(joint: str, word: Callable[[str], str], series: MetricSeries) -> MetricSeries:
-    return replace(series, metric=joint.join(map(word, words_in(series.metric))))
+def _respell_metric(joint: str, word: Callable[[str], str], series: MetricSeries) -> MetricSeries:
+    return replace(series, metric=joint.join(map(word, split_metric_name(series.metric))))
 
 
 def _in_other_unit(series: MetricSeries) -> MetricSeries:
     if series.unit not in _UNITS:
         return series
     unit, factor = _UNITS[series.unit]
-    name = "_".join(word for word in words_in(series.metric) if word not in _UNIT_WORDS)
+    name = "_".join(word for word in split_metric_name(series.metric) if word not in _UNIT_WORDS)
     return replace(series, metric=name, unit=unit, values=series.values * factor)
 
 
-def _sampled(seconds: float, series: MetricSeries) -> MetricSeries:
+def _resample_series(seconds: float, series: MetricSeries) -> MetricSeries:
     """Resample a series as if it were scraped at the given interval, ending with its last sample."""
     if series.timestamps.size < 2:
         return series
@@ -127,7 +134,7 @@ def _shorter(series: MetricSeries) -> MetricSeries:
     return replace(series, timestamps=series.timestamps[first:], values=series.values[first:])
 
 
-def _reordered(question: Question) -> Question:
+def _shuffle_telemetry(question: DiagnosisInput) -> DiagnosisInput:
     def shuffled(items: tuple[T, ...]) -> tuple[T, ...]:
         return tuple(random.Random(1).sample(items, len(items)))
 
@@ -137,24 +144,24 @@ def _reordered(question: Question) -> Question:
     return replace(question, observations=replace(seen, changes=shuffled(seen.changes), topology=topology))
 
 
-SAME_FACTS: dict[str, Callable[[Question], Question]] = {
+SAME_FACTS: dict[str, Callable[[DiagnosisInput], DiagnosisInput]] = {
     "services renamed": _services_renamed,
-    "metrics in CamelCase": partial(_each_series, partial(_spelled, "", str.capitalize)),
+    "metrics in CamelCase": partial(_each_series, partial(_respell_metric, "", str.capitalize)),
     "metrics with dots and synonyms": partial(
-        _each_series, partial(_spelled, ".", lambda word: _SYNONYMS.get(word, word))
+        _each_series, partial(_respell_metric, ".", lambda word: _SYNONYMS.get(word, word))
     ),
     "other units": partial(_each_series, _in_other_unit),
-    "sampled every 30 s": partial(_each_series, partial(_sampled, 30.0)),
-    "sampled every 60 s": partial(_each_series, partial(_sampled, 60.0)),
-    "in random order": _reordered,
+    "sampled every 30 s": partial(_each_series, partial(_resample_series, 30.0)),
+    "sampled every 60 s": partial(_each_series, partial(_resample_series, 60.0)),
+    "in random order": _shuffle_telemetry,
 }
 """The changes to the telemetry that should not affect the diagnosis."""
 
-FEWER_FACTS: dict[str, Callable[[Question], Question]] = {
+FEWER_FACTS: dict[str, Callable[[DiagnosisInput], DiagnosisInput]] = {
     "a third less history": partial(_each_series, _shorter),
-    "without metrics": lambda question: without(question, "metrics"),
-    "without logs": lambda question: without(question, "logs"),
-    "without traces": lambda question: without(question, "traces"),
-    "without topology": lambda question: without(question, "topology"),
+    "without metrics": lambda question: mark_telemetry_missing(question, "metrics"),
+    "without logs": lambda question: mark_telemetry_missing(question, "logs"),
+    "without traces": lambda question: mark_telemetry_missing(question, "traces"),
+    "without topology": lambda question: mark_telemetry_missing(question, "topology"),
 }
 """The changes to the telemetry that remove evidence."""

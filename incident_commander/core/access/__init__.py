@@ -3,8 +3,8 @@
 from .attempts import Attempts, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated
 from .bind import ExposedBind, require_safe_bind
-from .reason import BadReason, reason_of
-from .token import KeptToken, SetToken, TokenSource, TokenUnusable, WeakToken, token_source
+from .reason import BadReason, validate_reason
+from .token import KeptToken, SetToken, TokenSource, TokenUnusable, WeakToken, find_token_source
 
 __all__ = [
     "Attempts",
@@ -19,7 +19,7 @@ __all__ = [
     "TooManyAttempts",
     "Unauthenticated",
     "WeakToken",
-    "reason_of",
+    "find_token_source",
     "require_safe_bind",
-    "token_source",
+    "validate_reason",
 ]

@@ -10,17 +10,17 @@ from ..store import Database, Unit
 from ..store.encrypted import EncryptedValues
 from ..store.repositories.accounts import Account, Credential
 from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
-from .authenticator import LONGEST_NAME, Operator, Unauthenticated
-from .holders import approvers, roles_of
+from .authenticator import MAX_NAME_LENGTH, Operator, Unauthenticated
+from .holders import list_account_roles, list_approvers
 from .passwords import hash_password
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
-from .token import digest_of
+from .token import hash_token
 
 PREFIXES = {"session": "ics_", "token": "icp_", "invitation": "ici_"}
 """The prefix of each kind of secret. It lets people and secret scanners recognise the secret."""
 INVITATION_LIFE = timedelta(days=7)
-LONGEST_TOKEN_DAYS = 366
-MOST_OF_A_KIND = 50
+MAX_TOKEN_DAYS = 366
+MAX_CREDENTIALS_PER_KIND = 50
 """The per-account limit on tokens and, separately, on sessions. At the limit, a new token is rejected and a new session
 replaces the oldest one.
 """
@@ -40,7 +40,7 @@ class Accounts:
 
     def roles_of(self, account: Account) -> tuple[str, ...]:
         """Return the account's own roles together with the roles of its groups."""
-        return roles_of(account, self.group_roles)
+        return list_account_roles(account, self.group_roles)
 
     def rights_of(self, account: Account) -> Rights:
         """Return the rights that the account's current roles grant."""
@@ -49,7 +49,7 @@ class Accounts:
     async def approvers(self, service: str, named_by_policy: Sequence[str]) -> list[str]:
         """Return the names of those who can approve an action on a service now."""
         async with self.database.read(urgent=True) as unit:
-            return approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
+            return list_approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
 
     async def invite(self, name: str, roles: str, by: str) -> str:
         """Create an account and return the invitation secret.
@@ -59,22 +59,22 @@ class Accounts:
         account = Account(name=_line("name", name), roles=parse_roles(roles, self.teams))
         async with self.database.write() as unit:
             await self._replace(unit, account)
-            await record(unit, by, account.name, "invited", ", ".join(account.roles))
-            return await issue(unit, "invitation", account.name, INVITATION_LIFE)
+            await record_access_change(unit, by, account.name, "invited", ", ".join(account.roles))
+            return await issue_credential(unit, "invitation", account.name, INVITATION_LIFE)
 
     async def invited(self, invitation: str) -> Account:
         """Return the account that an invitation is for. Raises Unauthenticated if the invitation is not valid."""
         async with self.database.read() as unit:
-            return await _invited(unit, invitation)
+            return await _require_invited_account(unit, invitation)
 
     async def accept(self, invitation: str, password: str) -> Account:
         """Set the password of an invited person. Raises Unauthenticated if the invitation is not valid."""
         await self.invited(invitation)
         hashed = await hash_password(password)
         async with self.database.write() as unit:
-            account = (await _invited(unit, invitation)).updated({"password_hash": hashed})
+            account = (await _require_invited_account(unit, invitation)).updated({"password_hash": hashed})
             await self._replace(unit, account)
-            await record(unit, account.name, account.name, "accepted the invitation")
+            await record_access_change(unit, account.name, account.name, "accepted the invitation")
         return account
 
     async def admit(self, known: Account, *, verified: bool, groups_known: bool = True) -> Account:
@@ -103,7 +103,7 @@ class Accounts:
             stored = await unit.accounts.get(known.name)
             account = self._admitted(known, stored, verified)
             await (unit.accounts.put(account) if stored and stored.subject else self._replace(unit, account))
-            await record(unit, account.name, account.name, "groups reported", ", ".join(groups))
+            await record_access_change(unit, account.name, account.name, "groups reported", ", ".join(groups))
         return account
 
     def _admitted(self, known: Account, stored: Account | None, verified: bool) -> Account:
@@ -122,7 +122,7 @@ class Accounts:
         async with self.database.write() as unit:
             account = (await _existing(unit, name)).updated({"roles": parse_roles(roles, self.teams)})
             await unit.accounts.put(account)
-            await record(unit, by, account.name, "roles set", ", ".join(account.roles))
+            await record_access_change(unit, by, account.name, "roles set", ", ".join(account.roles))
         return account
 
     async def revoke(self, name: str, by: str) -> Account:
@@ -130,7 +130,7 @@ class Accounts:
         async with self.database.write() as unit:
             account = Account(name=(await _existing(unit, name)).name, revoked=True)
             await self._replace(unit, account)
-            await record(unit, by, account.name, "revoked")
+            await record_access_change(unit, by, account.name, "revoked")
         return account
 
     async def set_password(self, operator: Operator, password: str) -> None:
@@ -138,23 +138,23 @@ class Accounts:
         hashed = await hash_password(password)
         async with self.database.write() as unit:
             await unit.accounts.put((await _existing(unit, operator.name)).updated({"password_hash": hashed}))
-            sessions = await of_kind(unit, operator.name, "session")
+            sessions = await list_unexpired_credentials(unit, operator.name, "session")
             await unit.accounts.remove(*(each.digest for each in sessions if each.digest != operator.proof))
-            await record(unit, operator.name, operator.name, "password changed")
+            await record_access_change(unit, operator.name, operator.name, "password changed")
 
     async def create_token(self, name: str, label: str, scopes: Sequence[str], days: int) -> str:
         """Create a personal API token. Its rights are the intersection of its owner's rights and `scopes`."""
-        if not 1 <= days <= LONGEST_TOKEN_DAYS:
-            raise BadAccount(f"a token must be valid for 1 to {LONGEST_TOKEN_DAYS} days")
+        if not 1 <= days <= MAX_TOKEN_DAYS:
+            raise BadAccount(f"a token must be valid for 1 to {MAX_TOKEN_DAYS} days")
         label, scopes = _line("label", label), tuple(dict.fromkeys(scopes))
         async with self.database.write() as unit:
             own = list(filter(self.rights_of(await _existing(unit, name)).has_somewhere, RIGHTS))
             if not scopes or not set(scopes).issubset(own):
                 raise BadAccount(f"choose one or more scopes from your own rights: {', '.join(own)}")
-            if len(await of_kind(unit, name, "token")) >= MOST_OF_A_KIND:
-                raise BadAccount(f"you have {MOST_OF_A_KIND} tokens, which is the limit; revoke one first")
-            await record(unit, name, name, "token created", f"{label}: {', '.join(scopes)}")
-            return await issue(unit, "token", name, timedelta(days), label=label, scopes=scopes)
+            if len(await list_unexpired_credentials(unit, name, "token")) >= MAX_CREDENTIALS_PER_KIND:
+                raise BadAccount(f"you have {MAX_CREDENTIALS_PER_KIND} tokens, which is the limit; revoke one first")
+            await record_access_change(unit, name, name, "token created", f"{label}: {', '.join(scopes)}")
+            return await issue_credential(unit, "token", name, timedelta(days), label=label, scopes=scopes)
 
     async def end(self, name: str, credential_id: str) -> None:
         """Revoke a token or session that belongs to the account `name`."""
@@ -163,7 +163,7 @@ class Accounts:
             if (ended := own.get(credential_id)) is None:
                 raise BadAccount(f"you have no token or session {credential_id[:40]!a}")
             await unit.accounts.remove(ended.digest)
-            await record(unit, name, name, f"{ended.kind} revoked", ended.label)
+            await record_access_change(unit, name, name, f"{ended.kind} revoked", ended.label)
 
     async def _replace(self, unit: Unit, account: Account) -> None:
         """Store an account, and end its sessions, tokens, invitations and push subscriptions.
@@ -180,7 +180,7 @@ class Accounts:
         await unit.accounts.remove(*(each.digest for each in ever))
 
 
-async def issue(
+async def issue_credential(
     unit: Unit, kind: str, name: str, life: timedelta, since: datetime | None = None, **fields: object
 ) -> str:
     """Store a new credential and return its secret. The secret cannot be retrieved again later.
@@ -188,17 +188,23 @@ async def issue(
     `life` counts from `since`, which defaults to now.
     """
     secret, since = PREFIXES[kind] + secrets.token_urlsafe(32), since or datetime.now(UTC)
-    fields |= {"digest": digest_of(secret), "kind": kind, "name": name, "created_at": since, "expires_at": since + life}
+    fields |= {
+        "digest": hash_token(secret),
+        "kind": kind,
+        "name": name,
+        "created_at": since,
+        "expires_at": since + life,
+    }
     await unit.accounts.add(Credential.model_validate(fields))
     return secret
 
 
-async def of_kind(unit: Unit, name: str, kind: str) -> list[Credential]:
+async def list_unexpired_credentials(unit: Unit, name: str, kind: str) -> list[Credential]:
     """Return an account's unexpired credentials of one kind, newest first."""
     return [each for each in await unit.accounts.credentials(name, datetime.now(UTC)) if each.kind == kind]
 
 
-async def record(unit: Unit, by: str, name: str, change: str, detail: str = "") -> None:
+async def record_access_change(unit: Unit, by: str, name: str, change: str, detail: str = "") -> None:
     """Add a ledger entry for a change to a person's access."""
     await unit.ledger.append(
         NewEvent(
@@ -213,8 +219,8 @@ async def record(unit: Unit, by: str, name: str, change: str, detail: str = "") 
     )
 
 
-async def _invited(unit: Unit, invitation: str) -> Account:
-    found = await unit.accounts.credential(digest_of(invitation), datetime.now(UTC))
+async def _require_invited_account(unit: Unit, invitation: str) -> Account:
+    found = await unit.accounts.credential(hash_token(invitation), datetime.now(UTC))
     if found is None or found.kind != "invitation":
         raise Unauthenticated(
             "invitation", "this invitation has already been used, was withdrawn or has expired", "ask for a new one"
@@ -225,14 +231,14 @@ async def _invited(unit: Unit, invitation: str) -> Account:
 async def _existing(unit: Unit, name: str) -> Account:
     account = await unit.accounts.get(name.strip())
     if account is None or account.revoked:
-        raise BadAccount(f"{name[:LONGEST_NAME]!r} has no account, or their access was revoked; invite them first")
+        raise BadAccount(f"{name[:MAX_NAME_LENGTH]!r} has no account, or their access was revoked; invite them first")
     return account
 
 
 def _line(what: str, written: str) -> str:
     line = written.strip()
-    if not 1 <= len(line) <= LONGEST_NAME or not line.isprintable():
-        raise BadAccount(f"a {what} must have 1 to {LONGEST_NAME} printable characters")
+    if not 1 <= len(line) <= MAX_NAME_LENGTH or not line.isprintable():
+        raise BadAccount(f"a {what} must have 1 to {MAX_NAME_LENGTH} printable characters")
     if what == "name" and "/" in line:
         raise BadAccount("a name cannot contain a slash, because it is used in URLs")
     return line

@@ -12,7 +12,7 @@ CLIENT_SECONDS = 6.0
 """How long a client must wait between attempts after it has failed `CLIENT_BURST` times in quick succession."""
 OVERALL_BURST = 100
 OVERALL_SECONDS = 0.6
-KNOWN_CLIENTS = 4096
+MAX_TRACKED_CLIENTS = 4096
 """The maximum number of clients that are tracked. When a client is evicted, its failed attempts are forgotten."""
 
 
@@ -35,8 +35,8 @@ class Attempts:
     def __init__(self, now: Callable[[], float] = time.monotonic) -> None:
         self._now = now
         self._overall = _Allowance(OVERALL_BURST, OVERALL_SECONDS, now())
-        self._clients: FIFOCache[str, _Allowance] = FIFOCache(KNOWN_CLIENTS)
-        self._trusted: FIFOCache[str, None] = FIFOCache(KNOWN_CLIENTS)
+        self._clients: FIFOCache[str, _Allowance] = FIFOCache(MAX_TRACKED_CLIENTS)
+        self._trusted: FIFOCache[str, None] = FIFOCache(MAX_TRACKED_CLIENTS)
 
     def admit(self, client: str) -> None:
         """Check that a client is allowed to make a sign-in attempt now.
@@ -73,7 +73,7 @@ class ClientLimit:
 
     def __init__(self, burst: int, seconds: float) -> None:
         self._rate = burst, seconds
-        self._clients: FIFOCache[str, _Allowance] = FIFOCache(KNOWN_CLIENTS)
+        self._clients: FIFOCache[str, _Allowance] = FIFOCache(MAX_TRACKED_CLIENTS)
 
     def take(self, client: str) -> int:
         """Count one use by the client, and return 0 if the use is allowed.

@@ -7,9 +7,9 @@ from ..base import Digest
 from ..privacy.log_access import LogAccess
 from .attempts import Attempts
 from .rights import RIGHTS, Rights
-from .token import LONGEST, KeptToken, TokenSource, digest_of
+from .token import MAX_TOKEN_LENGTH, KeptToken, TokenSource, hash_token
 
-LONGEST_NAME = 64
+MAX_NAME_LENGTH = 64
 _ALL = Rights.everywhere(*RIGHTS)
 MAKE_ONE = 'run "incident-commander operator-token --new" on the server, or set IC_OPERATOR_TOKEN and restart'
 _FIND_IT = (
@@ -71,7 +71,7 @@ class Authenticator:
             raise Unauthenticated(
                 "token", "this needs the operator token", "use the token that was shown at the first start"
             )
-        held, shown = self._held(), digest_of(token[: LONGEST + 1])
+        held, shown = self._held(), hash_token(token[: MAX_TOKEN_LENGTH + 1])
         # A created token cannot be guessed, so no visitor at the operator's address can lock it out.
         if not (isinstance(self._token, KeptToken) and hmac.compare_digest(shown, held)):
             self._attempts.admit(client)
@@ -100,10 +100,10 @@ class Authenticator:
 
 def _name(written: str) -> str:
     name = written.strip()
-    if not 1 <= len(name) <= LONGEST_NAME or not name.isprintable():
+    if not 1 <= len(name) <= MAX_NAME_LENGTH or not name.isprintable():
         raise Unauthenticated(
             "operator",
             "a name is needed, because the ledger records who did what",
-            f"give 1 to {LONGEST_NAME} printable characters",
+            f"give 1 to {MAX_NAME_LENGTH} printable characters",
         )
     return name

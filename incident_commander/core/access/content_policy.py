@@ -8,7 +8,7 @@ import hashlib
 import re
 
 
-def content_policy(*scripts: str, backend: str = "") -> str:
+def build_content_policy(*scripts: str, backend: str = "") -> str:
     """Return the Content-Security-Policy header value.
 
     `scripts` lists additional sources from which scripts are allowed. `backend` is the origin of the backend, and is
@@ -29,7 +29,7 @@ def content_policy(*scripts: str, backend: str = "") -> str:
     )
 
 
-def script_hashes(html: bytes) -> list[str]:
+def hash_inline_scripts(html: bytes) -> list[str]:
     """Return the Content-Security-Policy hashes of a built page's inline scripts. Other inline scripts cannot run."""
     scripts = dict.fromkeys(re.findall(rb"<script\b[^>]*>(.*?)</script>", html, re.DOTALL))
     return [f"'sha256-{base64.b64encode(hashlib.sha256(script).digest()).decode()}'" for script in scripts]

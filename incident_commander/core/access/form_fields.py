@@ -6,17 +6,17 @@ from typing import Annotated
 from pydantic import AfterValidator, StringConstraints
 
 from ..base import UtcDatetime
-from .reason import reason_of
+from .reason import validate_reason
 
-LONGEST_QUIET = timedelta(days=366)
+MAX_SILENCE_DURATION = timedelta(days=366)
 
 
-def single_line(written: str) -> str:
+def validate_single_line(written: str) -> str:
     """Return a text as one line. Raises ValueError if it has control characters."""
-    return plain_text(" ".join(written.split()))
+    return validate_plain_text(" ".join(written.split()))
 
 
-def plain_text(written: str) -> str:
+def validate_plain_text(written: str) -> str:
     """Return a text without surrounding whitespace. Raises ValueError if it has control characters."""
     text = written.replace("\r\n", "\n").strip()
     if any(character < " " and character not in "\n\t" for character in text):
@@ -24,7 +24,7 @@ def plain_text(written: str) -> str:
     return text
 
 
-def filled(text: str) -> str:
+def require_non_empty(text: str) -> str:
     """Return the text unchanged. Raises ValueError if it is empty."""
     if not text:
         raise ValueError("it is empty")
@@ -32,12 +32,12 @@ def filled(text: str) -> str:
 
 
 def _ahead(moment: datetime) -> datetime:
-    if not timedelta() < moment - datetime.now(UTC) <= LONGEST_QUIET:
+    if not timedelta() < moment - datetime.now(UTC) <= MAX_SILENCE_DURATION:
         raise ValueError("it must be in the future, and at most a year from now")
     return moment
 
 
-Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(single_line)]
-Name = Annotated[Line, AfterValidator(filled)]
-Reason = Annotated[str, AfterValidator(reason_of)]
+Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(validate_single_line)]
+Name = Annotated[Line, AfterValidator(require_non_empty)]
+Reason = Annotated[str, AfterValidator(validate_reason)]
 Ahead = Annotated[UtcDatetime, AfterValidator(_ahead)]

@@ -16,10 +16,12 @@ def holders(
 
     If `services` is empty, only those who hold the right for all services are returned.
     """
-    return [each.name for each in accounts if Rights.of(roles_of(each, group_roles), teams).has(right, services)]
+    return [
+        each.name for each in accounts if Rights.of(list_account_roles(each, group_roles), teams).has(right, services)
+    ]
 
 
-def approvers(
+def list_approvers(
     accounts: Sequence[Account], service: str, named_by_policy: Sequence[str], teams: Teams, group_roles: GroupRoles
 ) -> list[str]:
     """Return the names of those who can approve an action on a service now.
@@ -35,7 +37,7 @@ def approvers(
     return [name for name in named_by_policy if name in entitled or name.lower() not in with_account]
 
 
-def roles_of(account: Account, group_roles: GroupRoles) -> tuple[str, ...]:
+def list_account_roles(account: Account, group_roles: GroupRoles) -> tuple[str, ...]:
     """Return the account's own roles together with the roles of its groups. A revoked account has none."""
     groups = (*account.groups, "*") if account.subject else ()
     inherited = (role for group in groups for role in group_roles.get(group, ()))

@@ -11,13 +11,21 @@ from ..base import Digest
 from ..settings import BadSettings, Settings
 from ..store import Database, DatabaseClosed
 from ..store.repositories.accounts import Account
-from .accounts import MOST_OF_A_KIND, PREFIXES, Accounts, BadAccount, issue, of_kind, record
+from .accounts import (
+    MAX_CREDENTIALS_PER_KIND,
+    PREFIXES,
+    Accounts,
+    BadAccount,
+    issue_credential,
+    list_unexpired_credentials,
+    record_access_change,
+)
 from .attempts import CLIENT_BURST, CLIENT_SECONDS, ClientLimit, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated
 from .open_reading import is_open_by_default
 from .passwords import is_password
 from .rights import ROLES, BadRole, Forbidden, Rights, parse_roles
-from .token import TokenUnusable, digest_of
+from .token import TokenUnusable, hash_token
 
 log = logging.getLogger(__name__)
 
@@ -35,7 +43,7 @@ class Identity:
 
     def __init__(self, settings: Settings, database: Database, operator_token: Authenticator) -> None:
         self.settings = settings
-        self.accounts = accounts_of(settings, database)
+        self.accounts = build_accounts(settings, database)
         self.operator_token = operator_token
         log_access = () if is_open_by_default(settings) else None
         self.nobody = Operator("", Digest(""), _ANONYMOUS[settings.anonymous], log_access=log_access)
@@ -59,7 +67,7 @@ class Identity:
         if token and NAME_HEADER in request.headers:
             return self._by_operator_token(token, _header(request, NAME_HEADER), request)
         # Proxies may add a bearer token of their own, so the cookie and their header come before one without a name.
-        secret = request.cookies.get(cookie_name(request))
+        secret = request.cookies.get(get_session_cookie_name(request))
         if found := (secret and await self._by_secret(secret, "session")) or await self._by_proxy(request):
             return found
         if token:
@@ -111,11 +119,13 @@ class Identity:
             if proof is None:
                 if await unit.accounts.get(who.name) != who:
                     raise Unauthenticated("name", "the account was changed just now", "sign in again")
-                oldest = (await of_kind(unit, who.name, "session"))[MOST_OF_A_KIND - 1 :]
+                oldest = (await list_unexpired_credentials(unit, who.name, "session"))[MAX_CREDENTIALS_PER_KIND - 1 :]
                 await unit.accounts.remove(*(each.digest for each in oldest))
-            await record(unit, who.name, who.name, "signed in" + (" with the operator token" if proof else ""), client)
+            await record_access_change(
+                unit, who.name, who.name, "signed in" + (" with the operator token" if proof else ""), client
+            )
             label = f"Signed in from {client}"
-            return await issue(unit, "session", who.name, life, since, label=label, operator_token=proof)
+            return await issue_credential(unit, "session", who.name, life, since, label=label, operator_token=proof)
 
     async def prolong_session(self, who: Operator) -> timedelta:
         """Make the caller's session last for IC_SESSION_HOURS from its start, and return the time that is left.
@@ -132,22 +142,22 @@ class Identity:
             if until != session.expires_at:
                 await unit.accounts.remove(session.digest)
                 await unit.accounts.add(session.updated({"expires_at": until}))
-                await record(unit, who.name, who.name, "chose to stay signed in", session.label)
+                await record_access_change(unit, who.name, who.name, "chose to stay signed in", session.label)
         return until - now
 
     async def end_session(self, request: HTTPConnection) -> None:
         """End the session that the request's cookie identifies, if there is one."""
-        secret = request.cookies.get(cookie_name(request))
+        secret = request.cookies.get(get_session_cookie_name(request))
         if secret and await self._by_secret(secret, "session"):
             async with self._database.write() as unit:
-                await unit.accounts.remove(digest_of(secret))
+                await unit.accounts.remove(hash_token(secret))
 
     def _has_personal_credential(self, request: HTTPConnection) -> bool:
-        return cookie_name(request) in request.cookies or self.settings.proxy_user_header in request.headers
+        return get_session_cookie_name(request) in request.cookies or self.settings.proxy_user_header in request.headers
 
     def _by_operator_token(self, token: str, name: str, request: HTTPConnection) -> Operator:
         try:
-            return self.operator_token.authenticate(token, name, client_of(request))
+            return self.operator_token.authenticate(token, name, find_client_address(request))
         except Unauthenticated as error:
             if error.field != "operator":
                 raise
@@ -155,7 +165,7 @@ class Identity:
 
     async def _by_secret(self, secret: str, kind: str) -> Operator | None:
         async with self._database.read() as unit:
-            found = await unit.accounts.credential(digest_of(secret), datetime.now(UTC))
+            found = await unit.accounts.credential(hash_token(secret), datetime.now(UTC))
             if found is None or found.kind != kind:
                 return None
             account = await unit.accounts.get(found.name)
@@ -188,7 +198,7 @@ class Identity:
         return Operator(account.name, proof, own | self.nobody.rights, has_account=True, log_access=own.within("read"))
 
 
-def accounts_of(settings: Settings, database: Database) -> Accounts:
+def build_accounts(settings: Settings, database: Database) -> Accounts:
     """Return an `Accounts` object that uses the configured teams and group roles."""
     return Accounts(database, settings.teams, group_roles(settings))
 
@@ -201,7 +211,7 @@ def group_roles(settings: Settings) -> dict[str, tuple[str, ...]]:
         raise BadSettings(f"IC_GROUP_ROLES: {error}") from error
 
 
-def cookie_name(request: HTTPConnection) -> str:
+def get_session_cookie_name(request: HTTPConnection) -> str:
     """Return the name of the session cookie.
 
     The name includes the port, because browsers share cookies between all ports of a host.
@@ -210,7 +220,7 @@ def cookie_name(request: HTTPConnection) -> str:
     return f"ic_session_{port}" if port.isdecimal() else "ic_session"
 
 
-def client_of(request: HTTPConnection) -> str:
+def find_client_address(request: HTTPConnection) -> str:
     """Return the client's IP address, taking trusted proxies into account."""
     return request.client.host if request.client else ""
 

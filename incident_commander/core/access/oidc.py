@@ -17,10 +17,10 @@ from ..settings import BadSettings, Settings
 from ..store.repositories.accounts import Account
 from .authenticator import Unauthenticated
 from .bind import is_loopback
-from .overview import account_url
+from .overview import build_account_url
 
 TIMEOUT_SECONDS = 10
-MOST_LISTED = 20
+MAX_LISTED_NAMES = 20
 """The maximum number of claim or group names that an error message lists."""
 
 _Claims = Mapping[str, object]
@@ -52,7 +52,7 @@ class SignOn:
     note: str
 
 
-class Provider:
+class OidcProvider:
     """The configured OpenID Connect provider. Raises BadSettings if its settings are incomplete.
 
     The provider redirects people to the account page, which forwards the response to the API. The session cookie is
@@ -80,7 +80,7 @@ class Provider:
         Raises Unauthenticated if the sign-in cannot be started.
         """
         with _as_refusal():
-            begun = await self._client.create_authorization_url(account_url(self._settings))
+            begun = await self._client.create_authorization_url(build_account_url(self._settings))
         return begun["url"], ".".join((begun["state"], begun["nonce"], begun["code_verifier"]))
 
     async def finish(self, code: str, state: str, secrets: str) -> SignOn:
@@ -94,7 +94,9 @@ class Provider:
             "aud": {"essential": True, "value": settings.oidc_client_id},
         }
         with _as_refusal():
-            token = await self._client.fetch_access_token(account_url(settings), code=code, code_verifier=parts[2])
+            token = await self._client.fetch_access_token(
+                build_account_url(settings), code=code, code_verifier=parts[2]
+            )
             claims = await self._client.parse_id_token(token, parts[1], claims_options=expected)
         if claims is None:
             raise Unauthenticated("code", "the provider gave no ID token", "allow the scope openid for this client")
@@ -142,7 +144,7 @@ class Provider:
         if not sources and failure:
             raise Unauthenticated("code", failure, "try again, or have the provider put the claims into the ID token")
         if not sources:
-            sent = ", ".join(sorted({*claims, *more})[:MOST_LISTED])
+            sent = ", ".join(sorted({*claims, *more})[:MAX_LISTED_NAMES])
             problem = f"the provider sent no claim {claim}, only {sent}"
             raise Unauthenticated("code", problem, "add its scope to IC_OIDC_SCOPES, or set IC_OIDC_NAME_CLAIM")
         name = str(sources[0][claim])
@@ -164,7 +166,7 @@ class Provider:
         if not roles or roles.keys() & {"*", *groups}:
             return ""
         if groups:
-            return f"IC_GROUP_ROLES has none of their groups: {', '.join(groups[:MOST_LISTED])}"
+            return f"IC_GROUP_ROLES has none of their groups: {', '.join(groups[:MAX_LISTED_NAMES])}"
         # Entra ID refers to Microsoft Graph instead of listing more than 200 groups.
         if isinstance(elsewhere := claims.get("_claim_names"), dict) and claim in elsewhere:
             return "they have too many groups for a token, so have the provider send only those of this application"

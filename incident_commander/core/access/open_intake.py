@@ -7,7 +7,7 @@ from .origins import find_network_host
 _REMEDY = """set IC_ALERT_SECRETS='{"default": "SECRET"}' after giving that secret to every sender"""
 
 
-def intake_row(settings: Settings) -> HealthRow:
+def check_alert_authentication(settings: Settings) -> HealthRow:
     """Return the health row for alert authentication.
 
     Its state is `degraded` if other machines can send alerts without a secret.
@@ -24,5 +24,5 @@ def intake_row(settings: Settings) -> HealthRow:
 
 def open_intake_warnings(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
-    row = intake_row(settings)
+    row = check_alert_authentication(settings)
     return (f"alert intake is open: {row.detail}",) if row.state == "degraded" else ()

@@ -24,7 +24,7 @@ def is_open_by_default(settings: Settings) -> bool:
     return not settings.is_given("anonymous") and bool(find_network_host(settings))
 
 
-def reading_row(settings: Settings) -> HealthRow:
+def check_visitor_access(settings: Settings) -> HealthRow:
     """Return the health row for visitors' access. Its state is `degraded` if it is open by default."""
     if settings.is_given("anonymous"):
         return HealthRow.valid(NAME, _CHOSEN[settings.anonymous])
@@ -37,4 +37,4 @@ def reading_row(settings: Settings) -> HealthRow:
 
 def open_reading_warnings(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can read incidents by default, and an empty tuple otherwise."""
-    return (f"no sign-in is required: {reading_row(settings).detail}",) if is_open_by_default(settings) else ()
+    return (f"no sign-in is required: {check_visitor_access(settings).detail}",) if is_open_by_default(settings) else ()

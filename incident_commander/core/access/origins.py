@@ -20,7 +20,7 @@ class Origins:
     def __init__(self, settings: Settings) -> None:
         self._listed = frozenset(settings.origins())
         own = (*self._listed, *public_addresses(settings), f"//{socket.gethostname()}")
-        self._names = frozenset(map(host_name, own)) - {""}
+        self._names = frozenset(map(parse_url_host, own)) - {""}
         self._trusts_proxy = settings.trusts_proxy
         self.on_network = not is_loopback(settings.host)
         # A server that others reach, and whose address is not set, cannot know its names.
@@ -28,7 +28,7 @@ class Origins:
 
     def is_our_host(self, host: str) -> bool:
         """Return whether a Host header is accepted. Names that an attacker could use for DNS rebinding are rejected."""
-        name = host_name(f"//{host}")
+        name = parse_url_host(f"//{host}")
         if self._any_name or name in self._names or (name and "." not in name) or name.endswith(".localhost"):
             return True
         try:
@@ -44,7 +44,7 @@ class Origins:
     def admits_read(self, request: HTTPConnection) -> bool:
         """Return whether a read request is safe from DNS rebinding and may therefore proceed without credentials."""
         host, peer = request.headers.get("host"), request.scope.get("peer", "")
-        if not host or self.is_our_host(host) or host_name(f"//{host}").endswith(_PRIVATE_DOMAINS):
+        if not host or self.is_our_host(host) or parse_url_host(f"//{host}").endswith(_PRIVATE_DOMAINS):
             return True
         # A script can put neither another site's Origin nor its Referer on a request. Links send only the latter.
         page = request.headers.get("origin") or request.headers.get("referer", "")
@@ -62,17 +62,17 @@ def public_addresses(settings: Settings) -> tuple[str, ...]:
 def find_network_host(settings: Settings) -> str:
     """Return a name or an address at which other machines can reach the server, or "" if the settings have none."""
     addresses = (*public_addresses(settings), *settings.allowed_origins)
-    hosts = (*filter(None, map(host_name, addresses)), settings.host)
+    hosts = (*filter(None, map(parse_url_host, addresses)), settings.host)
     return next((host for host in hosts if not is_loopback(host)), "")
 
 
-def how_to_admit(host: str) -> str:
+def explain_how_to_allow_host(host: str) -> str:
     """Return instructions for changing the settings to allow a rejected Host header."""
-    name = ascii(host_name(f"//{host}")[:100])[1:-1] or "NAME"
+    name = ascii(parse_url_host(f"//{host}")[:100])[1:-1] or "NAME"
     return f'add "http://{name}" to IC_ALLOWED_ORIGINS, or set IC_PUBLIC_URL if this is the address of the pages'
 
 
-def host_name(url: str) -> str:
+def parse_url_host(url: str) -> str:
     """Return the host of a URL in lower case, without a port or trailing dot.
 
     Return an empty string if the URL has no host.

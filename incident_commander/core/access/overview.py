@@ -38,7 +38,7 @@ class OwnCredential(Value):
     current: bool
 
 
-def account_url(settings: Settings, invitation: str = "") -> str:
+def build_account_url(settings: Settings, invitation: str = "") -> str:
     """Return the URL of the account page.
 
     If an invitation's secret is given, it is placed in the URL fragment, which browsers do not send to the server.
@@ -61,13 +61,13 @@ def limit_warning(settings: Settings, roles: Sequence[str]) -> str:
     )
 
 
-async def people(accounts: Accounts) -> list[Person]:
+async def describe_accounts(accounts: Accounts) -> list[Person]:
     """Return all accounts, including revoked ones."""
     async with accounts.database.read() as unit:
-        return [person(accounts, account) for account in await unit.accounts.all()]
+        return [describe_account(accounts, account) for account in await unit.accounts.all()]
 
 
-def person(accounts: Accounts, account: Account) -> Person:
+def describe_account(accounts: Accounts, account: Account) -> Person:
     """Return the status and roles of one account."""
     way: Status = "single sign-on" if account.subject else "password" if account.password_hash else "invited"
     inherited = tuple(role for role in accounts.roles_of(account) if role not in account.roles)
@@ -76,7 +76,7 @@ def person(accounts: Accounts, account: Account) -> Person:
     )
 
 
-async def own_credentials(accounts: Accounts, operator: Operator) -> list[OwnCredential]:
+async def list_own_credentials(accounts: Accounts, operator: Operator) -> list[OwnCredential]:
     """Return the sessions and tokens of the operator's account."""
     async with accounts.database.read() as unit:
         found = await unit.accounts.credentials(operator.name, datetime.now(UTC))

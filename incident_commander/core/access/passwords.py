@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from argon2 import PasswordHasher
 from argon2.exceptions import VerifyMismatchError
 
-SHORTEST, LONGEST = 12, 256
+MIN_PASSWORD_LENGTH, MAX_PASSWORD_LENGTH = 12, 256
 
 _hasher = PasswordHasher(time_cost=2, memory_cost=19 * 1024, parallelism=1)  # as OWASP recommends
 _thread = ThreadPoolExecutor(1, "passwords")
@@ -20,9 +20,11 @@ class BadPassword(ValueError):
 
 async def hash_password(password: str) -> str:
     """Return the hash of a new password. Raises BadPassword."""
-    if not SHORTEST <= len(password) <= LONGEST:
-        raise BadPassword(f"a password must have {SHORTEST} to {LONGEST} characters; this one has {len(password)}")
-    return await asyncio.wrap_future(_thread.submit(_hasher.hash, _encoded(password)))
+    if not MIN_PASSWORD_LENGTH <= len(password) <= MAX_PASSWORD_LENGTH:
+        raise BadPassword(
+            f"a password must have {MIN_PASSWORD_LENGTH} to {MAX_PASSWORD_LENGTH} characters; this one has {len(password)}"
+        )
+    return await asyncio.wrap_future(_thread.submit(_hasher.hash, _encode_password(password)))
 
 
 async def is_password(password: str, hashed: str) -> bool:
@@ -32,14 +34,16 @@ async def is_password(password: str, hashed: str) -> bool:
     account exists.
     """
     if not hashed:
-        await hash_password("-" * SHORTEST)
+        await hash_password("-" * MIN_PASSWORD_LENGTH)
         return False
     try:
-        return await asyncio.wrap_future(_thread.submit(_hasher.verify, hashed, _encoded(password[: LONGEST + 1])))
+        return await asyncio.wrap_future(
+            _thread.submit(_hasher.verify, hashed, _encode_password(password[: MAX_PASSWORD_LENGTH + 1]))
+        )
     except VerifyMismatchError:
         return False
 
 
-def _encoded(password: str) -> bytes:
+def _encode_password(password: str) -> bytes:
     # Keyboards differ in how they compose accents.
     return unicodedata.normalize("NFKC", password).encode(errors="surrogatepass")

@@ -7,9 +7,9 @@ from datetime import UTC, datetime, timedelta
 from ..base import Digest, UtcDatetime, Value
 from ..store import Database
 from ..store.repositories.accounts import Account, Credential
-from .accounts import BadAccount, record
+from .accounts import BadAccount, record_access_change
 from .authenticator import Operator, Unauthenticated
-from .token import digest_of
+from .token import hash_token
 
 CODE_LIFE = timedelta(minutes=5)
 """Long enough to find the phone and unlock it."""
@@ -37,13 +37,13 @@ async def create_code(database: Database, who: Operator) -> tuple[str, datetime]
                 "only a browser that signed in with a password or with single sign-on can sign in a phone; "
                 "open this site on the phone and sign in there"
             )
-        stored = _StoredCode(digest=digest_of(code), session=session.digest, expires_at=now + CODE_LIFE)
+        stored = _StoredCode(digest=hash_token(code), session=session.digest, expires_at=now + CODE_LIFE)
         await unit.values.put(_key(who.name), stored.model_dump(mode="json"))
-        await record(unit, who.name, who.name, "phone sign-in code created")
+        await record_access_change(unit, who.name, who.name, "phone sign-in code created")
     return code, session.expires_at
 
 
-async def use_code(database: Database, name: str, code: str, client: str) -> tuple[Account, Credential]:
+async def redeem_phone_code(database: Database, name: str, code: str, client: str) -> tuple[Account, Credential]:
     """Use up a code. Return its account, and the session that created it.
 
     The phone's session must have the same start and end, or codes could extend a sign-in forever.
@@ -55,11 +55,11 @@ async def use_code(database: Database, name: str, code: str, client: str) -> tup
         now, account = datetime.now(UTC), await unit.accounts.get(name)
         found = await unit.values.get(_key(account.name)) if account else None
         stored = _StoredCode.model_validate(found) if found else None
-        if account and stored and stored.expires_at > now and hmac.compare_digest(stored.digest, digest_of(code)):
+        if account and stored and stored.expires_at > now and hmac.compare_digest(stored.digest, hash_token(code)):
             session = await unit.accounts.credential(stored.session, now)
             if session is not None:
                 await unit.values.delete(_key(account.name))
-                await record(unit, account.name, account.name, "phone sign-in code used", client)
+                await record_access_change(unit, account.name, account.name, "phone sign-in code used", client)
                 return account, session
     raise Unauthenticated(
         "code", "this code has already been used or has expired", "show a new one on the account page"
@@ -67,4 +67,4 @@ async def use_code(database: Database, name: str, code: str, client: str) -> tup
 
 
 def _key(name: str) -> str:
-    return f"phone-code/{digest_of(name.lower())}"
+    return f"phone-code/{hash_token(name.lower())}"

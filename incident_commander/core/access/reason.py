@@ -1,13 +1,13 @@
 """Validates the reason that an operator gives for an action. The reason is recorded in the ledger."""
 
-LONGEST_REASON = 500
+MAX_REASON_LENGTH = 500
 
 
 class BadReason(ValueError):
     """Raised when the reason that an operator gave is invalid."""
 
 
-def reason_of(written: str, *, required: bool = True) -> str:
+def validate_reason(written: str, *, required: bool = True) -> str:
     """Validate a reason and return it without surrounding whitespace. It may be empty only if `required` is false.
 
     Raises:
@@ -16,8 +16,10 @@ def reason_of(written: str, *, required: bool = True) -> str:
     reason = written.strip()
     if not reason and required:
         raise BadReason("a reason is needed for the ledger; say why in a few words")
-    if len(reason) > LONGEST_REASON:
-        raise BadReason(f"the reason has {len(reason)} characters; at most {LONGEST_REASON} are allowed, so shorten it")
+    if len(reason) > MAX_REASON_LENGTH:
+        raise BadReason(
+            f"the reason has {len(reason)} characters; at most {MAX_REASON_LENGTH} are allowed, so shorten it"
+        )
     if not all(character.isprintable() or character in "\n\t" for character in reason):
         raise BadReason("the reason has characters that cannot be printed; write it in plain text")
     return reason

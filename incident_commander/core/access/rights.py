@@ -10,7 +10,7 @@ RIGHTS: tuple[Right, ...] = get_args(Right)
 ROLES: dict[str, tuple[Right, ...]] = {
     "viewer": RIGHTS[:3], "responder": RIGHTS[:4], "approver": RIGHTS[:5], "admin": RIGHTS,
 }  # fmt: skip
-MOST_ROLES = 200
+MAX_ROLES = 200
 
 Teams = Mapping[str, Sequence[str]]
 """A mapping from each team's name to its services."""
@@ -87,11 +87,11 @@ def parse_roles(written: str, teams: Teams) -> tuple[str, ...]:
         if scope.startswith("@") and scope[1:] not in map(str.lower, teams):
             raise BadRole(f"there is no team {scope[1:]!r}; IC_TEAMS has {', '.join(teams) or 'none'}")
         found[role + limited + scope] = None
-    if not 1 <= len(found) <= MOST_ROLES:
-        raise BadRole(f"give 1 to {MOST_ROLES} roles, such as viewer or approver:checkout")
+    if not 1 <= len(found) <= MAX_ROLES:
+        raise BadRole(f"give 1 to {MAX_ROLES} roles, such as viewer or approver:checkout")
     return tuple(found)
 
 
-def lowest_role(right: Right) -> str:
+def find_lowest_role(right: Right) -> str:
     """Return the least privileged role that has the right."""
     return next(role for role, rights in ROLES.items() if right in rights)

@@ -11,7 +11,7 @@ from .rights import Right
 Over = Literal["all", "any", "incident", "both incidents", "target", "service", "silence", "risk", "kill switch"]
 
 
-class Rule(Value):
+class AccessRule(Value):
     """One rule of rights.toml. The comment at the top of that file explains the values."""
 
     needs: Right | Literal["nothing", "account", "sender", "signature", "link"]
@@ -23,13 +23,13 @@ class Rule(Value):
 
 
 @cache
-def rules() -> dict[str, Rule]:
+def load_access_rules() -> dict[str, AccessRule]:
     """Return the access rule of each route and event handler.
 
     A route or handler without a rule is denied to everybody.
     """
-    found: dict[str, Rule] = {}
-    for rule in map(Rule.model_validate, read_toml(Path(__file__).with_name("rights.toml"))["rule"]):
+    found: dict[str, AccessRule] = {}
+    for rule in map(AccessRule.model_validate, read_toml(Path(__file__).with_name("rights.toml"))["rule"]):
         for name in (*rule.routes, *rule.handlers):
             if found.setdefault(name, rule) is not rule:
                 raise ValueError(f"rights.toml has two rules for {name}")

@@ -10,7 +10,7 @@ from starlette.requests import HTTPConnection
 
 from ..settings import BadSettings
 from .authenticator import Unauthenticated
-from .token import SHORTEST
+from .token import MIN_TOKEN_LENGTH
 
 SIGNATURE_HEADERS = ("X-Signature-256", "X-Hub-Signature-256", "X-Grafana-Alerting-Signature", "Sentry-Hook-Signature")
 """The headers that may contain the hexadecimal HMAC-SHA256 of the body, optionally prefixed with `sha256=`."""
@@ -20,14 +20,14 @@ class UnknownSender(Unauthenticated):
     """Raised when a request with alerts carries neither a valid secret nor a valid signature."""
 
 
-class Senders:
+class SenderAuthenticator:
     """Authenticates alert sources by their secrets. Raises BadSettings if a secret is short enough to be guessed."""
 
     def __init__(self, secrets: Mapping[str, SecretStr]) -> None:
         for source, secret in secrets.items():
-            if len(secret.get_secret_value()) < SHORTEST:
+            if len(secret.get_secret_value()) < MIN_TOKEN_LENGTH:
                 raise BadSettings(
-                    f"IC_ALERT_SECRETS: the secret of {source} has fewer than {SHORTEST} characters; "
+                    f"IC_ALERT_SECRETS: the secret of {source} has fewer than {MIN_TOKEN_LENGTH} characters; "
                     "create one with `openssl rand -hex 24`"
                 )
         self._secrets = [secret.get_secret_value().encode() for secret in secrets.values()]
@@ -52,7 +52,7 @@ class Senders:
         return _any_equal([hmac.digest(secret, raw, "sha256").hex().encode() for secret in self._secrets], signatures)
 
 
-def api_key(request: HTTPConnection) -> str:
+def read_opsgenie_api_key(request: HTTPConnection) -> str:
     """Return the API key of an Opsgenie-style request, checking every location that Opsgenie supports.
 
     Return an empty string if there is none.
@@ -68,7 +68,7 @@ def api_key(request: HTTPConnection) -> str:
 def _tokens(request: HTTPConnection) -> list[bytes]:
     scheme, _, value = request.headers.get("authorization", "").partition(" ")
     found = [value.strip().encode("latin-1"), request.query_params.get("token", "").encode()]
-    found += [request.headers.get("x-gitlab-token", "").encode("latin-1"), api_key(request).encode()]
+    found += [request.headers.get("x-gitlab-token", "").encode("latin-1"), read_opsgenie_api_key(request).encode()]
     if scheme.lower() == "basic":
         with contextlib.suppress(ValueError):  # not base64, so it proves nothing
             found.append(base64.b64decode(value).partition(b":")[2])

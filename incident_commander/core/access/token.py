@@ -21,8 +21,8 @@ FILE = "operator-token.json"
 """The name of the file that holds the token's hash. The file is in the same folder as the voters' keys."""
 PREFIX = "ic_"
 """The prefix that lets people and secret scanners recognise an operator token."""
-SHORTEST = 20
-LONGEST = 256
+MIN_TOKEN_LENGTH = 20
+MAX_TOKEN_LENGTH = 256
 
 
 class TokenUnusable(Exception):
@@ -45,7 +45,7 @@ class TokenSource(Protocol):
         ...
 
 
-def digest_of(token: str) -> Digest:
+def hash_token(token: str) -> Digest:
     """Return the SHA-256 hash of a token in hexadecimal."""
     return Digest(hashlib.sha256(token.encode("utf-8", "surrogatepass")).hexdigest())
 
@@ -117,7 +117,7 @@ class KeptToken:
             raise TokenUnusable(f"{self.path} does not contain a valid token hash; {remedy}") from error
 
     def _write(self, token: str, put: Callable[[Path], object]) -> None:
-        kept = _Kept(sha256=digest_of(token), made_at=datetime.now(UTC))
+        kept = _Kept(sha256=hash_token(token), made_at=datetime.now(UTC))
         directory = self.path.parent
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         unfinished = directory / f".{FILE}.{secrets.token_hex(8)}"
@@ -138,21 +138,25 @@ class SetToken:
     def __init__(self, token: SecretStr) -> None:
         """Validate the token. Raises WeakToken if it is too short, is too long, or cannot be sent in an HTTP header."""
         written = token.get_secret_value()
-        if not SHORTEST <= len(written) <= LONGEST or not written.isascii() or not written.isprintable():
+        if (
+            not MIN_TOKEN_LENGTH <= len(written) <= MAX_TOKEN_LENGTH
+            or not written.isascii()
+            or not written.isprintable()
+        ):
             raise WeakToken(
-                f"IC_OPERATOR_TOKEN has {len(written)} characters; use {SHORTEST} to {LONGEST} printable ASCII "
+                f"IC_OPERATOR_TOKEN has {len(written)} characters; use {MIN_TOKEN_LENGTH} to {MAX_TOKEN_LENGTH} printable ASCII "
                 "characters that are hard to guess, such as the output of `openssl rand -base64 32`"
             )
         if written != written.strip():
             raise WeakToken("IC_OPERATOR_TOKEN begins or ends with a space, which HTTP headers drop; remove it")
-        self._digest = digest_of(written)
+        self._digest = hash_token(written)
 
     def digest(self) -> Digest | None:
         """Return the SHA-256 hash of the configured token."""
         return self._digest
 
 
-def token_source(written: SecretStr | None, keys: Path) -> TokenSource:
+def find_token_source(written: SecretStr | None, keys: Path) -> TokenSource:
     """Return the source of the operator token.
 
     The configured token is used if there is one. Otherwise, the generated token in the folder `keys` is used.

@@ -42,7 +42,7 @@ class Link(Value):
     port: int | None = None
 
 
-class Report(Value):
+class ResourceReport(Value):
     """A statement by AWS about a resource, such as an event or the reason why a task stopped.
 
     Attributes:
@@ -53,7 +53,7 @@ class Report(Value):
     at: UtcDatetime | None = None
 
 
-class Problem(Value):
+class ResourceProblem(Value):
     """Something that is wrong with a resource according to its own state, whether or not it has an impact.
 
     Attributes:
@@ -72,7 +72,7 @@ class Problem(Value):
     may_be_intended: bool = False
 
 
-class Measure(Value):
+class ResourceMetric(Value):
     """A CloudWatch metric of a resource, as (seconds since the epoch, value) pairs with at most one for each minute.
 
     Attributes:
@@ -83,7 +83,7 @@ class Measure(Value):
     points: tuple[tuple[float, float], ...]
 
 
-class Rule(Value):
+class NetworkRule(Value):
     """A rule of a security group or a network ACL, or a route.
 
     Attributes:
@@ -203,10 +203,10 @@ class Resource(Value):
     status: dict[str, str] = {}
     links: tuple[Link, ...] = ()
     references: tuple[str, ...] = Field(default=(), exclude_if=lambda references: not references)
-    reports: tuple[Report, ...] = ()
-    problems: tuple[Problem, ...] = Field(default=(), exclude_if=lambda problems: not problems)
-    measures: tuple[Measure, ...] = ()
-    rules: tuple[Rule, ...] = ()
+    reports: tuple[ResourceReport, ...] = ()
+    problems: tuple[ResourceProblem, ...] = Field(default=(), exclude_if=lambda problems: not problems)
+    measures: tuple[ResourceMetric, ...] = ()
+    rules: tuple[NetworkRule, ...] = ()
     grants: tuple[Grant, ...] = ()
     earlier: tuple[Edit, ...] = ()
     edits_known_since: UtcDatetime | None = Field(default=None, exclude_if=lambda at: at is None)
@@ -267,7 +267,7 @@ class Resource(Value):
 
 
 @dataclass(frozen=True)
-class AccountState:
+class AccountSnapshot:
     """The resources of one account and region that matter to a diagnosis, as they were at the time `at`."""
 
     account: str

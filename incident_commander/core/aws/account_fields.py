@@ -7,12 +7,12 @@ from pydantic import JsonValue
 
 from ..privacy.redaction import redact_secrets
 from ..privacy.secret_patterns import HIDDEN
-from ..privacy.variables import public_part
+from ..privacy.variables import extract_public_value
 
 _Field = tuple[str, str, JsonValue, bool]
 """The part that a field belongs to, its name, its value, and whether it is an environment variable."""
 
-_LONGEST_VALUE, _DEEPEST = 200, 12
+_MAX_VALUE_LENGTH, _MAX_DEPTH = 200, 12
 _PAIR_NAMES, _PAIR_VALUES = ("name", "key", "parametername", "path"), ("value", "parametervalue", "valuefrom")
 _PART_NAMES = ("indexname", "stagename", "name")
 _VARIABLES = ("environment", "variables", "environmentvariables")
@@ -36,12 +36,12 @@ _CANONICAL = tuple(
 )
 
 
-def canonical(identifier: str) -> str:
+def normalise_aws_identifier(identifier: str) -> str:
     """Return the identifier of the resource that an ARN or URL leads to, such as a function for one of its aliases."""
     return next((found.expand(form) for each, form in _CANONICAL if (found := each.fullmatch(identifier))), identifier)
 
 
-def settings_in(document: JsonValue, *, with_secrets: bool = False) -> dict[str, str]:
+def extract_aws_settings(document: JsonValue, *, with_secrets: bool = False) -> dict[str, str]:
     """Return the values in a nested document, keyed by the name of their field.
 
     A field of a named part, such as an index or a container, is keyed as `part.Field`. Environment variables are
@@ -51,21 +51,21 @@ def settings_in(document: JsonValue, *, with_secrets: bool = False) -> dict[str,
     for part, name, value, is_variable in _fields(document, "", is_variable=False, depth=0):
         text = str(value).lower() if isinstance(value, bool) else str(value)
         if text and not with_secrets:
-            if is_variable or "/variables/" in name or ("://" in text and canonical(text) == text):
-                shown = public_part(name, text)
+            if is_variable or "/variables/" in name or ("://" in text and normalise_aws_identifier(text) == text):
+                shown = extract_public_value(name, text)
             else:
                 shown = "" if _SECRET.search(name) else redact_secrets(text)
-            text = shown[:_LONGEST_VALUE] or HIDDEN
+            text = shown[:_MAX_VALUE_LENGTH] or HIDDEN
         found.setdefault(f"{part}.{name}" if part else name, []).append(text)
     return {name: ", ".join(dict.fromkeys(values)) for name, values in found.items()}
 
 
 def is_known_in_full(value: str) -> bool:
-    """Return whether a value from `settings_in` is the real one, because no part of it was cut off or hidden."""
-    return len(value) < _LONGEST_VALUE and HIDDEN not in value
+    """Return whether a value from `extract_aws_settings` is the real one, because no part of it was cut off or hidden."""
+    return len(value) < _MAX_VALUE_LENGTH and HIDDEN not in value
 
 
-def variables_in(document: JsonValue) -> Iterator[tuple[str, str]]:
+def extract_environment_variables(document: JsonValue) -> Iterator[tuple[str, str]]:
     """Yield the setting's name and the unredacted value of each environment variable in a document."""
     for part, name, value, is_variable in _fields(document, "", is_variable=False, depth=0):
         if is_variable:
@@ -74,7 +74,7 @@ def variables_in(document: JsonValue) -> Iterator[tuple[str, str]]:
 
 def _fields(value: JsonValue, part: str, name: str = "", *, is_variable: bool, depth: int) -> Iterator[_Field]:
     """Yield each plain value that is nested in `value`, which is the content of the field `name`."""
-    if value is None or depth > _DEEPEST:
+    if value is None or depth > _MAX_DEPTH:
         return
     if isinstance(value, list):
         for each in value:

@@ -12,7 +12,7 @@ _AT_LEAST = re.compile(
 )
 
 
-def alarms_in(rule: str) -> Iterator[str]:
+def find_child_alarms(rule: str) -> Iterator[str]:
     """Yield the names of the alarms that can make a composite alarm fire.
 
     For `ALARM(a) AND NOT ALARM(b)`, this is only `a`.

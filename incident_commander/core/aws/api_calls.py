@@ -15,9 +15,9 @@ from ..files.toml import load_toml
 from ..privacy.redaction import redact_secrets
 from ..privacy.secret_patterns import HIDDEN
 from ..telemetry import Change, ChangeKind
-from ..texts.wording import counted, one_line
+from ..texts.wording import format_as_one_line, format_count
 from .account import ApiCall, Edit
-from .account_fields import canonical, settings_in
+from .account_fields import extract_aws_settings, normalise_aws_identifier
 
 UNKNOWN_CALL = "Change"
 """What a summary calls a change whose API call is not known."""
@@ -87,12 +87,12 @@ class KnownCalls(Value):
 
 
 @cache
-def known_calls() -> KnownCalls:
+def load_known_api_calls() -> KnownCalls:
     """Load and validate `api_calls.toml`."""
     return load_toml(Path(__file__).with_name("api_calls.toml"), KnownCalls)
 
 
-def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
+def convert_cloudtrail_record(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
     """Return the change in a CloudTrail record, or None if the call only reads or is routine.
 
     Its service is the name or ARN that the request gives. A failed call is returned too, with its error.
@@ -106,7 +106,7 @@ def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
     parameters = request if isinstance(request, dict) else {}
     if source == "s3":  # it records the part of the URL that selects an operation, such as `?policy`, as a parameter
         parameters = {name: value for name, value in parameters.items() if value not in ("", [""])}
-    values = settings_in(parameters)
+    values = extract_aws_settings(parameters)
     call = ApiCall(
         name=name,
         mentions=tuple(dict.fromkeys(_mentions(source, _subject_of(parameters), record)))[:_MAX_MENTIONS],
@@ -122,14 +122,14 @@ def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
         service=ServiceName(_own_name(owner)) if owner else None,
         kind=kind.kind if kind else "config",
         reference=own_reference or _text(record, "eventID") or name,
-        summary=summary_of(call, _own_name(owner or _first_identifier(parameters, values))),
+        summary=summarise_api_call(call, _own_name(owner or _first_identifier(parameters, values))),
         author=_author(record),
         detail=json.dumps(values, sort_keys=True)[:_MAX_DETAIL_CHARACTERS] if values else "",
         call=call,
     )
 
 
-def removal_by(call: ApiCall) -> str:
+def describe_call_removal(call: ApiCall) -> str:
     """Return what a call did to the thing that it took away, such as `deleted`, or an empty string."""
     if verb := REMOVING.match(call.name):
         return REMOVALS[verb[0]]
@@ -138,7 +138,7 @@ def removal_by(call: ApiCall) -> str:
     return "deleted" if only_deletes else ""
 
 
-def object_of(call: ApiCall) -> str:
+def describe_call_object(call: ApiCall) -> str:
     """Return what a call acts on in at most three words, such as `bucket policy` for DeleteBucketPolicy."""
     subject = _PREPOSITION.split(call.name.removeprefix("Batch"))[0]
     words = [word if word.isupper() else word.lower() for word in _WORD_IN_NAME.findall(subject)[1:]]
@@ -150,24 +150,26 @@ def source_of(record: Mapping[str, JsonValue]) -> str:
     return _text(record, "eventSource").removesuffix(".amazonaws.com")
 
 
-def summary_of(call: ApiCall, target: str) -> str:
+def summarise_api_call(call: ApiCall, target: str) -> str:
     """Describe a call in one line, such as `UpdateTable on carts: WriteCapacityUnits from 40 to 5`."""
     head = f"{call.name or UNKNOWN_CALL} on {target}" if target else call.name
     if call.error:
         return f"{head} failed with {call.error.partition(':')[0]}"
-    return f"{head}: {edits_text(call.edits, call.name)}" if call.edits else head
+    return f"{head}: {describe_call_edits(call.edits, call.name)}" if call.edits else head
 
 
-def edits_text(edits: Sequence[Edit], call: str = "") -> str:
+def describe_call_edits(edits: Sequence[Edit], call: str = "") -> str:
     """List edits, starting with those whose earlier value is known. The call decides whether they were removed."""
     ordered = sorted(edits, key=lambda each: (each.before is None, each.after == HIDDEN))
     is_content = REMOVING.match(call) or call.startswith(("Authorize", "Create", "Attach", "Change", "Replace"))
     said = [f"{each.setting} {each.after}" if is_content and each.after else each.text for each in ordered]
     more = len(said) - _MAX_EDITS_IN_SUMMARY
-    return ", ".join((*said[:_MAX_EDITS_IN_SUMMARY], *([f"and {counted(more, 'other setting')}"] if more > 0 else ())))
+    return ", ".join(
+        (*said[:_MAX_EDITS_IN_SUMMARY], *([f"and {format_count(more, 'other setting')}"] if more > 0 else ()))
+    )
 
 
-def health_change(event: Mapping[str, JsonValue], description: str, at: datetime) -> Change:
+def convert_health_event(event: Mapping[str, JsonValue], description: str, at: datetime) -> Change:
     """Return an AWS Health event as a change. `event` has the fields of either the API or the EventBridge event."""
     event = _storable(event)
     code, status = _text(event, "eventTypeCode"), _text(event, "statusCode") or "open"
@@ -180,7 +182,7 @@ def health_change(event: Mapping[str, JsonValue], description: str, at: datetime
         reference=_text(event, "eventArn || arn") or code,
         summary=f"{code} is {status}",
         author=HEALTH,
-        detail=one_line(description, _MAX_DETAIL_CHARACTERS),
+        detail=format_as_one_line(description, _MAX_DETAIL_CHARACTERS),
         call=ApiCall(
             name=code,
             mentions=(_text(event, "service").lower(),),
@@ -191,7 +193,7 @@ def health_change(event: Mapping[str, JsonValue], description: str, at: datetime
 
 def _is_change(record: Mapping[str, JsonValue], source: str, name: str) -> bool:
     """Return whether a record is of a write call that is not routine. A routine call counts if it was denied."""
-    known = known_calls()
+    known = load_known_api_calls()
     if source in known.ignored_sources or record.get("readOnly") is True:
         return False
     caller = _text(record, "userIdentity.invokedBy").removesuffix(".amazonaws.com")
@@ -201,7 +203,7 @@ def _is_change(record: Mapping[str, JsonValue], source: str, name: str) -> bool:
 
 
 def _kind_of(call: str, parameters: Mapping[str, JsonValue]) -> _Kind | None:
-    for kind in known_calls().kinds:
+    for kind in load_known_api_calls().kinds:
         has_parameter = not kind.needs or any(_is_set(parameters.get(name)) for name in kind.needs)
         if has_parameter and kind.call.fullmatch(call):
             return kind
@@ -216,12 +218,14 @@ def _edits(parameters: Mapping[str, JsonValue], values: Mapping[str, str]) -> tu
 
 
 def _naming_parameters(parameters: Mapping[str, JsonValue]) -> list[str]:
-    return [name for name in parameters if name in known_calls().service_parameters or _IDENTIFIER.search(name)]
+    return [
+        name for name in parameters if name in load_known_api_calls().service_parameters or _IDENTIFIER.search(name)
+    ]
 
 
 def _owner(record: Mapping[str, JsonValue], values: Mapping[str, str]) -> str:
     """Return the name or ARN of the service that a call is about, or an empty string."""
-    names = (values.get(parameter) for parameter in known_calls().service_parameters)
+    names = (values.get(parameter) for parameter in load_known_api_calls().service_parameters)
     return next(filter(None, names), "") or _text(record, "responseElements.functionArn")
 
 
@@ -233,7 +237,9 @@ def _first_identifier(parameters: Mapping[str, JsonValue], values: Mapping[str, 
 def _error(record: Mapping[str, JsonValue]) -> str:
     if not (code := _text(record, "errorCode")):
         return ""
-    return one_line(redact_secrets(f"{code}: {_text(record, 'errorMessage')}"), _MAX_ERROR_CHARACTERS).removesuffix(":")
+    return format_as_one_line(
+        redact_secrets(f"{code}: {_text(record, 'errorMessage')}"), _MAX_ERROR_CHARACTERS
+    ).removesuffix(":")
 
 
 def _storable(document: Mapping[str, JsonValue]) -> Mapping[str, JsonValue]:
@@ -262,7 +268,7 @@ def _mentions(source: str, asked: Mapping[str, JsonValue], record: Mapping[str, 
     for document in documents:
         for key, value in _texts(document):
             if _is_identifier(key, value):
-                identifier = canonical(value.removesuffix("."))
+                identifier = normalise_aws_identifier(value.removesuffix("."))
                 is_complete = identifier.startswith(("arn:", "queue/"))
                 yield identifier if is_complete else f"{source}:{redact_secrets(identifier)}"
 
@@ -278,7 +284,7 @@ def _texts(document: JsonValue) -> Iterator[tuple[str, str]]:
     level = [("", document)]
     while level:
         for key, value in level:
-            if isinstance(value, str) and ("://" not in value or canonical(value) != value):
+            if isinstance(value, str) and ("://" not in value or normalise_aws_identifier(value) != value):
                 yield key, value
         inner = [(key, each) for key, value in level if isinstance(value, list) for each in value]
         objects = (value for key, value in level if isinstance(value, dict) and key.lower() != "environment")
@@ -287,7 +293,7 @@ def _texts(document: JsonValue) -> Iterator[tuple[str, str]]:
 
 def _author(record: Mapping[str, JsonValue]) -> str:
     who = _text(record, "userIdentity.userName || userIdentity.arn || userIdentity.invokedBy")
-    return one_line(who.rpartition("/")[2], 120)
+    return format_as_one_line(who.rpartition("/")[2], 120)
 
 
 def _tool(record: Mapping[str, JsonValue]) -> str:

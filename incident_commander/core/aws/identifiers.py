@@ -14,30 +14,30 @@ _PLAIN_WORD = re.compile(r"[A-Za-z]+|[\d.-]+|(?:[a-z]+-){2,3}\d[a-z]?")
 """Matches what identifies no resource: a single word, a number, a region or an Availability Zone."""
 
 
-def own_name(identifier: str) -> str:
+def extract_resource_name(identifier: str) -> str:
     """Return the part of an ARN, a path or a prefixed name that the resource is called by, in lower case."""
     return re.split(r"[/:]", identifier.rstrip("/.:*"))[-1].lower()
 
 
-def names_of(identifiers: Iterable[str]) -> set[str]:
+def extract_distinctive_names(identifiers: Iterable[str]) -> set[str]:
     """Return the distinctive names in some ARNs, IDs and host names."""
-    names = {name for identifier in identifiers for name in _with_first_label(own_name(identifier))}
+    names = {name for identifier in identifiers for name in _with_first_label(extract_resource_name(identifier))}
     return set(filter(_is_distinctive, names))
 
 
-def names_in(text: str) -> set[str]:
+def find_resource_names(text: str) -> set[str]:
     """Return the words of a text that may be the name of a resource."""
-    return names_of(words_in(text))
+    return extract_distinctive_names(split_identifier_words(text))
 
 
-def words_in(text: str) -> set[str]:
+def split_identifier_words(text: str) -> set[str]:
     """Return the words of a text in lower case. A host name or a version is one word, and an ARN has several."""
     return {word.rstrip(".") for word in _WORD.findall(text[:MAX_TEXT_CHARACTERS].lower())}
 
 
-def mentioned_names(call: ApiCall) -> list[str]:
+def list_mentioned_names(call: ApiCall) -> list[str]:
     """Return the distinctive names that a call mentions, starting with that of the resource that it changed."""
-    return list(dict.fromkeys(filter(_is_distinctive, map(own_name, call.mentions))))
+    return list(dict.fromkeys(filter(_is_distinctive, map(extract_resource_name, call.mentions))))
 
 
 def _with_first_label(name: str) -> tuple[str, ...]:

@@ -16,7 +16,7 @@ _MAX_JITTER_SECONDS = 60
 """How much earlier than usual a value may be dated, because times are rounded to whole minutes."""
 
 
-def period_of(times: Sequence[float]) -> int:
+def infer_metric_period(times: Sequence[float]) -> int:
     """Return the seconds that each value of a metric covers, given the values' times in ascending order.
 
     Missing values do not change the result. Values at irregular times are sparse counts of single minutes.

@@ -22,7 +22,7 @@ def _each_once(values: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(values))
 
 
-class Statement(Value):
+class IamStatement(Value):
     """An IAM statement that allows a set of actions on a set of resources.
 
     Attributes:
@@ -77,13 +77,13 @@ class Where(Value):
         return pattern.format_map({**(names or {}), **here})
 
 
-def merged(statements: Sequence[Statement]) -> tuple[Statement, ...]:
+def merge_iam_statements(statements: Sequence[IamStatement]) -> tuple[IamStatement, ...]:
     """Merge statements that have the same `sid`, combining their actions and resources.
 
     Raises:
         ValueError: two statements with the same `sid` have different conditions.
     """
-    found: dict[str, Statement] = {}
+    found: dict[str, IamStatement] = {}
     for each in statements:
         known = found.get(each.sid)
         if known is not None and known.condition != each.condition:
@@ -91,7 +91,7 @@ def merged(statements: Sequence[Statement]) -> tuple[Statement, ...]:
         found[each.sid] = (
             each
             if known is None
-            else Statement(
+            else IamStatement(
                 sid=each.sid,
                 actions=known.actions + each.actions,
                 resources=known.resources + each.resources,
@@ -101,6 +101,6 @@ def merged(statements: Sequence[Statement]) -> tuple[Statement, ...]:
     return tuple(found.values())
 
 
-def policy_document(statements: Sequence[Statement]) -> JsonObject:
+def build_iam_policy(statements: Sequence[IamStatement]) -> JsonObject:
     """Return an IAM policy document that contains the given statements."""
     return {"Version": "2012-10-17", "Statement": [each.as_iam() for each in statements]}

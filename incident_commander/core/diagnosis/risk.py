@@ -80,7 +80,7 @@ class Capacity:
     @property
     def id(self) -> str:
         """The ID of this resource's risk. It is the same in every scan."""
-        return self.stored_id or risk_id(self.source, self.series.service, self.series.metric, self.subject)
+        return self.stored_id or build_risk_id(self.source, self.series.service, self.series.metric, self.subject)
 
 
 @dataclass(frozen=True, slots=True)
@@ -260,7 +260,7 @@ class RiskScore(Value):
     came_true: int = 0
 
 
-def with_stored_ids(capacities: Iterable[Capacity], stored: Iterable[Risk]) -> Iterator[Capacity]:
+def apply_stored_risk_ids(capacities: Iterable[Capacity], stored: Iterable[Risk]) -> Iterator[Capacity]:
     """Yield the capacities under the IDs of their stored risks, so that a risk survives the renaming of its service."""
     # A locator that is only the name of a metric covers many resources.
     ids = {(each.locator, each.metric): each.id for each in stored if each.locator not in ("", each.metric)}
@@ -269,6 +269,6 @@ def with_stored_ids(capacities: Iterable[Capacity], stored: Iterable[Risk]) -> I
         yield each if stored_id == each.id else replace(each, stored_id=stored_id)
 
 
-def risk_id(*parts: str) -> str:
+def build_risk_id(*parts: str) -> str:
     """Return the ID of the risk that the parts identify."""
     return "risk-" + hashlib.sha256("\n".join(parts).encode()).hexdigest()[:12]

@@ -5,7 +5,7 @@ from typing import Literal
 
 from ..base import ServiceName
 from ..llm.investigation import ModelInvestigation
-from ..texts.model_texts import without_untrusted_name
+from ..texts.model_texts import remove_untrusted_name
 from .findings import Diagnosis
 from .labels import CauseLabel, StatedFault
 from .memory import Cause
@@ -13,7 +13,7 @@ from .memory import Cause
 Review = Literal["confirmed", "corrected"]
 
 
-def stated_faults(
+def build_stated_faults(
     cause: Cause | None, link_to: ServiceName | None = None, second: Cause | None = None
 ) -> tuple[StatedFault, ...]:
     """Return the faults that a person entered. If `cause` is None, nothing was wrong, and the result is empty."""
@@ -26,24 +26,24 @@ def stated_faults(
     return first, StatedFault(service=second.service, fault=second.fault)
 
 
-def diagnosed_fault(diagnosis: Diagnosis | None) -> StatedFault | None:
+def find_diagnosed_fault(diagnosis: Diagnosis | None) -> StatedFault | None:
     """Return the agents' cause, or the failing service if they found only that. Return None if they found neither."""
     if diagnosis is None or (known := diagnosis.cause or diagnosis.place) is None:
         return None
     return StatedFault(service=known.service, fault=diagnosis.cause.fault if diagnosis.cause else "unknown")
 
 
-def concluded_faults(investigation: ModelInvestigation, *, with_names: bool = False) -> tuple[StatedFault, ...]:
+def list_concluded_faults(investigation: ModelInvestigation, *, with_names: bool = False) -> tuple[StatedFault, ...]:
     """Return the faults that a model concluded. It is empty if nothing is wrong, or if the alert rule is faulty.
 
     Args:
         with_names: Whether to name a component without telemetry. That name is untrusted, and not for every reader.
     """
-    causes = investigation.faults if with_names else map(without_untrusted_name, investigation.faults)
+    causes = investigation.faults if with_names else map(remove_untrusted_name, investigation.faults)
     return tuple(StatedFault(service=each.service, fault=each.fault, link_to=each.link_to) for each in causes)
 
 
-def review_of(concluded: Sequence[StatedFault], label: CauseLabel) -> Review | None:
+def review_concluded_faults(concluded: Sequence[StatedFault], label: CauseLabel) -> Review | None:
     """Return whether a person's label confirms or corrects the faults that a model concluded.
 
     Return None if the label leaves that open. The agents name only one component, so a person who confirms their cause

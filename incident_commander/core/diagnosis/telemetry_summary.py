@@ -161,6 +161,6 @@ class TelemetrySummary(Value):
         return next((each for each in self.items if each.id == id), None)
 
 
-def item_id(*parts: str | None) -> str:
+def build_summary_item_id(*parts: str | None) -> str:
     """Return the ID of the item that these parts identify, such as its kind, its service and its metric."""
     return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]

@@ -5,13 +5,20 @@ from collections.abc import Iterable
 from ..base import ServiceName
 from ..telemetry import Inference, Service, ServiceKind, Topology
 from .hosts import WEB_PORTS, Address, Hosts
-from .joining import Evidence, joined
-from .programs import program, program_in_name, program_named, programs_at, programs_in, words_in
+from .joining import AliasEvidence, group_equivalent_names
+from .programs import (
+    find_mentioned_programs,
+    find_program_by_name,
+    find_program_by_suffix,
+    find_programs_by_port,
+    get_program,
+    split_lower_case_words,
+)
 
 STORES = ("database", "cache", "queue", "storage")
 
 
-class Draft:
+class TopologyDraft:
     """Adds inferred services, calls, machines and aliases to a topology. Nothing that it already says is replaced."""
 
     def __init__(self, topology: Topology) -> None:
@@ -62,7 +69,7 @@ class Draft:
         if key and not self.services[name].program:
             self.services[name] = self.services[name].updated({"program": key})
             self._by_program.setdefault(key, []).append(name)
-            self.set_kind(name, program(key).kind, reason)
+            self.set_kind(name, get_program(key).kind, reason)
 
     def set_kind(self, name: ServiceName, kind: ServiceKind, reason: str) -> None:
         """Give a service a kind, unless it has one."""
@@ -70,9 +77,9 @@ class Draft:
             self.services[name] = self.services[name].updated({"kind": kind})
             self._inferred.append(Inference(service=name, about="kind", value=kind, reason=reason))
 
-    def join(self, evidence: Iterable[Evidence]) -> None:
+    def join(self, evidence: Iterable[AliasEvidence]) -> None:
         """Give services the other names and addresses that the evidence shows, unless those already mean something."""
-        for group in joined(each for each in evidence if not self.named(each.alias)):
+        for group in group_equivalent_names(each for each in evidence if not self.named(each.alias)):
             if name := self.named(group.name):
                 aliases = [each.alias for each in group.aliases]
                 self._names |= {alias.lower(): name for alias in aliases}
@@ -117,7 +124,7 @@ class Draft:
         for old in [each for each in self._inferred if each.about == "call"]:
             server = ServiceName(old.value)
             pooler = self.entrance(self.running([self.services[server].program]), old.service)
-            if pooler and program(self.services[pooler].program).forwards and pooler != server:
+            if pooler and get_program(self.services[pooler].program).forwards and pooler != server:
                 self._inferred.remove(old)
                 del self.calls[old.service, server]
                 self.add_call(old.service, pooler, old.reason, assumed=old.is_assumed)
@@ -148,15 +155,15 @@ class Draft:
 
     def offering(self, protocol: str, caller: ServiceName) -> ServiceName | None:
         """Return the one service that a caller would reach with a protocol, or None if that is not clear."""
-        keys = [key for key in self._by_program if protocol in program(key).offers]
+        keys = [key for key in self._by_program if protocol in get_program(key).offers]
         return self.entrance([name for name in self.running(keys) if name != caller], caller)
 
     def entrance(self, candidates: Iterable[ServiceName], caller: ServiceName) -> ServiceName | None:
         """Return the only candidate, or the connection pooler in front of the candidates."""
         found = list(candidates)
-        offered = {protocol for name in found for protocol in program(self.services[name].program).offers}
+        offered = {protocol for name in found for protocol in get_program(self.services[name].program).offers}
         poolers = self.running(
-            key for key in self._by_program if program(key).forwards and offered & {*program(key).uses}
+            key for key in self._by_program if get_program(key).forwards and offered & {*get_program(key).uses}
         )
         behind = {self.services[name].program for name in found if name not in poolers}
         if len(poolers) == 1 and caller not in poolers and len(behind) <= 1:
@@ -178,14 +185,14 @@ class Draft:
         """Return the service whose name is exactly that of a host, unless the port belongs to another program."""
         if address.port and self.hosts.is_machine(address):
             return None
-        service, keys = self.named(address.host) or self.named(address.name), programs_at(address.port)
+        service, keys = self.named(address.host) or self.named(address.name), find_programs_by_port(address.port)
         return service if service and (not keys or self.services[service].program in ("", *keys)) else None
 
     @staticmethod
     def programs_for(address: Address) -> list[str]:
         """Return the keys of the programs that an address may be for, judging by its port, scheme or host name."""
-        named = [*programs_in(address.scheme), program_in_name(address.name)]
-        return programs_at(address.port) or [key for key in named if key][:1]
+        named = [*find_mentioned_programs(address.scheme), find_program_by_suffix(address.name)]
+        return find_programs_by_port(address.port) or [key for key in named if key][:1]
 
     def is_elsewhere(self, name: ServiceName, address: Address) -> bool:
         """Return whether a service is known to be another instance than the one at an address."""
@@ -212,7 +219,7 @@ class Draft:
         candidates = [name for name in self.running(keys, machine) if not self.is_elsewhere(name, address)]
         if candidates or not (reason and len(keys) == 1 and address.host):
             return candidates[0] if len(candidates) == 1 else None
-        why = f" Port {address.port} is the default port of {keys[0]}." if programs_at(address.port) else ""
+        why = f" Port {address.port} is the default port of {keys[0]}." if find_programs_by_port(address.port) else ""
         return self._add_server(keys[0], reason + why, machine)
 
     def server_for(self, key: str, caller: ServiceName, reason: str = "") -> ServiceName | None:
@@ -221,7 +228,7 @@ class Draft:
         Args:
             reason: If it is given and no service is that program, one is added with it.
         """
-        if program(key).kind not in STORES:
+        if get_program(key).kind not in STORES:
             return None
         found = self.running([key])
         return self.entrance(found, caller) if found or not reason else self._add_server(key, reason)
@@ -246,6 +253,6 @@ class Draft:
 
 def _owner_in(name: str) -> str:
     """Return the word that tells one instance of a program from the others, such as `orders` in `orders-redis`."""
-    words = words_in(name)
-    is_qualified = any(map(program_named, words[1:])) and not program_named(words[0])
+    words = split_lower_case_words(name)
+    is_qualified = any(map(find_program_by_name, words[1:])) and not find_program_by_name(words[0])
     return words[0] if is_qualified else ""

@@ -5,13 +5,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ..base import ServiceName
 from ..hosts import HostService
-from .draft import Draft
+from .draft import TopologyDraft
 from .host_machines import LOOPBACK
-from .host_programs import has_role, template_of
-from .host_sockets import Network, ReportingHost
+from .host_programs import has_role, remove_unit_instance
+from .host_sockets import HostNetwork, ReportingHost
 from .hosts import Address
-from .joining import Basis, Evidence, renamings
-from .programs import program, programs_at
+from .joining import AliasEvidence, Basis, map_to_main_names
+from .programs import find_programs_by_port, get_program
 
 MIN_SERVICES_OF_MONITORING_HOST = 3
 """A host without a probe at which this many services are scraped may run only their exporters."""
@@ -22,13 +22,15 @@ Unit = tuple[str, str]
 """The name of a listed host, and the name of a service on it."""
 
 
-def known_services(draft: Draft, network: Network) -> dict[Unit, ServiceName]:
+def match_units_to_services(draft: TopologyDraft, network: HostNetwork) -> dict[Unit, ServiceName]:
     """Return the service of the topology that each unit is. A host cannot claim a service that runs elsewhere."""
     places = _Places(draft, network)
     hosts = network.reporting.values()
-    local = _joined(draft, (each for host in hosts for each in _local_evidence(draft, network, host, places)))
+    local = _find_joined_services(
+        draft, (each for host in hosts for each in _local_evidence(draft, network, host, places))
+    )
     unplaced = places.unplaced(set(local.values()))
-    remote = _joined(draft, (each for host in hosts for each in _remote_evidence(draft, host, unplaced)))
+    remote = _find_joined_services(draft, (each for host in hosts for each in _remote_evidence(draft, host, unplaced)))
     joined = remote | local
     units = ((host.name, each.name) for host in hosts for each in host.report.services)
     return {unit: joined[key] for unit in units if (key := _key(*unit)) in joined}
@@ -37,7 +39,7 @@ def known_services(draft: Draft, network: Network) -> dict[Unit, ServiceName]:
 class _Places:
     """Where the topology says that its services are."""
 
-    def __init__(self, draft: Draft, network: Network) -> None:
+    def __init__(self, draft: TopologyDraft, network: HostNetwork) -> None:
         self._draft, self._network = draft, network
         self._hosts = {name: draft.hosts_of(name) for name in draft.services}
         self._stated = {each.name for each in draft.topology().established().services if each.runs_on}
@@ -71,7 +73,9 @@ class _Places:
         return not may_be_any_host and len(self._services_at[host]) < MIN_SERVICES_OF_MONITORING_HOST
 
 
-def _local_evidence(draft: Draft, network: Network, host: ReportingHost, places: _Places) -> Iterator[Evidence]:
+def _local_evidence(
+    draft: TopologyDraft, network: HostNetwork, host: ReportingHost, places: _Places
+) -> Iterator[AliasEvidence]:
     """Yield the evidence about the services that the topology knows on a host."""
     here = places.services_on(host)
     for each in host.report.services:
@@ -87,14 +91,16 @@ def _local_evidence(draft: Draft, network: Network, host: ReportingHost, places:
     yield from _only_instances(draft, host, here)
 
 
-def _remote_evidence(draft: Draft, host: ReportingHost, unplaced: set[ServiceName]) -> Iterator[Evidence]:
+def _remote_evidence(draft: TopologyDraft, host: ReportingHost, unplaced: set[ServiceName]) -> Iterator[AliasEvidence]:
     """Yield the evidence about the services whose hosts the topology does not know."""
     for each in host.services:
         yield _evidence(Basis.NAME, host.name, each.name, unplaced.intersection(_named_like(draft, host, each)))
     yield from _only_instances(draft, host, unplaced)
 
 
-def _watched_by(draft: Draft, network: Network, host: ReportingHost, exporter: HostService) -> Iterator[Evidence]:
+def _watched_by(
+    draft: TopologyDraft, network: HostNetwork, host: ReportingHost, exporter: HostService
+) -> Iterator[AliasEvidence]:
     """Yield the evidence that the one program to which an exporter connects is the service that it is scraped as."""
     scraped_as = set(filter(None, map(draft.named, host.sockets_of(exporter))))
     far_ends = {network.far_end(host, each) for each in host.connections.get(exporter.name, ())}
@@ -109,41 +115,41 @@ def _watched_by(draft: Draft, network: Network, host: ReportingHost, exporter: H
             yield _evidence(Basis.EXPORTER, watched[0].host, watched[0].service, [name])
 
 
-def _only_instances(draft: Draft, host: ReportingHost, candidates: set[ServiceName]) -> Iterator[Evidence]:
+def _only_instances(draft: TopologyDraft, host: ReportingHost, candidates: set[ServiceName]) -> Iterator[AliasEvidence]:
     """Yield the evidence for each unit that is the only instance of its software on a host."""
     servers = Counter(key for each in host.services if host.ports_of(each) for key in host.software[each.name])
     for each in host.services:
         ports = host.ports_of(each)
         own_count = 1 if ports else 0
-        by_port = [key for port in ports for key in programs_at(port)]
+        by_port = [key for port in ports for key in find_programs_by_port(port)]
         keys = [key for key in host.software[each.name] or by_port if servers[key] <= own_count]
         yield _evidence(Basis.ONLY_INSTANCE, host.name, each.name, candidates.intersection(draft.running(keys)))
 
 
-def _named_like(draft: Draft, host: ReportingHost, service: HostService) -> list[ServiceName]:
+def _named_like(draft: TopologyDraft, host: ReportingHost, service: HostService) -> list[ServiceName]:
     """Return the service that has a unit's name, or else that of a program which no other unit on the host runs."""
     programs = [
         name for name in service.programs[:1] if host.units_running[name] == 1 and not has_role(name, "runtimes")
     ]
-    names = (service.name, service.name.replace("@", "-"), template_of(service.name), *programs)
+    names = (service.name, service.name.replace("@", "-"), remove_unit_instance(service.name), *programs)
     return list(filter(None, map(draft.named, names)))[:1]
 
 
-def _may_be(draft: Draft, software: Sequence[str], service: ServiceName) -> bool:
+def _may_be(draft: TopologyDraft, software: Sequence[str], service: ServiceName) -> bool:
     """Return whether nothing speaks against some software being a service. A probe may know only the protocol."""
     known = draft.services[service].program
-    return not software or not known or any(known in (key, *program(key).offers) for key in software)
+    return not software or not known or any(known in (key, *get_program(key).offers) for key in software)
 
 
-def _evidence(basis: Basis, host: str, unit: str, services: Iterable[str]) -> Evidence:
+def _evidence(basis: Basis, host: str, unit: str, services: Iterable[str]) -> AliasEvidence:
     """Return the evidence for the only one of some services. If there are several, it leads nowhere."""
     candidates = set(services)
     name = candidates.pop() if len(candidates) == 1 else ""
-    return Evidence(basis, _key(host, unit), name, f"It runs on {host} as {unit}.")
+    return AliasEvidence(basis, _key(host, unit), name, f"It runs on {host} as {unit}.")
 
 
-def _joined(draft: Draft, evidence: Iterable[Evidence]) -> dict[str, ServiceName]:
-    return {key: service for key, name in renamings(evidence).items() if (service := draft.named(name))}
+def _find_joined_services(draft: TopologyDraft, evidence: Iterable[AliasEvidence]) -> dict[str, ServiceName]:
+    return {key: service for key, name in map_to_main_names(evidence).items() if (service := draft.named(name))}
 
 
 def _key(host: str, unit: str) -> str:

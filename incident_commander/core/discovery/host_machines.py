@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..hosts import HostState
-from .draft import Draft
-from .host_programs import plain_name
-from .hosts import Address, ip_hash
+from .draft import TopologyDraft
+from .host_programs import sanitise_reported_name
+from .hosts import Address, hash_ip_address
 
 LOOPBACK = "localhost"
 MAX_REPORTED_ADDRESSES = 8
@@ -25,12 +25,12 @@ class HostIdentity:
     names: frozenset[str]
 
 
-def add_host_machines(draft: Draft, hosts: Sequence[HostState]) -> dict[str, HostIdentity]:
+def add_host_machines(draft: TopologyDraft, hosts: Sequence[HostState]) -> dict[str, HostIdentity]:
     """Add the hosts to a draft as machines, unless it has them, and return the identity of each by its listed name."""
     places = _Places(draft)
     listed = {each.name: _host_names((each.name, *each.aliases)) for each in hosts}
-    trusted = _unshared(listed)
-    reported = _unshared({each.name: _reported_names(each) for each in hosts})
+    trusted = _remove_shared_names(listed)
+    reported = _remove_shared_names({each.name: _reported_names(each) for each in hosts})
     taken = {name for names in listed.values() for name in names}
     taken |= {place for name in taken if (place := places.of(name))}
     own: dict[str, list[str]] = {}
@@ -38,27 +38,29 @@ def add_host_machines(draft: Draft, hosts: Sequence[HostState]) -> dict[str, Hos
         claims = [
             each for each in reported[name] if taken.isdisjoint((each, places.of(each))) and not draft.named(each)
         ]
-        own[name] = [*trusted[name], *_accepted(claims, trusted[name], places)]
-    machines = _unshared({name: places.machines_of(names) for name, names in own.items()})
+        own[name] = [*trusted[name], *_select_accepted_names(claims, trusted[name], places)]
+    machines = _remove_shared_names({name: places.machines_of(names) for name, names in own.items()})
     return {name: _add_machine(draft, name, own[name], machines[name], places) for name in listed}
 
 
-def host_in(address: str) -> str:
+def extract_address_host(address: str) -> str:
     """Return the host of a name or an address in the spelling of `Address`, which has IPv6 addresses in brackets."""
-    is_bare_ipv6 = ":" in address and not address.startswith("[") and ip_hash(address)
+    is_bare_ipv6 = ":" in address and not address.startswith("[") and hash_ip_address(address)
     return Address.of(f"[{address}]" if is_bare_ipv6 else address).host
 
 
 class _Places:
     """The machines of a topology, and the other hosts at which it knows services."""
 
-    def __init__(self, draft: Draft) -> None:
+    def __init__(self, draft: TopologyDraft) -> None:
         self._draft = draft
         self._machines = frozenset(draft.machines)
         self._hosts = {host for name in draft.services for host in draft.hosts_of(name)}
         known = {*draft.machines, *self._hosts}
         with_domain = {draft.machine_of(Address.of(each)) or each: [Address.of(each).name] for each in known}
-        self._by_short_name = {short: place for place, names in _unshared(with_domain).items() for short in names}
+        self._by_short_name = {
+            short: place for place, names in _remove_shared_names(with_domain).items() for short in names
+        }
 
     def of(self, name: str) -> str:
         """Return the machine or the other known host that a name means, or an empty string."""
@@ -71,7 +73,7 @@ class _Places:
         return [place for place in dict.fromkeys(map(self.of, names)) if place in self._machines]
 
 
-def _accepted(claims: Sequence[str], trusted: Sequence[str], places: _Places) -> list[str]:
+def _select_accepted_names(claims: Sequence[str], trusted: Sequence[str], places: _Places) -> list[str]:
     """Return the names that a host may give itself. It cannot be two of the places that the topology knows."""
     own_places = {places.of(name) for name in trusted} - {""}
     claimed_places = {places.of(name) for name in claims} - {""}
@@ -81,7 +83,7 @@ def _accepted(claims: Sequence[str], trusted: Sequence[str], places: _Places) ->
 
 
 def _add_machine(
-    draft: Draft, listed_name: str, names: Sequence[str], machines: Sequence[str], places: _Places
+    draft: TopologyDraft, listed_name: str, names: Sequence[str], machines: Sequence[str], places: _Places
 ) -> HostIdentity:
     machine = machines[0] if machines else listed_name
     known = (name for each in machines for name in (each, *draft.machines[each].aliases))
@@ -94,15 +96,17 @@ def _add_machine(
 def _reported_names(host: HostState) -> list[str]:
     if host.report is None:
         return []
-    addresses = [each for each in host.report.addresses if ip_hash(each)][:MAX_REPORTED_ADDRESSES]
-    return [name for name in _host_names((plain_name(host.report.hostname), *addresses)) if name != LOOPBACK]
+    addresses = [each for each in host.report.addresses if hash_ip_address(each)][:MAX_REPORTED_ADDRESSES]
+    return [
+        name for name in _host_names((sanitise_reported_name(host.report.hostname), *addresses)) if name != LOOPBACK
+    ]
 
 
 def _host_names(names: Iterable[str]) -> list[str]:
-    return list(dict.fromkeys(filter(None, map(host_in, names))))
+    return list(dict.fromkeys(filter(None, map(extract_address_host, names))))
 
 
-def _unshared(names: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
+def _remove_shared_names(names: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
     """Return the names of each owner without those that another owner has too."""
     owners = Counter(name for own in names.values() for name in set(own))
     return {owner: [name for name in own if name and owners[name] == 1] for owner, own in names.items()}

@@ -9,7 +9,7 @@ from typing import Literal
 from ..base import Value
 from ..files.toml import load_toml
 from ..hosts import HostService
-from .programs import program, program_in_name, program_named
+from .programs import find_program_by_name, find_program_by_suffix, get_program
 
 Role = Literal["monitoring", "syslog", "system", "runtimes"]
 
@@ -38,23 +38,23 @@ def is_plumbing(service: HostService) -> bool:
     return has_role(service.name, "system") and not service.is_listed
 
 
-def software_of(service: HostService, *, listens: bool) -> list[str]:
+def identify_service_software(service: HostService, *, listens: bool) -> list[str]:
     """Return the keys of the well-known software that a service is, by its name and then by its main program."""
     if service.kind == "job":  # A job such as backup-postgres is only named after what it works on.
         return []
-    running = program_named(service.programs[0].rstrip("0123456789.")) if service.programs else ""
+    running = find_program_by_name(service.programs[0].rstrip("0123456789.")) if service.programs else ""
     # A script that `php` runs is not PHP's application server.
-    is_server = listens or program(running).kind == "worker"
-    keys = (program_in_name(template_of(service.name)), running if is_server else "")
+    is_server = listens or get_program(running).kind == "worker"
+    keys = (find_program_by_suffix(remove_unit_instance(service.name)), running if is_server else "")
     return list(dict.fromkeys(filter(None, keys)))
 
 
-def template_of(unit: str) -> str:
+def remove_unit_instance(unit: str) -> str:
     """Return the name of a unit without its instance, as in `worker` for `worker@2`."""
     return unit.partition("@")[0]
 
 
-def plain_name(text: str) -> str:
+def sanitise_reported_name(text: str) -> str:
     """Return a name from a host without the characters that could make it look like an address or markup."""
     return _NOT_IN_NAME.sub("-", text[:MAX_NAME_CHARACTERS]).strip("-.")
 

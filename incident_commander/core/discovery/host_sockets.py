@@ -4,9 +4,9 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from ..hosts import Connection, HostReport, HostService, Listener
-from .host_machines import LOOPBACK, HostIdentity, host_in
-from .host_programs import is_plumbing, software_of
+from ..hosts import HostConnection, HostReport, HostService, Listener
+from .host_machines import LOOPBACK, HostIdentity, extract_address_host
+from .host_programs import identify_service_software, is_plumbing
 
 _ANY_ADDRESS = ("0.0.0.0", "::")
 
@@ -28,13 +28,15 @@ class ReportingHost:
         self.listeners: dict[str, list[Listener]] = defaultdict(list)
         for each in (listener for bound in self._on_port.values() for listener in bound.values()):
             self.listeners[each.service].append(each)
-        self.connections: dict[str, list[Connection]] = defaultdict(list)
+        self.connections: dict[str, list[HostConnection]] = defaultdict(list)
         for connection in report.connections:
             self.connections[connection.service].append(connection)
         self.services = [each for each in report.services if not is_plumbing(each)]
-        self.software = {each.name: software_of(each, listens=bool(self.ports_of(each))) for each in self.services}
+        self.software = {
+            each.name: identify_service_software(each, listens=bool(self.ports_of(each))) for each in self.services
+        }
         self.units_running = Counter(name for each in report.services for name in each.programs[:1])
-        self.own_addresses = {LOOPBACK, *map(host_in, report.addresses)}
+        self.own_addresses = {LOOPBACK, *map(extract_address_host, report.addresses)}
 
     def ports_of(self, service: HostService) -> list[int]:
         """Return the ports that a service listens on, the lowest first."""
@@ -44,10 +46,10 @@ class ReportingHost:
         """Return each `host:port` at which a service can be reached, under all names of this host."""
         return [f"{host}:{each.port}" for each in self.listeners.get(service.name, ()) for host in self._hosts_of(each)]
 
-    def listening_at(self, connection: Connection) -> str:
+    def listening_at(self, connection: HostConnection) -> str:
         """Return the service of this host that a connection reaches, or an empty string."""
         bound = self._on_port.get((connection.protocol, connection.port), {})
-        listener = bound.get(host_in(connection.address)) or bound.get("")
+        listener = bound.get(extract_address_host(connection.address)) or bound.get("")
         return listener.service if listener else ""
 
     def _hosts_of(self, listener: Listener) -> list[str]:
@@ -64,7 +66,7 @@ class FarEnd(NamedTuple):
     service: str = ""
 
 
-class Network:
+class HostNetwork:
     """The listed hosts, by their addresses."""
 
     def __init__(self, identities: dict[str, HostIdentity], reporting: Iterable[ReportingHost]) -> None:
@@ -72,9 +74,9 @@ class Network:
         self.reporting = {each.name: each for each in reporting}
         self.host_at = {address: host for host, identity in identities.items() for address in identity.names}
 
-    def far_end(self, host: ReportingHost, connection: Connection) -> FarEnd:
+    def far_end(self, host: ReportingHost, connection: HostConnection) -> FarEnd:
         """Return where one of a host's connections leads."""
-        address = host_in(connection.address)
+        address = extract_address_host(connection.address)
         name = host.name if address == LOOPBACK else self.host_at.get(address, "")
         if not name and address in host.own_addresses:
             name = host.name
@@ -84,4 +86,4 @@ class Network:
 
 def _bound_host(listener: Listener) -> str:
     """Return the only address on which a listener accepts connections, or an empty string if it accepts any."""
-    return "" if listener.address in _ANY_ADDRESS else host_in(listener.address)
+    return "" if listener.address in _ANY_ADDRESS else extract_address_host(listener.address)

@@ -8,15 +8,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from ..base import ServiceName
-from ..hosts import Connection, HostService, HostState
+from ..hosts import HostConnection, HostService, HostState
 from ..telemetry import Topology
-from .draft import STORES, Draft
-from .host_evidence import Unit, known_services
-from .host_machines import LOOPBACK, add_host_machines, host_in
-from .host_programs import has_role, plain_name, template_of
-from .host_sockets import Network, ReportingHost
+from .draft import STORES, TopologyDraft
+from .host_evidence import Unit, match_units_to_services
+from .host_machines import LOOPBACK, add_host_machines, extract_address_host
+from .host_programs import has_role, remove_unit_instance, sanitise_reported_name
+from .host_sockets import HostNetwork, ReportingHost
 from .hosts import WEB_PORTS, Address
-from .joining import Basis, Evidence
+from .joining import AliasEvidence, Basis
 
 MAX_ADDRESSES_PER_SERVICE = 60
 """How many addresses the hosts add to a service. This is enough for the hosts that one diagnosis reads."""
@@ -41,18 +41,18 @@ class HostsInTopology:
     reached: Mapping[ServiceName, Sequence[str]]
 
 
-def with_hosts(topology: Topology, hosts: Sequence[HostState]) -> HostsInTopology:
+def add_hosts_to_topology(topology: Topology, hosts: Sequence[HostState]) -> HostsInTopology:
     """Return a topology with the listed hosts, and with what their reports say about services and calls."""
-    draft = Draft(topology)
+    draft = TopologyDraft(topology)
     identities = add_host_machines(draft, hosts)
     reporting = (ReportingHost(each.name, identities[each.name], each.report) for each in hosts if each.report)
-    network = Network(identities, reporting)
-    services = known_services(draft, network)
+    network = HostNetwork(identities, reporting)
+    services = match_units_to_services(draft, network)
     services |= _add_new_services(draft, network, services)
     on_host: dict[str, list[tuple[str, ServiceName]]] = defaultdict(list)
     for (host, unit), service in services.items():
         on_host[host].append((unit, service))
-        reason = f"The probe on {host} reports it as {plain_name(unit)}."
+        reason = f"The probe on {host} reports it as {sanitise_reported_name(unit)}."
         draft.place(service, identities[host].machine, reason)
         for key in network.reporting[host].software.get(unit, ())[:1]:
             draft.set_program(service, key, reason)
@@ -67,7 +67,9 @@ def with_hosts(topology: Topology, hosts: Sequence[HostState]) -> HostsInTopolog
     return HostsInTopology(draft.topology(), named, network.host_at, calls.reached)
 
 
-def _add_new_services(draft: Draft, network: Network, known: Mapping[Unit, ServiceName]) -> dict[Unit, ServiceName]:
+def _add_new_services(
+    draft: TopologyDraft, network: HostNetwork, known: Mapping[Unit, ServiceName]
+) -> dict[Unit, ServiceName]:
     """Add the services that only the probes know. A unit that runs on several hosts becomes one service."""
     earlier = frozenset(draft.services)
     host_of_machine = {each.machine.lower(): host for host, each in network.identities.items()}
@@ -78,7 +80,7 @@ def _add_new_services(draft: Draft, network: Network, known: Mapping[Unit, Servi
             name = _name_of(host, each)
             is_another_host = host_of_machine.get(name.lower(), host.name) != host.name
             if is_another_host or draft.named(name) in earlier:
-                name = f"{name}-{plain_name(host.identity.machine)}"
+                name = f"{name}-{sanitise_reported_name(host.identity.machine)}"
             if not name or draft.named(name) in earlier:
                 continue
             if service := draft.add_service(name, f"The probe on {host.name} reports it."):
@@ -100,13 +102,13 @@ def _name_of(host: ReportingHost, service: HostService) -> str:
     """Return the name for a new service. The numbered instances of a unit are one service."""
     ports = host.ports_of(service)
     if service.kind == "process" and ports and has_role(service.name, "runtimes"):
-        return plain_name(f"{service.name}-{ports[0]}")
+        return sanitise_reported_name(f"{service.name}-{ports[0]}")
     template, _, instance = service.name.partition("@")
-    siblings = sum(template_of(each.name) == template and "@" in each.name for each in host.services)
-    return plain_name(template if instance.isdigit() or siblings == 1 else service.name)
+    siblings = sum(remove_unit_instance(each.name) == template and "@" in each.name for each in host.services)
+    return sanitise_reported_name(template if instance.isdigit() or siblings == 1 else service.name)
 
 
-def _addresses(network: Network, services: Mapping[Unit, ServiceName]) -> Iterator[Evidence]:
+def _addresses(network: HostNetwork, services: Mapping[Unit, ServiceName]) -> Iterator[AliasEvidence]:
     """Yield the addresses of the services, by which other services' logs refer to them."""
     counts: Counter[ServiceName] = Counter()
     for host in network.reporting.values():
@@ -116,7 +118,7 @@ def _addresses(network: Network, services: Mapping[Unit, ServiceName]) -> Iterat
             sockets = _sockets_to_record(host, each)[: max(0, MAX_ADDRESSES_PER_SERVICE - counts[service])]
             counts[service] += len(sockets)
             for socket in sockets:
-                yield Evidence(Basis.ADDRESS, socket, service, f"The probe on {host.name} reports this port.")
+                yield AliasEvidence(Basis.ADDRESS, socket, service, f"The probe on {host.name} reports this port.")
 
 
 def _sockets_to_record(host: ReportingHost, service: HostService) -> list[str]:
@@ -136,7 +138,7 @@ class _Calls:
         reached: See `HostsInTopology`.
     """
 
-    def __init__(self, draft: Draft, network: Network, services: Mapping[Unit, ServiceName]) -> None:
+    def __init__(self, draft: TopologyDraft, network: HostNetwork, services: Mapping[Unit, ServiceName]) -> None:
         self._draft, self._network, self._services = draft, network, services
         self._observed: set[tuple[ServiceName, ServiceName]] = set()
         self.reached: dict[ServiceName, list[str]] = defaultdict(list)
@@ -147,8 +149,8 @@ class _Calls:
         for host in network.reporting.values():
             self._add_closed(host)
 
-    def _add_observed(self, host: ReportingHost, caller: ServiceName, connection: Connection) -> None:
-        socket = f"{host_in(connection.address)}:{connection.port}"
+    def _add_observed(self, host: ReportingHost, caller: ServiceName, connection: HostConnection) -> None:
+        socket = f"{extract_address_host(connection.address)}:{connection.port}"
         reason = f"The probe on {host.name} has seen it connect to {socket}."
         end = self._network.far_end(host, connection)
         if end.service or end.host == host.name:
@@ -180,7 +182,7 @@ class _Calls:
         return caller != callee and own_kind not in STORES and not (own_kind == "edge" and other_kind in STORES)
 
 
-def _connect_probed_addresses(draft: Draft, network: Network, services: Mapping[Unit, ServiceName]) -> None:
+def _connect_probed_addresses(draft: TopologyDraft, network: HostNetwork, services: Mapping[Unit, ServiceName]) -> None:
     """Let a service that is known only by an address, such as a probed port, depend on the program behind it."""
     running = set(services.values())
     for host in network.reporting.values():
@@ -193,7 +195,7 @@ def _connect_probed_addresses(draft: Draft, network: Network, services: Mapping[
 
 
 def _set_kinds(
-    draft: Draft, network: Network, services: Mapping[Unit, ServiceName], earlier: frozenset[ServiceName]
+    draft: TopologyDraft, network: HostNetwork, services: Mapping[Unit, ServiceName], earlier: frozenset[ServiceName]
 ) -> None:
     """Give a new service that calls others a kind: an API if it listens on a port, and a worker if it does not."""
     callers = {caller for caller, _ in draft.calls}

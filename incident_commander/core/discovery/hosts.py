@@ -77,7 +77,7 @@ class Hosts:
         self._machine_named[name.lower()] = name
         for each in (name, *aliases):
             self._machine_named.setdefault(each.lower(), name)
-            if value := ip_hash(each):
+            if value := hash_ip_address(each):
                 self._hosts_at[value][each] = None
 
     def add_ip_hash(self, host: str, value: int) -> None:
@@ -112,13 +112,13 @@ class Hosts:
         return next((self._machine_named[name] for name in names), "")
 
     def _ip_of(self, host: str) -> int:
-        return self.ip_hashes.get(host) or ip_hash(host)
+        return self.ip_hashes.get(host) or hash_ip_address(host)
 
     def _at_same_ip(self, host: str) -> Iterable[str]:
         return self._hosts_at.get(self._ip_of(host), {})
 
 
-def ip_hash(host: str) -> int:
+def hash_ip_address(host: str) -> int:
     """Return the blackbox exporter's hash of an IP address (32-bit FNV-1a), or 0 if the host is not one."""
     try:
         packed = ipaddress.ip_address(host.strip("[]")).packed

@@ -34,7 +34,7 @@ class Basis(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class AliasEvidence:
     """A sign that `alias` is another name of `name`. `reason` says so to a user, as a sentence."""
 
     basis: Basis
@@ -44,32 +44,32 @@ class Evidence:
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class AliasGroup:
     """The names of one program or machine: its main name, and the evidence for each of its aliases."""
 
     name: str
-    aliases: tuple[Evidence, ...]
+    aliases: tuple[AliasEvidence, ...]
 
 
-def joined(evidence: Iterable[Evidence]) -> list[Group]:
+def group_equivalent_names(evidence: Iterable[AliasEvidence]) -> list[AliasGroup]:
     """Return the groups of names that belong together, in the order of the evidence. Letter case is ignored."""
     leads = _leads(evidence)
     main_names = _main_names(leads)
-    aliases: dict[str, list[Evidence]] = defaultdict(list)
+    aliases: dict[str, list[AliasEvidence]] = defaultdict(list)
     for alias, lead in leads.items():
         if main_names[alias].lower() != alias:
             aliases[main_names[alias]].append(lead)
-    return [Group(name, tuple(others)) for name, others in aliases.items()]
+    return [AliasGroup(name, tuple(others)) for name, others in aliases.items()]
 
 
-def renamings(evidence: Iterable[Evidence]) -> dict[str, str]:
+def map_to_main_names(evidence: Iterable[AliasEvidence]) -> dict[str, str]:
     """Return the main name of each name that is joined to another, keyed in lower case."""
-    return {each.alias.lower(): group.name for group in joined(evidence) for each in group.aliases}
+    return {each.alias.lower(): group.name for group in group_equivalent_names(evidence) for each in group.aliases}
 
 
-def _leads(evidence: Iterable[Evidence]) -> dict[str, Evidence]:
+def _leads(evidence: Iterable[AliasEvidence]) -> dict[str, AliasEvidence]:
     """Return the strongest evidence for each alias, unless equally strong evidence leads to another name."""
-    by_alias: dict[str, list[Evidence]] = defaultdict(list)
+    by_alias: dict[str, list[AliasEvidence]] = defaultdict(list)
     for each in evidence:
         if each.alias and each.name:
             by_alias[each.alias.lower()].append(each)
@@ -82,7 +82,7 @@ def _leads(evidence: Iterable[Evidence]) -> dict[str, Evidence]:
     return leads
 
 
-def _main_names(leads: Mapping[str, Evidence]) -> dict[str, str]:
+def _main_names(leads: Mapping[str, AliasEvidence]) -> dict[str, str]:
     """Follow each alias to the name at which its leads end, or at which they begin to repeat."""
     main_names: dict[str, str] = {}
     for start in leads:

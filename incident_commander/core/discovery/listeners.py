@@ -4,9 +4,15 @@
 """
 
 from ..base import ServiceName
-from .draft import Draft
+from .draft import TopologyDraft
 from .hosts import Address
-from .programs import program, program_named, programs_at, protocols_in, words_in
+from .programs import (
+    find_mentioned_protocols,
+    find_program_by_name,
+    find_programs_by_port,
+    get_program,
+    split_lower_case_words,
+)
 
 _BACKEND_WORDS = frozenset(
     ("backend", "backends", "be", "bk", "pool", "upstream", "servers", "service", "svc", "main", "boot")
@@ -16,17 +22,17 @@ _ROLE_NAMES = frozenset(("cache", "dns", "ns", "resolver", "mail", "mx", "queue"
 """Host names that say what a server is for, besides the names of programs and protocols."""
 
 
-def listener_at(draft: Draft, address: Address) -> ServiceName | None:
+def find_listening_service(draft: TopologyDraft, address: Address) -> ServiceName | None:
     """Return the service that is known at an address, or whose software uses the port by default on that host."""
     if known := draft.at_socket(address):
         return known
     same_host = {address.host, *draft.hosts.other_names(address)}
-    candidates = draft.running(programs_at(address.port))
+    candidates = draft.running(find_programs_by_port(address.port))
     here = [name for name in candidates if not same_host.isdisjoint(draft.hosts_of(name))]
     return here[0] if len(here) == 1 else None
 
 
-def only_instance_at(draft: Draft, address: Address) -> ServiceName | None:
+def find_only_instance(draft: TopologyDraft, address: Address) -> ServiceName | None:
     """Return the only instance of the software that an address is for, unless that instance is on another host."""
     candidates = draft.running(draft.programs_for(address))
     if len(candidates) != 1 or draft.is_elsewhere(candidates[0], address):
@@ -39,22 +45,26 @@ def only_instance_at(draft: Draft, address: Address) -> ServiceName | None:
     return candidates[0] if _is_role(address.name) and not is_sibling else None
 
 
-def backend_named(draft: Draft, name: str) -> ServiceName | None:
+def find_backend_service(draft: TopologyDraft, name: str) -> ServiceName | None:
     """Return the service whose name a backend has, apart from words such as `backend` and the name of a machine."""
     if known := draft.named(name):
         return known
     words = [
-        word for word in words_in(name) if not (word in _BACKEND_WORDS or word in draft.machines or word.isdigit())
+        word
+        for word in split_lower_case_words(name)
+        if not (word in _BACKEND_WORDS or word in draft.machines or word.isdigit())
     ]
     if known := draft.named("-".join(words)) or draft.named("_".join(words)):
         return known
     software = "".join(words)
-    servers = [key for key in draft.programs if key == program_named(software) or software in program(key).offers]
+    servers = [
+        key for key in draft.programs if key == find_program_by_name(software) or software in get_program(key).offers
+    ]
     candidates = draft.running(servers)
     return candidates[0] if len(candidates) == 1 else None
 
 
-def only_application_on(draft: Draft, machine: str) -> ServiceName | None:
+def find_only_application(draft: TopologyDraft, machine: str) -> ServiceName | None:
     """Return the only application on a machine that nothing is known to call."""
     called = {callee for _, callee in draft.calls}
     there = [each for each in draft.services.values() if machine in each.runs_on and each.name not in called]
@@ -64,8 +74,8 @@ def only_application_on(draft: Draft, machine: str) -> ServiceName | None:
 
 def _is_role(host_name: str) -> bool:
     word = _without_number(host_name)
-    is_protocol = len(words_in(word)) == 1 and any(protocols_in(word))
-    return word in _ROLE_NAMES or is_protocol or bool(program_named(word))
+    is_protocol = len(split_lower_case_words(word)) == 1 and any(find_mentioned_protocols(word))
+    return word in _ROLE_NAMES or is_protocol or bool(find_program_by_name(word))
 
 
 def _without_number(host_name: str) -> str:

@@ -7,9 +7,9 @@ import re
 from collections.abc import Iterator
 
 from ..base import ServiceName
-from .draft import Draft
-from .programs import program, programs_in, protocols_in
-from .proxy_logs import without_visitor_text
+from .draft import TopologyDraft
+from .programs import find_mentioned_programs, find_mentioned_protocols, get_program
+from .proxy_logs import remove_visitor_text
 
 _HOST = r"(?:\d{1,3}(?:\.\d{1,3}){3}|[a-z][\w.-]*)"
 _ADDRESS = re.compile(
@@ -45,7 +45,9 @@ _NOT_REACHED = re.compile(r"connect|refus|timed? ?out|deadline|unreachable|unava
 """Matches a message about a connection that failed."""
 
 
-def dependencies_in(draft: Draft, caller: ServiceName, message: str, *, add: bool) -> Iterator[tuple[ServiceName, str]]:
+def find_mentioned_dependencies(
+    draft: TopologyDraft, caller: ServiceName, message: str, *, add: bool
+) -> Iterator[tuple[ServiceName, str]]:
     """Yield the possible dependencies that a service's message names, most exact first, each with the reason.
 
     A reason quotes only the name, because a message may hold secrets.
@@ -54,31 +56,33 @@ def dependencies_in(draft: Draft, caller: ServiceName, message: str, *, add: boo
         add: Whether the message is searched for new calls. If so, an unknown server on the default port of well-known
             software is added to the draft. If not, the name of an existing dependency counts anywhere in the message.
     """
-    text = _OF_REQUEST.sub(" ", without_visitor_text(message))
+    text = _OF_REQUEST.sub(" ", remove_visitor_text(message))
     # Only a failed connection is enough to contradict a complete list of calls.
     may_be_new = caller not in draft.with_known_calls or _NOT_REACHED.search(text) is not None
-    for callee, reason in _named(draft, caller, text, add):
+    for callee, reason in _find_named_services(draft, caller, text, add):
         if not callee or callee == caller:
             continue
         if (may_be_new or draft.depends_on(caller, callee)) and _may_call(draft, caller, callee):
             yield callee, reason
 
 
-def call_targets(message: str) -> set[str]:
+def find_call_targets(message: str) -> set[str]:
     """Return the words that a message uses as a host name or as the target of a call, in lower case."""
     return {word for pattern in _TARGETS for word in pattern.findall(message.lower())}
 
 
-def _named(draft: Draft, caller: ServiceName, message: str, add: bool) -> Iterator[tuple[ServiceName | None, str]]:
+def _find_named_services(
+    draft: TopologyDraft, caller: ServiceName, message: str, add: bool
+) -> Iterator[tuple[ServiceName | None, str]]:
     for address in (*_ADDRESS.findall(message), *(":".join(each) for each in _PORT.findall(message))):
         reason = f"An error in its log names the address {address}."
         yield draft.service_at(address, reason if add else ""), reason
     ignored = _merely_mentioned(draft, caller, message, add)
     message = _LONE_WORD.sub(lambda word: "" if word[0] in ignored else word[0], message)
-    for key in programs_in(_AFFIXES.sub("", message)):
+    for key in find_mentioned_programs(_AFFIXES.sub("", message)):
         yield draft.server_for(key, caller), f"An error in its log names {key}."
-    for protocol, word in protocols_in(message):
-        if protocol not in program(draft.services[caller].program).offers:
+    for protocol, word in find_mentioned_protocols(message):
+        if protocol not in get_program(draft.services[caller].program).offers:
             yield draft.offering(protocol, caller), f'An error in its log contains "{word}".'
     for word in _NAME.findall(message):
         # A logger or a database user is often named after the application, so such a word is no dependency.
@@ -86,20 +90,20 @@ def _named(draft: Draft, caller: ServiceName, message: str, add: bool) -> Iterat
             yield name, f"An error in its log names {name}."
 
 
-def _merely_mentioned(draft: Draft, caller: ServiceName, message: str, add: bool) -> set[str]:
-    """Return the names of services that are only words in a message. See `dependencies_in` for `add`."""
+def _merely_mentioned(draft: TopologyDraft, caller: ServiceName, message: str, add: bool) -> set[str]:
+    """Return the names of services that are only words in a message. See `find_mentioned_dependencies` for `add`."""
     names = {word: name for word in _NAME.findall(message) if (name := draft.named(word))}
-    targets = call_targets(message) if names else set()
+    targets = find_call_targets(message) if names else set()
     mentions = (word for word in names if word.lower() not in targets)
     return {word for word in mentions if add or not draft.depends_on(caller, names[word])}
 
 
-def _may_call(draft: Draft, caller: ServiceName, callee: ServiceName) -> bool:
+def _may_call(draft: TopologyDraft, caller: ServiceName, callee: ServiceName) -> bool:
     """Rule out a server that merely names its clients, and an application that names its own public address."""
     if (caller, callee) in draft.calls:
         return True
     own, other = draft.services[caller], draft.services[callee]
-    is_used = not {*program(own.program).uses}.isdisjoint(program(other.program).offers)
+    is_used = not {*get_program(own.program).uses}.isdisjoint(get_program(other.program).offers)
     if own.kind in ("database", "cache", "queue") and not is_used:
         return False
     return (own.kind == "edge" or other.kind != "edge") and not draft.depends_on(callee, caller)

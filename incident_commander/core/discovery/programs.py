@@ -40,48 +40,54 @@ class _Programs(Value):
 _UNKNOWN = Program()
 
 
-def program(key: str) -> Program:
+def get_program(key: str) -> Program:
     """Return what is known about a program. Nothing is known about an empty key."""
-    return _loaded().programs.get(key, _UNKNOWN)
+    return _load_programs().programs.get(key, _UNKNOWN)
 
 
-def program_named(name: str) -> str:
+def find_program_by_name(name: str) -> str:
     """Return the key of the program that has exactly this name, such as `postgres` for `pg`, or an empty string."""
-    return _keys().get("".join(words_in(name)), "")
+    return _keys().get("".join(split_lower_case_words(name)), "")
 
 
-def program_in_name(name: str) -> str:
+def find_program_by_suffix(name: str) -> str:
     """Return the key of the program that a service's name is or ends in, as in `orders-postgres`."""
-    return program_named(name) or program_named("".join(words_in(name)[-1:]))
+    return find_program_by_name(name) or find_program_by_name("".join(split_lower_case_words(name)[-1:]))
 
 
-def programs_in(text: str) -> Iterator[str]:
+def find_mentioned_programs(text: str) -> Iterator[str]:
     """Yield the key of each program that a name or a message mentions."""
-    return (key for word in words_in(text) if (key := _keys().get(word)))
+    return (key for word in split_lower_case_words(text) if (key := _keys().get(word)))
 
 
-def programs_at(port: int) -> list[str]:
+def find_programs_by_port(port: int) -> list[str]:
     """Return the keys of the programs that listen on a port by default."""
-    return [key for key, each in _loaded().programs.items() if port in each.ports]
+    return [key for key, each in _load_programs().programs.items() if port in each.ports]
 
 
-def protocols_in(text: str) -> Iterator[tuple[str, str]]:
+def find_mentioned_protocols(text: str) -> Iterator[tuple[str, str]]:
     """Yield each protocol that a name or a message mentions, with the word that does so."""
-    spaced = f" {' '.join(words_in(text))} "
-    return ((name, word) for name, words in _loaded().protocols.items() for word in words if f" {word} " in spaced)
+    spaced = f" {' '.join(split_lower_case_words(text))} "
+    return (
+        (name, word) for name, words in _load_programs().protocols.items() for word in words if f" {word} " in spaced
+    )
 
 
 @lru_cache(maxsize=4096)
-def words_in(text: str) -> tuple[str, ...]:
+def split_lower_case_words(text: str) -> tuple[str, ...]:
     """Split a name or a message into words in lower case."""
     return tuple(re.findall(r"[a-z0-9]+", text.lower()))
 
 
 @cache
-def _loaded() -> _Programs:
+def _load_programs() -> _Programs:
     return load_toml(Path(__file__).with_name("programs.toml"), _Programs)
 
 
 @cache
 def _keys() -> dict[str, str]:
-    return {"".join(words_in(name)): key for key, each in _loaded().programs.items() for name in (key, *each.names)}
+    return {
+        "".join(split_lower_case_words(name)): key
+        for key, each in _load_programs().programs.items()
+        for name in (key, *each.names)
+    }

@@ -48,7 +48,7 @@ _REFERRER = re.compile(r", referr?er: .*", re.DOTALL)
 
 
 @dataclass(frozen=True, slots=True)
-class Forwarding:
+class ProxyForwarding:
     """Where a proxy sent a request. Whatever its log does not say is empty.
 
     Attributes:
@@ -65,14 +65,14 @@ class Forwarding:
     site: str = ""
 
 
-def forwarding_in(record: LogRecord) -> Forwarding | None:
+def parse_proxy_forwarding(record: LogRecord) -> ProxyForwarding | None:
     """Return where a line of nginx, HAProxy, Traefik, Envoy, Caddy or Apache says that a request was sent."""
     return _in_fields(dict(record.attributes)) or _in_text(record.message.partition("\n")[0])
 
 
-def without_visitor_text(message: str) -> str:
+def remove_visitor_text(message: str) -> str:
     """Return what a web server's message says itself, and leave out what it quotes from a visitor's request."""
-    forwarding = _in_text(message.partition("\n")[0]) or Forwarding()
+    forwarding = _in_text(message.partition("\n")[0]) or ProxyForwarding()
     sent_to = " ".join(filter(None, (forwarding.backend, forwarding.address)))
     if _HAPROXY_REQUEST.match(message):
         return sent_to
@@ -86,7 +86,7 @@ def without_visitor_text(message: str) -> str:
     return _REFERRER.sub("", message)
 
 
-def _in_fields(fields: dict[str, str]) -> Forwarding | None:
+def _in_fields(fields: dict[str, str]) -> ProxyForwarding | None:
     def first(names: tuple[str, ...]) -> str:
         values = (fields[name].strip('"') for name in names if name in fields)
         # nginx lists every server that it tried.
@@ -96,10 +96,10 @@ def _in_fields(fields: dict[str, str]) -> Forwarding | None:
     is_inbound = backend.startswith("inbound|")
     if not address or is_inbound:
         return None
-    return Forwarding(address=address, backend=backend, site=first(("server_name",)))
+    return ProxyForwarding(address=address, backend=backend, site=first(("server_name",)))
 
 
-def _in_text(line: str) -> Forwarding | None:
+def _in_text(line: str) -> ProxyForwarding | None:
     if request := _REQUEST.search(line):
         before = line[: request.start()]
         if _NGINX_CLIENT in before:
@@ -110,14 +110,14 @@ def _in_text(line: str) -> Forwarding | None:
     return _of_match(next(filter(None, matches), None))
 
 
-def _in_nginx_error(line: str) -> Forwarding | None:
+def _in_nginx_error(line: str) -> ProxyForwarding | None:
     problem, _, context = line.partition(_NGINX_CLIENT)
     # The problem may quote a path, in which a visitor can imitate the fields. The real ones may then be cut off.
     may_be_forged = problem.count('"') % 2 == 1 or _NGINX_CLIENT in context
     return None if may_be_forged else _of_match(_NGINX_ERROR.match(context))
 
 
-def _in_access_log(after_request: str) -> Forwarding | None:
+def _in_access_log(after_request: str) -> ProxyForwarding | None:
     ends = (pattern.search(after_request) for pattern in (_TRAEFIK_END, _ISTIO_END, _INGRESS_NGINX_END))
     if end := next(filter(None, ends), None):
         return _of_match(end)
@@ -126,5 +126,5 @@ def _in_access_log(after_request: str) -> Forwarding | None:
     return _in_fields(dict(_FIELD.findall(after_request)))
 
 
-def _of_match(match: re.Match[str] | None) -> Forwarding | None:
-    return Forwarding(**match.groupdict("")) if match else None
+def _of_match(match: re.Match[str] | None) -> ProxyForwarding | None:
+    return ProxyForwarding(**match.groupdict("")) if match else None

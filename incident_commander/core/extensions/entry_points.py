@@ -33,7 +33,7 @@ class BuiltInsMissing(RuntimeError):
 
 
 @dataclass(frozen=True, order=True, slots=True)
-class Declared:
+class DeclaredEntryPoint:
     """An entry point of an installed package. `reference` has the form `module:attribute`."""
 
     group: Group
@@ -44,17 +44,17 @@ class Declared:
 
 
 @cache
-def built_in(group: Group) -> dict[str, object]:
+def load_built_in_entry_points(group: Group) -> dict[str, object]:
     """Load a group's built-in entry points, keyed by name. They keep the order in which `pyproject.toml` lists them.
 
     Raises:
         BuiltInsMissing: `pyproject.toml` is missing or does not define this group.
     """
-    return {name: load(reference) for name, reference in built_in_references(group).items()}
+    return {name: load_entry_point(reference) for name, reference in list_built_in_references(group).items()}
 
 
 @cache
-def built_in_references(group: Group) -> dict[str, str]:
+def list_built_in_references(group: Group) -> dict[str, str]:
     """Return the `module:attribute` reference of each built-in entry point, without importing the module.
 
     Raises BuiltInsMissing if the entry points are not listed.
@@ -69,34 +69,34 @@ def built_in_references(group: Group) -> dict[str, str]:
     return listed
 
 
-def declared() -> tuple[Declared, ...]:
+def list_plugin_entry_points() -> tuple[DeclaredEntryPoint, ...]:
     """Return the entry points of all installed packages other than Incident Commander, without importing them.
 
     They are sorted by group, name and package.
     """
-    return _declared(tuple(sys.path))
+    return _scan_entry_points(tuple(sys.path))
 
 
-def load(reference: str) -> object:
+def load_entry_point(reference: str) -> object:
     """Import the object that an entry point refers to."""
     return EntryPoint("", reference, "").load()
 
 
-def package_name(name: str) -> str:
+def normalise_package_name(name: str) -> str:
     """Return the normalised form of a package name, as defined by PEP 503."""
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
 @cache
-def _declared(path: tuple[str, ...]) -> tuple[Declared, ...]:
-    by_package: dict[str, list[Declared]] = {}
+def _scan_entry_points(path: tuple[str, ...]) -> tuple[DeclaredEntryPoint, ...]:
+    by_package: dict[str, list[DeclaredEntryPoint]] = {}
     for distribution in distributions(path=list(path)):
         try:
             if PREFIX not in (distribution.read_text("entry_points.txt") or ""):
                 continue
-            package, points = package_name(distribution.name), distribution.entry_points
+            package, points = normalise_package_name(distribution.name), distribution.entry_points
             found = [
-                Declared(group, each.name, package, distribution.version, each.value)
+                DeclaredEntryPoint(group, each.name, package, distribution.version, each.value)
                 for group in GROUPS
                 for each in points.select(group=PREFIX + group)
             ]

@@ -12,7 +12,15 @@ from ..fixes.plan import ActionName
 from ..settings import Settings
 from .choice import PluginChoice
 from .contracts import ActionExecutor, AlertSource, Controller, EvidenceRule, Options, TelemetrySource
-from .entry_points import GROUPS, Declared, Group, built_in_references, declared, load, package_name
+from .entry_points import (
+    GROUPS,
+    DeclaredEntryPoint,
+    Group,
+    list_built_in_references,
+    list_plugin_entry_points,
+    load_entry_point,
+    normalise_package_name,
+)
 from .plugin import Plugin, PluginFailed
 
 LOAD_SECONDS = 15.0
@@ -45,33 +53,35 @@ def load_all(settings: Settings) -> None:
         BuiltInsMissing: the installation does not list the built-in entry points of a group.
     """
     for group in GROUPS:
-        built_in_references(group)
-        plugins_of(group, settings)
+        list_built_in_references(group)
+        load_plugins(group, settings)
 
 
-def plugins_of(group: Group, settings: Settings) -> tuple[Plugin, ...]:
+def load_plugins(group: Group, settings: Settings) -> tuple[Plugin, ...]:
     """Return the enabled plugins of a group, sorted by name and connected with their options."""
     choice, given = settings.plugin_choice(), settings.plugin_options
     return tuple(
-        _loaded(each, choice.failures, tuple((k, v.get_secret_value()) for k, v in given.get(each.name, {}).items()))
-        for each in usable_entries(group, choice)
+        _load_plugin(
+            each, choice.failures, tuple((k, v.get_secret_value()) for k, v in given.get(each.name, {}).items())
+        )
+        for each in list_usable_entry_points(group, choice)
     )
 
 
-def rule_plugins(choice: PluginChoice) -> tuple[Plugin, ...]:
+def load_rule_plugins(choice: PluginChoice) -> tuple[Plugin, ...]:
     """Return the enabled evidence rule plugins, sorted by name.
 
-    Worker processes use this function instead of `plugins_of`, because they have no access to the settings.
+    Worker processes use this function instead of `load_plugins`, because they have no access to the settings.
     """
-    return tuple(_loaded(each, choice.failures, ()) for each in usable_entries("evidence_rules", choice))
+    return tuple(_load_plugin(each, choice.failures, ()) for each in list_usable_entry_points("evidence_rules", choice))
 
 
-def is_disabled(entry: Declared, choice: PluginChoice) -> bool:
+def is_disabled(entry: DeclaredEntryPoint, choice: PluginChoice) -> bool:
     """Return whether `IC_DISABLED_PLUGINS` lists the entry point or its package."""
-    return entry.name in choice.disabled or entry.package in map(package_name, choice.disabled)
+    return entry.name in choice.disabled or entry.package in map(normalise_package_name, choice.disabled)
 
 
-def name_problem(entry: Declared, choice: PluginChoice) -> str:
+def find_plugin_name_problem(entry: DeclaredEntryPoint, choice: PluginChoice) -> str:
     """Return why a plugin's name is not allowed, or an empty string if it is allowed.
 
     If several packages use the same name, the name goes to the package that comes first alphabetically.
@@ -79,14 +89,14 @@ def name_problem(entry: Declared, choice: PluginChoice) -> str:
     if not _NAME.fullmatch(entry.name):
         return "its name must be a lowercase letter followed by at most 31 lowercase letters, digits or underscores"
     reserved = _OTHER_ENDPOINTS if entry.group == "alert_sources" else ()
-    if entry.name in (*built_in_references(entry.group), *reserved):
+    if entry.name in (*list_built_in_references(entry.group), *reserved):
         return "a built-in part of Incident Commander has the same name"
-    rivals = (each for each in declared() if (each.group, each.name) == (entry.group, entry.name))
+    rivals = (each for each in list_plugin_entry_points() if (each.group, each.name) == (entry.group, entry.name))
     first = next((each for each in rivals if not is_disabled(each, choice)), entry)
     return "" if first == entry else f"the package {first.package} has a plugin with the same name"
 
 
-def prepared(group: Group, value: object, options: Options) -> object | None:
+def prepare_plugin(group: Group, value: object, options: Options) -> object | None:
     """Validate the object that an entry point refers to, and call its `connect` function if it has one.
 
     Return the object to use, or None if the options do not configure the plugin.
@@ -104,7 +114,7 @@ def prepared(group: Group, value: object, options: Options) -> object | None:
         return reader
     if isinstance(value, ActionExecutor):
         controller = value.connect(options)
-        return None if controller is None else _connected(controller)
+        return None if controller is None else _connect_controller(controller)
     return value
 
 
@@ -114,7 +124,7 @@ def check_type(group: Group, value: object) -> None:
         raise TypeError(f"the entry point has the type {type(value).__name__} instead of {_TYPES[group].__name__}")
 
 
-def _connected(controller: object) -> Connected:
+def _connect_controller(controller: object) -> Connected:
     if not isinstance(controller, Controller):
         raise TypeError("the controller needs the methods offers, state, goal and apply")
     offers = frozenset((action, str(service)) for action, service in controller.offers())
@@ -123,17 +133,19 @@ def _connected(controller: object) -> Connected:
     return Connected(controller, offers)
 
 
-def usable_entries(group: Group, choice: PluginChoice) -> list[Declared]:
+def list_usable_entry_points(group: Group, choice: PluginChoice) -> list[DeclaredEntryPoint]:
     """Return the entry points of a group that are enabled and have an allowed name."""
-    enabled = (each for each in declared() if each.group == group and not is_disabled(each, choice))
-    return [each for each in enabled if not name_problem(each, choice)]
+    enabled = (each for each in list_plugin_entry_points() if each.group == group and not is_disabled(each, choice))
+    return [each for each in enabled if not find_plugin_name_problem(each, choice)]
 
 
 @cache
-def _loaded(entry: Declared, failures: Path, options: tuple[tuple[str, str], ...]) -> Plugin:
+def _load_plugin(entry: DeclaredEntryPoint, failures: Path, options: tuple[tuple[str, str], ...]) -> Plugin:
     plugin = Plugin(entry, failures, dict(options))
     try:
-        plugin.value = plugin.call(lambda: prepared(entry.group, load(entry.reference), dict(options)), LOAD_SECONDS)
+        plugin.value = plugin.call(
+            lambda: prepare_plugin(entry.group, load_entry_point(entry.reference), dict(options)), LOAD_SECONDS
+        )
     except PluginFailed as error:
         plugin.problem = str(error)
     return plugin

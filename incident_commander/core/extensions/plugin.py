@@ -14,7 +14,7 @@ from ..ports import CallFailed
 from ..privacy.redaction import redact_secrets
 from ..privacy.secret_patterns import HIDDEN
 from .contracts import Options
-from .entry_points import Declared
+from .entry_points import DeclaredEntryPoint
 
 T = TypeVar("T")
 Expected = tuple[type[Exception], ...]
@@ -25,7 +25,7 @@ FAILURE_SHOWN_FOR = timedelta(hours=1)
 A later successful call does not clear the failure, because a plugin may fail only on some input.
 """
 _ERROR_CHARACTERS = 400
-_SHORTEST_SECRET = 8
+_MIN_SECRET_LENGTH = 8
 """The length at or above which an option value is redacted from error messages.
 
 Shorter values are left in place, because they also occur in ordinary words and numbers.
@@ -55,7 +55,7 @@ class Plugin:
         problem: Why the plugin could not be loaded. Empty if it was loaded.
     """
 
-    declared: Declared
+    declared: DeclaredEntryPoint
     failures: Path
     options: Options = field(default_factory=dict, repr=False)
     value: object | None = None
@@ -104,7 +104,7 @@ class Plugin:
     def without_options(self, text: str) -> str:
         """Redact the plugin's option values and other secrets from its output, and truncate the result."""
         for value in sorted(self.options.values(), key=len, reverse=True):
-            text = text.replace(value, HIDDEN) if len(value) >= _SHORTEST_SECRET else text
+            text = text.replace(value, HIDDEN) if len(value) >= _MIN_SECRET_LENGTH else text
         return redact_secrets(text)[:_ERROR_CHARACTERS].encode("utf-8", "replace").decode().replace("\0", "")
 
     @property

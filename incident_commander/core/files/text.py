@@ -11,12 +11,12 @@ marks in the middle.
 _LINE_END = re.compile(r"\r+\n?")
 
 
-def plain_text(raw: bytes) -> str:
+def decode_and_clean_text(raw: bytes) -> str:
     """Decode a file, remove invisible control marks, and convert its line endings to `\\n`."""
-    return _LINE_END.sub("\n", _INVISIBLE.sub("", decoded(raw)))
+    return _LINE_END.sub("\n", _INVISIBLE.sub("", decode_text(raw)))
 
 
-def decoded(raw: bytes) -> str:
+def decode_text(raw: bytes) -> str:
     """Decode a file that is encoded in UTF-8, UTF-16, UTF-32 or Windows-1252."""
     if encoding := _wide_encoding(raw):
         return raw.decode(encoding, "replace")
@@ -28,7 +28,7 @@ def decoded(raw: bytes) -> str:
         return narrow.removeprefix(codecs.BOM_UTF8).decode("cp1252", "replace")
 
 
-def narrow_blocks(blocks: Iterator[bytes]) -> Iterator[bytes]:
+def convert_blocks_to_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
     """Yield the blocks of a large file without its byte order mark, converting UTF-16 and UTF-32 to UTF-8."""
     first = next(blocks, b"")
     if encoding := _wide_encoding(first):

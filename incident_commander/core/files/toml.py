@@ -11,10 +11,10 @@ from typing import Any, TypeVar, get_args
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
-from .text import plain_text
-from .toml_text import line_of, nearest
+from .text import decode_and_clean_text
+from .toml_text import find_toml_line, suggest_similar_word
 
-MOST_BYTES = 4 * 1024 * 1024
+MAX_TOML_BYTES = 4 * 1024 * 1024
 _CAUSES = (
     ("[\u2018\u2019\u201c\u201d\u201e]", "the line has curly quotes, so replace them with straight quotes"),
     ("[\u00a0\u202f\u3000]", "the line has a non-breaking or wide space, so replace it with an ordinary space"),
@@ -87,14 +87,14 @@ class TomlFile:
         remedy = f"; correct or unset {setting}" if setting else ""
         try:
             with path.open("rb") as file:
-                raw = file.read(MOST_BYTES + 1)
+                raw = file.read(MAX_TOML_BYTES + 1)
         except OSError as failure:
             raise error(f"{path} cannot be read: {failure.strerror}{remedy}") from failure
-        if len(raw) > MOST_BYTES:
-            raise error(f"{path} has more than {MOST_BYTES:,} bytes{remedy}")
+        if len(raw) > MAX_TOML_BYTES:
+            raise error(f"{path} has more than {MAX_TOML_BYTES:,} bytes{remedy}")
         if raw.startswith((b"{\\rtf", b"PK\x03\x04")):
             raise error(f"{path} is not TOML: it is a formatted document, so save it as plain text")
-        text = plain_text(raw)
+        text = decode_and_clean_text(raw)
         try:
             return cls(path, text, parse_toml(text), error, docs)
         except TomlError as failure:
@@ -109,16 +109,20 @@ class TomlFile:
             return model.model_validate(self.content, context=context)
         except ValidationError as failure:
             # Pydantic's own text quotes the value, which may be a secret.
-            raise self.mistake(*explained(failure, model, self.content)) from None
+            raise self.mistake(*explain_validation_error(failure, model, self.content)) from None
 
     def mistake(self, location: Location, problem: str, line: int | None = None) -> Exception:
         """Return the exception for a wrong value, such as `policy.toml:7: rules.1.decision: it is missing`."""
-        parts = (f"{self.path}:{line or line_of(self.text, location) or 1}", ".".join(map(str, location)), problem)
+        parts = (
+            f"{self.path}:{line or find_toml_line(self.text, location) or 1}",
+            ".".join(map(str, location)),
+            problem,
+        )
         help_text = f"; {self.docs} shows the format" if self.docs and not problem.endswith("?") else ""
         return self.error(": ".join(filter(None, parts)) + help_text)
 
 
-def explained(error: ValidationError, model: type[BaseModel], content: object) -> tuple[Location, str]:
+def explain_validation_error(error: ValidationError, model: type[BaseModel], content: object) -> tuple[Location, str]:
     """Return the key path of the first validation error in `content`, and a description of that error."""
     # A misspelt key is reported twice, as unknown and as missing; the unknown one shows where the mistake is.
     first = min(error.errors(), key=lambda found: found["type"] != "extra_forbidden")
@@ -128,7 +132,7 @@ def explained(error: ValidationError, model: type[BaseModel], content: object) -
 def _problem(found: ErrorDetails, model: type[BaseModel]) -> str:
     if found["type"] == "extra_forbidden":
         known = _keys_of(model, found["loc"][:-1])
-        return f"unknown key{nearest(str(found['loc'][-1]), known) if known else ''}"
+        return f"unknown key{suggest_similar_word(str(found['loc'][-1]), known) if known else ''}"
     if found["type"] == "missing":
         return "it is missing"
     if found["type"] == "literal_error":

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from difflib import get_close_matches
 
 
-def line_of(text: str, location: Sequence[int | str]) -> int | None:
+def find_toml_line(text: str, location: Sequence[int | str]) -> int | None:
     """Return the line number of a key such as ("rules", 1, "actions"), or of the table that should contain it.
 
     Return None if neither is found.
@@ -25,7 +25,7 @@ def line_of(text: str, location: Sequence[int | str]) -> int | None:
     return _key_line(lines, 0, str(location[0]) if location else "") or None
 
 
-def nearest(word: str, known: Sequence[str]) -> str:
+def suggest_similar_word(word: str, known: Sequence[str]) -> str:
     """Return a suggestion such as `; do you mean 'services'?`, or the list of valid words if none is similar."""
     near = get_close_matches(word, known, n=1)
     return f"; do you mean {near[0]!r}?" if near else f"; choose from {', '.join(known)}"

@@ -19,7 +19,7 @@ OPTION_EVENTS: tuple[EventKind, ...] = (
 
 
 @dataclass(frozen=True, slots=True)
-class Option:
+class ApprovalOption:
     """A plan that a person was asked to approve.
 
     Attributes:
@@ -38,7 +38,7 @@ class Option:
         return self.request.proposal
 
 
-def open_options(record: IncidentRecord) -> tuple[Option, ...]:
+def open_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
     """Return the options that can be answered, oldest first."""
     if record.incident.status != "awaiting_approval":
         return ()
@@ -52,17 +52,17 @@ def open_options(record: IncidentRecord) -> tuple[Option, ...]:
     return tuple(each for each in options if each is not None)
 
 
-def agents_option(record: IncidentRecord) -> Option | None:
+def find_agents_option(record: IncidentRecord) -> ApprovalOption | None:
     """Return the open option with the agents' plan, or None if there is none."""
     return next((each for each in open_options(record) if each.proposal is None), None)
 
 
-def model_option(record: IncidentRecord) -> Option | None:
+def find_model_option(record: IncidentRecord) -> ApprovalOption | None:
     """Return the open option with a model's proposal, or None if there is none."""
     return next((each for each in open_options(record) if each.proposal is not None), None)
 
 
-def shown_options(record: IncidentRecord) -> tuple[Option, ...]:
+def list_shown_options(record: IncidentRecord) -> tuple[ApprovalOption, ...]:
     """Return the options to show, oldest first. If both have the same fix, only the agents' option is shown."""
     options = open_options(record)
     is_one_fix = len(options) > 1 and is_same_fix(options[0].plan.action, options[1].plan.action)
@@ -79,9 +79,9 @@ def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool
     return asked is not None and is_same(asked.action, plan.action)
 
 
-def joined_proposal(record: IncidentRecord, plan: Plan) -> Digest | None:
+def find_matching_proposal(record: IncidentRecord, plan: Plan) -> Digest | None:
     """Return the digest of the model's open proposal if it has the same fix as a plan of the agents, or else None."""
-    option = model_option(record)
+    option = find_model_option(record)
     return option.plan.digest if option and is_same_fix(option.plan.action, plan.action) else None
 
 
@@ -111,9 +111,9 @@ def _denies_same_fix(record: IncidentRecord, answered: Event, asked: Event) -> b
     return is_same_fix(denied.action, waiting.action)
 
 
-def _option(record: IncidentRecord, asked: Event) -> Option | None:
+def _option(record: IncidentRecord, asked: Event) -> ApprovalOption | None:
     request = ApprovalRequest.model_validate(asked.payload)
     if proposal := request.proposal:
-        return Option(request, proposal.plan, asked.recorded_at, proposal.approvers)
+        return ApprovalOption(request, proposal.plan, asked.recorded_at, proposal.approvers)
     plan, decided = record.plan(request.plan), record.authorisation
-    return Option(request, plan, asked.recorded_at, decided.approvers if decided else ()) if plan else None
+    return ApprovalOption(request, plan, asked.recorded_at, decided.approvers if decided else ()) if plan else None

@@ -20,7 +20,7 @@ class Attempt:
     proven: bool
 
 
-def attempts(record: IncidentRecord) -> tuple[Attempt, ...]:
+def list_attempts(record: IncidentRecord) -> tuple[Attempt, ...]:
     """Return every action that was applied in an incident, oldest first."""
     found: list[Attempt] = []
     for event in record.events:

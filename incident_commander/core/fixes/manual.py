@@ -9,7 +9,7 @@ from ..alert import Severity, is_worse
 from ..base import IncidentId, UtcDatetime, Value
 from ..incident import Incident
 from ..oncall.matchers import Matchers, parse_matchers
-from ..privacy.redaction import redact, redact_secrets
+from ..privacy.redaction import redact_secrets, redact_text
 from .plan import ApprovalAnswer, Plan
 
 CLOSED_BY = "closed by"
@@ -63,7 +63,7 @@ class Silence(Value):
     @property
     def services(self) -> tuple[str, ...]:
         """The services that a person must have access to in order to see or end this silence."""
-        return self.incident.services if self.incident else (silenced_service(self.service, self.matchers),)
+        return self.incident.services if self.incident else (find_silenced_service(self.service, self.matchers),)
 
     @property
     def subject(self) -> str:
@@ -80,10 +80,10 @@ class Silence(Value):
 
     def mask(self, *, keep_contacts: bool = False) -> Self:
         """Return a copy for display. The stored silence keeps the values that it matches, and they may be secret."""
-        mask_value = redact_secrets if keep_contacts else redact
+        mask_value = redact_secrets if keep_contacts else redact_text
         fields = {name: mask_value(getattr(self, name)) for name in ("alert", "service", "environment")}
         matchers = tuple(map(mask_value, self.matchers))
-        incident = self.incident and self.incident.updated({"title": redact(self.incident.title)})
+        incident = self.incident and self.incident.updated({"title": redact_text(self.incident.title)})
         return self.model_copy(
             update=fields | {"matchers": matchers, "reason": redact_secrets(self.reason), "incident": incident}
         )
@@ -96,7 +96,7 @@ class Silence(Value):
     def matches(self, alert: str, service: str, environment: str) -> bool:
         """Return whether a silence without `patterns` matches an alert's exact names, ignoring case."""
         if self.incident:
-            is_its_alert = not self.alert or self.alert == redact(alert)
+            is_its_alert = not self.alert or self.alert == redact_text(alert)
             return is_its_alert and service.lower() in map(str.lower, self.incident.services)
         pairs = ((self.alert, alert), (self.service, service), (self.environment, environment))
         return all(wanted.lower() == given.lower() for wanted, given in pairs if wanted)
@@ -106,7 +106,7 @@ class Silence(Value):
         return self.starts_at <= now < self.ends_at
 
 
-def silenced_service(service: str, matchers: tuple[str, ...]) -> str:
+def find_silenced_service(service: str, matchers: tuple[str, ...]) -> str:
     """Return the service that a silence names in its field or in a matcher, or an empty string if it names none."""
     named = (each.value for each in parse_matchers(matchers) if (each.label, each.operator) == ("service", "="))
     return service or next(named, "")

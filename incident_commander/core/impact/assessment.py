@@ -8,7 +8,7 @@ from ..base import UtcDatetime, Value
 from ..provenance import Provenance
 from ..telemetry import Window
 from ..texts import wording as text
-from ..texts.messages import some_of
+from ..texts.messages import format_shortened_list
 from .costs import NOTHING, Price, Range
 
 BUSINESS = "the business"
@@ -116,7 +116,7 @@ class Assessment(Value):
             return ("Impact was not measured.",)
         said = [*self._cost_sentences(cost), *map(_loss_sentence, measured)]
         if unmeasured := [each.service for each in services if not each.is_measured]:
-            said.append(f"The impact on {some_of(unmeasured, 5)} was not measured and is not included.")
+            said.append(f"The impact on {format_shortened_list(unmeasured, 5)} was not measured and is not included.")
         if cost is None:
             return (*said, "No cost is shown, because no prices are set for the measured services.")
         return (*said, *self.notes)
@@ -124,21 +124,21 @@ class Assessment(Value):
     def _cost_sentences(self, cost: Range | None) -> Iterator[str]:
         if cost is None:
             return
-        amount = text.whole_usd(cost.low, cost.high)
+        amount = text.format_whole_usd(cost.low, cost.high)
         if self.has_default_prices:
             yield f"The estimated cost is {amount}, at industry default prices."
         else:
             yield f"The incident cost {amount}, at the prices of the cost file."
         if self.people_usd.high:
-            yield f"This includes {text.whole_usd(self.people_usd.low, self.people_usd.high)} for the responders' time."
+            yield f"This includes {text.format_whole_usd(self.people_usd.low, self.people_usd.high)} for the responders' time."
         if (avoided := self.avoided_usd) and avoided.high:
-            yield f"The automatic fix saved an estimated {text.whole_usd(avoided.low, avoided.high)}."
+            yield f"The automatic fix saved an estimated {text.format_whole_usd(avoided.low, avoided.high)}."
 
 
 def _loss_sentence(impact: ServiceImpact) -> str:
     if not impact.lost_minutes.high:
         return f"No requests to {impact.service} were lost."
     return (
-        f"Up to {text.quantity(impact.worst_share, 'ratio')} of the requests to {impact.service} failed. "
+        f"Up to {text.format_quantity(impact.worst_share, 'ratio')} of the requests to {impact.service} failed. "
         f"A total outage would lose as many requests in {impact.lost_minutes.text('minutes')}."
     )

@@ -46,7 +46,7 @@ class Range(Value):
 
     def text(self, unit: str = "USD") -> str:
         """Format the range as `$120.00 to $340.00`, or as a single amount if both bounds are formatted identically."""
-        return text.between(float(self.low), float(self.high), unit)
+        return text.format_quantity_range(float(self.low), float(self.high), unit)
 
 
 NOTHING = Range(low=Decimal(0), high=Decimal(0))

@@ -2,13 +2,13 @@
 
 from .custom import Custom
 from .kinds import KINDS, Kind
-from .network import EndpointSlice, Ingress, NetworkPolicy, Service, ServicePort
-from .parts import Condition, ManagedObject, Manager, Metadata, Object, Part, Reference, Selector
-from .platform import Event, LimitRange, Namespace, Node, ResourceQuota, ServiceAccount, WebhookConfiguration
-from .pods import Container, ContainerStatus, Pod, PodSpec, Probe, Template
-from .quantities import quantity, quantity_text
-from .state import PLATFORM, ClusterState, service_name
-from .storage import Claim, PersistentVolume, StorageClass
+from .network import EndpointSlice, Ingress, KubernetesService, NetworkPolicy, ServicePort
+from .parts import ManagedObject, Manager, Metadata, Object, ObjectReference, Part, Selector, StatusCondition
+from .platform import KubernetesEvent, LimitRange, Namespace, Node, ResourceQuota, ServiceAccount, WebhookConfiguration
+from .pods import Container, ContainerProbe, ContainerStatus, Pod, PodSpec, PodTemplate
+from .quantities import format_kubernetes_quantity, parse_kubernetes_quantity
+from .state import PLATFORM, ClusterState, map_workload_to_service
+from .storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from .workloads import (
     Autoscaler,
     DaemonSet,
@@ -22,11 +22,50 @@ from .workloads import (
 )
 
 __all__ = [
-    "KINDS", "PLATFORM",
-    "Autoscaler", "Claim", "ClusterState", "Condition", "Container", "ContainerStatus", "Custom", "DaemonSet",
-    "Deployment", "DisruptionBudget", "EndpointSlice",
-    "Event", "Ingress", "Job", "Kind", "LimitRange", "ManagedObject", "Manager", "Metadata", "Namespace",
-    "NetworkPolicy", "Node", "Object", "Part", "PersistentVolume", "Pod", "PodSpec", "Probe", "Reference", "ReplicaSet",
-    "ResourceQuota", "Selector", "Service", "ServiceAccount", "ServicePort", "StatefulSet", "StorageClass",
-    "StoredRevision", "Template", "WebhookConfiguration", "Workload", "quantity", "quantity_text", "service_name",
+    "KINDS",
+    "PLATFORM",
+    "Autoscaler",
+    "ClusterState",
+    "Container",
+    "ContainerProbe",
+    "ContainerStatus",
+    "Custom",
+    "DaemonSet",
+    "Deployment",
+    "DisruptionBudget",
+    "EndpointSlice",
+    "Ingress",
+    "Job",
+    "Kind",
+    "KubernetesEvent",
+    "KubernetesService",
+    "LimitRange",
+    "ManagedObject",
+    "Manager",
+    "Metadata",
+    "Namespace",
+    "NetworkPolicy",
+    "Node",
+    "Object",
+    "ObjectReference",
+    "Part",
+    "PersistentVolume",
+    "PersistentVolumeClaim",
+    "Pod",
+    "PodSpec",
+    "PodTemplate",
+    "ReplicaSet",
+    "ResourceQuota",
+    "Selector",
+    "ServiceAccount",
+    "ServicePort",
+    "StatefulSet",
+    "StatusCondition",
+    "StorageClass",
+    "StoredRevision",
+    "WebhookConfiguration",
+    "Workload",
+    "format_kubernetes_quantity",
+    "map_workload_to_service",
+    "parse_kubernetes_quantity",
 ]  # fmt: skip

@@ -12,9 +12,9 @@ from pydantic import Field, JsonValue, model_validator
 
 from ..base import JsonObject
 from ..privacy.secret_patterns import HIDDEN
-from .parts import Conditions, Object, Reference
+from .parts import Object, ObjectReference, StatusConditions
 
-_DEEPEST, _MOST = 8, 100
+_MAX_DEPTH, _MAX_ITEMS = 8, 100
 _NAME = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
 _REFERS = re.compile(r"Refs?$|^(target|services?|secret)$")
 """Matches the fields that hold an object with a `name`, such as `scaleTargetRef`."""
@@ -22,7 +22,7 @@ _NAMES = re.compile(r"(secret|service|cluster|class|issuer|template|claim)Name$|
 """Matches the fields that hold only a name, such as `secretName` or `stableService`."""
 _SPELLINGS = {"configmap": "ConfigMap", "secret": "Secret"}
 _HOLDS_SECRET = re.compile(r"(password|token|secret|credentials?|(api|access|private)Key)$", re.IGNORECASE)
-_SHORTEST_SECRET = 4
+_MIN_SECRET_LENGTH = 4
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)")
 PHASE = "Phase"
 """The type of the condition that represents a status field such as `phase` or `state`. Its reason is the value."""
@@ -33,8 +33,8 @@ class Custom(Object):
 
     api_version: str = ""
     declared_kind: str = Field(default="", alias="kind")
-    references: tuple[Reference, ...] = ()
-    status: Conditions = Conditions()
+    references: tuple[ObjectReference, ...] = ()
+    status: StatusConditions = StatusConditions()
 
     @property
     def kind(self) -> str:  # type: ignore[override]
@@ -44,24 +44,24 @@ class Custom(Object):
     @property
     def qualified_kind(self) -> str:
         """The kind with its API group, such as `Rollout.argoproj.io`."""
-        return Reference(kind=self.kind, apiVersion=self.api_version).qualified_kind
+        return ObjectReference(kind=self.kind, apiVersion=self.api_version).qualified_kind
 
     @model_validator(mode="before")
     @classmethod
     def _reduced(cls, fields: JsonValue) -> JsonValue:
         if not isinstance(fields, dict):
             return fields
-        references = fields.get("references") or [*_references("", fields.get("spec"), 0)][:_MOST]
+        references = fields.get("references") or [*_references("", fields.get("spec"), 0)][:_MAX_ITEMS]
         secrets = sorted(_secrets("", fields.get("spec"), 0), key=len, reverse=True)
         conditions: list[JsonValue] = []
-        for each in islice(_conditions(fields.get("status"), 0), _MOST):
+        for each in islice(_conditions(fields.get("status"), 0), _MAX_ITEMS):
             message = reduce(lambda text, secret: text.replace(secret, HIDDEN), secrets, _text(each, "message"))
             conditions.append(each | {"message": message})
         return fields | {"references": references, "status": {"conditions": conditions}}
 
 
 def _references(key: str, value: JsonValue, depth: int) -> Iterator[JsonValue]:
-    if depth > _DEEPEST:
+    if depth > _MAX_DEPTH:
         return
     if isinstance(value, list):
         for each in value:
@@ -78,9 +78,9 @@ def _references(key: str, value: JsonValue, depth: int) -> Iterator[JsonValue]:
 
 def _secrets(key: str, value: JsonValue, depth: int) -> Iterator[str]:
     """Yield the values of fields such as `password`, which a condition's message might repeat."""
-    if isinstance(value, str) and len(value) >= _SHORTEST_SECRET and _HOLDS_SECRET.search(key):
+    if isinstance(value, str) and len(value) >= _MIN_SECRET_LENGTH and _HOLDS_SECRET.search(key):
         yield value
-    elif isinstance(value, dict | list) and depth < _DEEPEST:
+    elif isinstance(value, dict | list) and depth < _MAX_DEPTH:
         for inner, each in value.items() if isinstance(value, dict) else ((key, each) for each in value):
             yield from _secrets(inner, each, depth + 1)
 

@@ -4,7 +4,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from .parts import ManagedObject, Object, Part, Selector, shared
+from .parts import ManagedObject, Object, Part, Selector, build_sharing_validator
 
 
 class ServicePort(Part):
@@ -14,7 +14,7 @@ class ServicePort(Part):
     protocol: str = "TCP"
 
 
-class ServiceSpec(Part):
+class KubernetesServiceSpec(Part):
     type: str = ""
     selector: dict[str, str] = Field(default_factory=dict)
     ports: tuple[ServicePort, ...] = ()
@@ -36,9 +36,9 @@ class ServiceStatus(Part):
     """None means that the status was not recorded."""
 
 
-class Service(ManagedObject):
+class KubernetesService(ManagedObject):
     kind = "Service"
-    spec: ServiceSpec
+    spec: KubernetesServiceSpec
     status: ServiceStatus = ServiceStatus()
 
     @property
@@ -53,13 +53,13 @@ class EndpointConditions(Part):
     """None means that the state is unknown, which Kubernetes treats as ready."""
 
 
-class Endpoint(Part):
-    conditions: Annotated[EndpointConditions, shared()] = EndpointConditions()
+class SliceEndpoint(Part):
+    conditions: Annotated[EndpointConditions, build_sharing_validator()] = EndpointConditions()
 
 
 class EndpointSlice(Object):
     kind = "EndpointSlice"
-    endpoints: tuple[Endpoint, ...] | None = None
+    endpoints: tuple[SliceEndpoint, ...] | None = None
 
 
 class BackendPort(Part):
@@ -72,26 +72,26 @@ class BackendService(Part):
     port: BackendPort = BackendPort()
 
 
-class Backend(Part):
+class IngressBackend(Part):
     service: BackendService = BackendService()
 
 
-class Route(Part):
+class IngressPath(Part):
     path: str = ""
-    backend: Backend
+    backend: IngressBackend
 
 
-class Routes(Part):
-    paths: tuple[Route, ...] = ()
+class IngressPaths(Part):
+    paths: tuple[IngressPath, ...] = ()
 
 
 class IngressRule(Part):
     host: str = ""
-    http: Routes = Routes()
+    http: IngressPaths = IngressPaths()
 
 
 class IngressSpec(Part):
-    default_backend: Backend = Backend()
+    default_backend: IngressBackend = IngressBackend()
     rules: tuple[IngressRule, ...] = ()
 
 

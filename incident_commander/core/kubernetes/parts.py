@@ -9,14 +9,14 @@ from pydantic.alias_generators import to_camel
 
 from ..base import JsonObject, UtcDatetime
 
-_MOST_SHARED = 4096
+_MAX_SHARED_VALUES = 4096
 """The maximum number of distinct values that `shared` caches for one field.
 
 The limit is higher than the number of workloads in a large cluster.
 """
 
 
-def shared() -> WrapValidator:
+def build_sharing_validator() -> WrapValidator:
     """Return a validator for a field that is the same in all pods of a workload.
 
     Equal values are parsed once and share one object.
@@ -26,7 +26,7 @@ def shared() -> WrapValidator:
     def read(value: object, validate: ValidatorFunctionWrapHandler) -> object:
         key = repr(value)
         if (found := known.get(key)) is None:
-            if len(known) >= _MOST_SHARED:
+            if len(known) >= _MAX_SHARED_VALUES:
                 known.clear()
             found = known[key] = validate(value)
         return found
@@ -42,7 +42,7 @@ class Part(BaseModel):
     )
 
 
-class Reference(Part):
+class ObjectReference(Part):
     kind: str = ""
     name: str = ""
     namespace: str = ""
@@ -68,7 +68,7 @@ class Metadata(Part):
     deletion_timestamp: UtcDatetime | None = None
     labels: dict[str, str] = Field(default_factory=dict)
     annotations: dict[str, str] = Field(default_factory=dict)
-    owner_references: Annotated[tuple[Reference, ...], shared()] = ()
+    owner_references: Annotated[tuple[ObjectReference, ...], build_sharing_validator()] = ()
     finalizers: tuple[str, ...] = ()
     next: str = Field(default="", alias="continue")
 
@@ -122,7 +122,7 @@ class Object(Part):
         return self.metadata.creation_timestamp or datetime.fromtimestamp(0, UTC)
 
     @property
-    def owner(self) -> Reference | None:
+    def owner(self) -> ObjectReference | None:
         """A reference to the controller that owns this object, if there is one."""
         return next((each for each in self.metadata.owner_references if each.controller), None)
 
@@ -139,7 +139,7 @@ class ManagedObject(Object):
         return max(writes, default=self.created)
 
 
-class Condition(Part):
+class StatusCondition(Part):
     type: str
     status: str
     reason: str = ""
@@ -147,10 +147,10 @@ class Condition(Part):
     last_transition_time: UtcDatetime | None = None
 
 
-class Conditions(Part):
-    conditions: tuple[Condition, ...] = ()
+class StatusConditions(Part):
+    conditions: tuple[StatusCondition, ...] = ()
 
-    def condition(self, name: str, status: str) -> Condition | None:
+    def condition(self, name: str, status: str) -> StatusCondition | None:
         """Return the condition with the given type and status, or None if there is none."""
         return next((each for each in self.conditions if each.type == name and each.status == status), None)
 
@@ -198,7 +198,7 @@ class Selector(Part):
         return ",".join((*pairs, *map(str, self.match_expressions)))
 
 
-class Resources(Part):
+class ResourceRequirements(Part):
     """A container's or claim's resource requests and limits, as Kubernetes quantities such as `500m` or `2Gi`."""
 
     limits: dict[str, str] = Field(default_factory=dict)

@@ -5,18 +5,18 @@ from datetime import datetime
 from pydantic import Field
 
 from ..base import UtcDatetime
-from .parts import Condition, Conditions, Object, Part, Reference
+from .parts import Object, ObjectReference, Part, StatusCondition, StatusConditions
 from .placement import Taint
 
 
-class Series(Part):
+class EventSeries(Part):
     count: int = 1
     last_observed_time: UtcDatetime | None = None
 
 
-class Event(Object):
+class KubernetesEvent(Object):
     kind = "Event"
-    involved_object: Reference
+    involved_object: ObjectReference
     type: str = ""
     reason: str = ""
     message: str = ""
@@ -24,7 +24,7 @@ class Event(Object):
     first_timestamp: UtcDatetime | None = None
     last_timestamp: UtcDatetime | None = None
     event_time: UtcDatetime | None = None
-    series: Series = Series()
+    series: EventSeries = EventSeries()
 
     @property
     def about(self) -> str:
@@ -48,7 +48,7 @@ class NodeSpec(Part):
     taints: tuple[Taint, ...] = ()
 
 
-class NodeStatus(Conditions):
+class NodeStatus(StatusConditions):
     allocatable: dict[str, str] = Field(default_factory=dict)
 
 
@@ -58,7 +58,7 @@ class Node(Object):
     status: NodeStatus = NodeStatus()
 
     @property
-    def problems(self) -> tuple[Condition, ...]:
+    def problems(self) -> tuple[StatusCondition, ...]:
         """The kubelet's conditions that indicate a problem.
 
         Conditions from add-ons are ignored, because it is not known whether `True` or `False` means healthy for them.
@@ -73,7 +73,7 @@ class Node(Object):
 
 class Namespace(Object):
     kind = "Namespace"
-    status: Conditions = Conditions()
+    status: StatusConditions = StatusConditions()
 
 
 class ServiceAccount(Object):
@@ -90,14 +90,14 @@ class ResourceQuota(Object):
     status: QuotaStatus = QuotaStatus()
 
 
-class Limit(Part):
+class LimitRangeItem(Part):
     type: str = ""
     min: dict[str, str] = Field(default_factory=dict)
     max: dict[str, str] = Field(default_factory=dict)
 
 
 class LimitRangeSpec(Part):
-    limits: tuple[Limit, ...] = ()
+    limits: tuple[LimitRangeItem, ...] = ()
 
 
 class LimitRange(Object):
@@ -106,16 +106,16 @@ class LimitRange(Object):
 
 
 class WebhookClient(Part):
-    service: Reference | None = None
+    service: ObjectReference | None = None
 
 
-class Webhook(Part):
+class AdmissionWebhook(Part):
     name: str = ""
     client_config: WebhookClient = WebhookClient()
 
 
 class WebhookConfiguration(Object):
-    webhooks: tuple[Webhook, ...] = ()
+    webhooks: tuple[AdmissionWebhook, ...] = ()
 
 
 class ValidatingWebhooks(WebhookConfiguration):

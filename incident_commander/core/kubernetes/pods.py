@@ -5,7 +5,15 @@ from typing import Annotated
 from pydantic import Field
 
 from ..base import JsonObject, UtcDatetime
-from .parts import Conditions, Metadata, Object, Part, Reference, Resources, shared
+from .parts import (
+    Metadata,
+    Object,
+    ObjectReference,
+    Part,
+    ResourceRequirements,
+    StatusConditions,
+    build_sharing_validator,
+)
 from .placement import Affinity, Spread, Toleration
 
 
@@ -16,7 +24,7 @@ class Variable(Part):
 
 
 class VariableSource(Part):
-    secret_ref: Reference | None = None
+    secret_ref: ObjectReference | None = None
 
 
 class ContainerPort(Part):
@@ -32,7 +40,7 @@ class ProbeTarget(Part):
     scheme: str = "HTTP"
 
 
-class Probe(Part):
+class ContainerProbe(Part):
     """A container's health probe. A probe without a target runs a command, and that command is not read."""
 
     http_get: ProbeTarget | None = None
@@ -69,18 +77,18 @@ class Container(Part):
     image: str = ""
     image_pull_policy: str = ""
     restart_policy: str = ""
-    env: Annotated[tuple[Variable, ...], shared()] = ()
-    env_from: Annotated[tuple[VariableSource, ...], shared()] = ()
-    ports: Annotated[tuple[ContainerPort, ...], shared()] = ()
-    resources: Annotated[Resources, shared()] = Resources()
-    liveness_probe: Annotated[Probe | None, shared()] = None
-    readiness_probe: Annotated[Probe | None, shared()] = None
-    startup_probe: Annotated[Probe | None, shared()] = None
-    security_context: Annotated[Security, shared()] = Security()
+    env: Annotated[tuple[Variable, ...], build_sharing_validator()] = ()
+    env_from: Annotated[tuple[VariableSource, ...], build_sharing_validator()] = ()
+    ports: Annotated[tuple[ContainerPort, ...], build_sharing_validator()] = ()
+    resources: Annotated[ResourceRequirements, build_sharing_validator()] = ResourceRequirements()
+    liveness_probe: Annotated[ContainerProbe | None, build_sharing_validator()] = None
+    readiness_probe: Annotated[ContainerProbe | None, build_sharing_validator()] = None
+    startup_probe: Annotated[ContainerProbe | None, build_sharing_validator()] = None
+    security_context: Annotated[Security, build_sharing_validator()] = Security()
     volume_mounts: tuple[Mount, ...] = ()
 
     @property
-    def probes(self) -> dict[str, Probe]:
+    def probes(self) -> dict[str, ContainerProbe]:
         """The container's probes, keyed by `startup`, `liveness` and `readiness`."""
         found = {"startup": self.startup_probe, "liveness": self.liveness_probe, "readiness": self.readiness_probe}
         return {name: probe for name, probe in found.items() if probe is not None}
@@ -99,7 +107,7 @@ class SecretSource(Part):
     secret_name: str = ""
 
 
-class Volume(Part):
+class PodVolume(Part):
     name: str
     secret: SecretSource | None = None
     persistent_volume_claim: ClaimSource | None = None
@@ -111,19 +119,19 @@ class PodSpec(Part):
     init_containers: tuple[Container, ...] = ()
     node_name: str = ""
     node_selector: dict[str, str] = Field(default_factory=dict)
-    affinity: Annotated[Affinity, shared()] = Affinity()
-    tolerations: Annotated[tuple[Toleration, ...], shared()] = ()
-    topology_spread_constraints: Annotated[tuple[Spread, ...], shared()] = ()
+    affinity: Annotated[Affinity, build_sharing_validator()] = Affinity()
+    tolerations: Annotated[tuple[Toleration, ...], build_sharing_validator()] = ()
+    topology_spread_constraints: Annotated[tuple[Spread, ...], build_sharing_validator()] = ()
     scheduler_name: str = "default-scheduler"
-    scheduling_gates: tuple[Reference, ...] = ()
+    scheduling_gates: tuple[ObjectReference, ...] = ()
     service_account_name: str = ""
-    image_pull_secrets: tuple[Reference, ...] = ()
-    security_context: Annotated[Security, shared()] = Security()
-    volumes: tuple[Volume, ...] = ()
+    image_pull_secrets: tuple[ObjectReference, ...] = ()
+    security_context: Annotated[Security, build_sharing_validator()] = Security()
+    volumes: tuple[PodVolume, ...] = ()
     host_network: bool = False
     dns_policy: str = "ClusterFirst"
     priority: int = 0
-    resources: Resources = Resources()
+    resources: ResourceRequirements = ResourceRequirements()
 
     @property
     def every(self) -> tuple[Container, ...]:
@@ -147,7 +155,7 @@ class PodSpec(Part):
         }
 
 
-class Template(Part):
+class PodTemplate(Part):
     metadata: Metadata = Metadata()
     spec: PodSpec = PodSpec()
 
@@ -179,7 +187,7 @@ class ContainerStatus(Part):
     restart_count: int = 0
     state: ContainerState = ContainerState()
     last_state: ContainerState = ContainerState()
-    resources: Annotated[Resources, shared()] = Resources()
+    resources: Annotated[ResourceRequirements, build_sharing_validator()] = ResourceRequirements()
 
     @property
     def ended(self) -> StateDetail | None:
@@ -187,7 +195,7 @@ class ContainerStatus(Part):
         return self.state.terminated or self.last_state.terminated
 
 
-class PodStatus(Conditions):
+class PodStatus(StatusConditions):
     phase: str = ""
     reason: str = ""
     message: str = ""
@@ -195,7 +203,7 @@ class PodStatus(Conditions):
     init_container_statuses: tuple[ContainerStatus, ...] = ()
 
 
-class Pod(Object, Template):
+class Pod(Object, PodTemplate):
     kind = "Pod"
     status: PodStatus = PodStatus()
 

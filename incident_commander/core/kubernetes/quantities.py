@@ -9,13 +9,13 @@ _FACTORS = {prefix: 1000.0**power for power, prefix in enumerate(("n", "u", "m",
 
 
 @lru_cache(maxsize=4096)
-def quantity(text: str) -> float:
+def parse_kubernetes_quantity(text: str) -> float:
     """Return the value of a Kubernetes quantity in cores, bytes or items. Return 0 if the text is not a quantity."""
     found = _QUANTITY.fullmatch(text.strip())
     return float(found[1]) * _FACTORS[found[2] or ""] if found else 0.0
 
 
-def quantity_text(resource: str, value: float) -> str:
+def format_kubernetes_quantity(resource: str, value: float) -> str:
     """Format an amount of a resource as a rounded Kubernetes quantity that kubectl accepts."""
     if resource.endswith("cpu"):
         millis = round(value * 1000)

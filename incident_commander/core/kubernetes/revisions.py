@@ -17,7 +17,7 @@ _HASHES = ("pod-template-hash", "rollouts-pod-template-hash")
 
 
 @dataclass(frozen=True, slots=True)
-class Revision:
+class WorkloadRevision:
     """One version of the pod template in a workload's rollout history.
 
     Attributes:
@@ -42,30 +42,30 @@ class Revision:
         return mark is not None and self.stored.metadata.name.endswith(mark)
 
 
-def reference_to(first: str, last: str) -> str:
+def build_rollback_reference(first: str, last: str) -> str:
     """Return the reference with which a rollback undoes a revision and the later ones, up to the current one."""
     return first if first == last else f"{first}..{last}"
 
 
-def ends_of(reference: str) -> tuple[str, str]:
+def parse_rollback_reference(reference: str) -> tuple[str, str]:
     """Return the first and the last revision that a rollback undoes. They are the same unless it undoes several."""
     several = re.fullmatch(r"(rev\d+-\S+)\.\.(rev\d+-\S+)", reference)
     return (several[1], several[2]) if several else (reference, reference)
 
 
-def stored_in(resource: str) -> str:
+def get_history_resource(resource: str) -> str:
     """Return the name of the API resource that stores the rollout history of this kind of workload."""
     return "replicasets" if resource == "deployments" else "controllerrevisions"
 
 
-def history(workload: Workload, stored: Iterable[StoredRevision]) -> list[Revision]:
+def list_workload_revisions(workload: Workload, stored: Iterable[StoredRevision]) -> list[WorkloadRevision]:
     """Return a workload's revisions, oldest first.
 
     If a rollback reused a ReplicaSet, that ReplicaSet appears once for each of its revision numbers.
     """
     uid = workload.metadata.uid
     own = (each for each in stored if each.owner is not None and each.owner.uid == uid)
-    found = (Revision(number, f"rev{number}-{uid[:7]}", each) for each in own for number in _numbers(each))
+    found = (WorkloadRevision(number, f"rev{number}-{uid[:7]}", each) for each in own for number in _numbers(each))
     return sorted(found, key=lambda revision: revision.number)
 
 
@@ -78,7 +78,7 @@ def plain(template: JsonObject) -> JsonObject:
     return {"metadata": found, "spec": template.get("spec")}
 
 
-def restarted(template: JsonObject, at: str) -> JsonObject:
+def add_restart_annotation(template: JsonObject, at: str) -> JsonObject:
     """Return a pod template with the annotation that `kubectl rollout restart` sets.
 
     If `at` is empty, remove the annotation.
@@ -91,12 +91,12 @@ def restarted(template: JsonObject, at: str) -> JsonObject:
     return plain({**template, "metadata": {**others, "annotations": annotations}})
 
 
-def same_release(one: JsonObject, other: JsonObject) -> bool:
+def is_same_release(one: JsonObject, other: JsonObject) -> bool:
     """Return whether two pod templates are equal apart from the restart annotation."""
-    return restarted(one, "") == restarted(other, "")
+    return add_restart_annotation(one, "") == add_restart_annotation(other, "")
 
 
-def digest(template: JsonObject) -> str:
+def hash_pod_template(template: JsonObject) -> str:
     """Return a hash of a pod template.
 
     The action journal stores this hash, because the template may contain secrets in environment variables.

@@ -13,7 +13,7 @@ from ..base import ServiceName
 from .custom import Custom
 from .kinds import KINDS
 from .network import Ingress
-from .parts import Object, Reference
+from .parts import Object, ObjectReference
 from .pods import Pod
 from .workloads import Autoscaler, Job, Workload
 
@@ -75,9 +75,9 @@ class ClusterState:
             else:
                 suffix = {"ReplicaSet": _TEMPLATE_HASH, "Job": _SCHEDULED_TIME}.get(owner.kind)
                 name = suffix.sub("", owner.name) if suffix else owner.name
-        return service_name(self.names, found.namespace, name)
+        return map_workload_to_service(self.names, found.namespace, name)
 
-    def service_named(self, about: Reference) -> ServiceName:
+    def service_named(self, about: ObjectReference) -> ServiceName:
         """Return the service of the object that an event refers to.
 
         If the object has been deleted, return the service of the object whose name is the longest prefix of the deleted
@@ -90,7 +90,7 @@ class ClusterState:
 
     def __reduce__(self) -> tuple[Callable[[bytes], "ClusterState"], tuple[bytes]]:
         # Every agent gets the same state in a worker process, and a large one takes a second to pickle or unpickle.
-        return _unpickled, (self._pickled,)
+        return _unpickle_state, (self._pickled,)
 
     @cached_property
     def _pickled(self) -> bytes:
@@ -102,7 +102,7 @@ class ClusterState:
         return {(each.namespace, each.name): self.service(each) for each in known}
 
 
-def service_name(names: Mapping[str, str], namespace: str, workload: str) -> ServiceName:
+def map_workload_to_service(names: Mapping[str, str], namespace: str, workload: str) -> ServiceName:
     """Return the service name of a workload. This is the workload's own name unless a pattern in `names` matches."""
     named = (name for pattern, name in names.items() if fnmatchcase(f"{namespace}/{workload}", pattern))
     return ServiceName(next(named, "*").replace("*", workload))
@@ -113,5 +113,5 @@ def _type_of(kind: str) -> type[Object]:
 
 
 @lru_cache(maxsize=4)
-def _unpickled(content: bytes) -> ClusterState:
+def _unpickle_state(content: bytes) -> ClusterState:
     return ClusterState(*pickle.loads(content))

@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from .parts import Object, Part, Reference, Resources, Selector
+from .parts import Object, ObjectReference, Part, ResourceRequirements, Selector
 from .placement import NodeSelector
 
 
@@ -17,14 +17,14 @@ class ClaimSpec(Part):
     """
 
     access_modes: tuple[str, ...] = ()
-    resources: Resources = Resources()
+    resources: ResourceRequirements = ResourceRequirements()
     selector: Selector | None = None
     storage_class_name: str | None = None
     volume_name: str = ""
     volume_mode: str = "Filesystem"
 
 
-class Claim(Object):
+class PersistentVolumeClaim(Object):
     kind = "PersistentVolumeClaim"
     spec: ClaimSpec = ClaimSpec()
     status: Phase = Phase()
@@ -39,7 +39,7 @@ class PersistentVolumeSpec(Part):
     capacity: dict[str, str] = Field(default_factory=dict)
     storage_class_name: str = ""
     volume_mode: str = "Filesystem"
-    claim_ref: Reference | None = None
+    claim_ref: ObjectReference | None = None
     node_affinity: VolumeAffinity = VolumeAffinity()
 
 

@@ -5,15 +5,15 @@ from functools import cached_property
 from pydantic import Field
 
 from ..base import JsonObject
-from .parts import Condition, Conditions, ManagedObject, Object, Part, Reference, Selector
-from .pods import Template
+from .parts import ManagedObject, Object, ObjectReference, Part, Selector, StatusCondition, StatusConditions
+from .pods import PodTemplate
 
 
 class RollingUpdate(Part):
     partition: int = 0
 
 
-class Strategy(Part):
+class UpdateStrategy(Part):
     type: str = ""
     rolling_update: RollingUpdate = RollingUpdate()
 
@@ -25,16 +25,16 @@ class WorkloadSpec(Part):
     replicas: int | None = None
     paused: bool = False
     selector: Selector = Selector()
-    update_strategy: Strategy = Strategy()
+    update_strategy: UpdateStrategy = UpdateStrategy()
     pod_management_policy: str = ""
 
     @cached_property
-    def pod(self) -> Template:
-        """The pod template, parsed into a `Template`."""
-        return Template.model_validate(self.template)
+    def pod(self) -> PodTemplate:
+        """The pod template, parsed into a `PodTemplate`."""
+        return PodTemplate.model_validate(self.template)
 
 
-class WorkloadStatus(Conditions):
+class WorkloadStatus(StatusConditions):
     observed_generation: int = 0
     replicas: int = 0
     ready_replicas: int = 0
@@ -52,7 +52,7 @@ class Workload(ManagedObject):
     status: WorkloadStatus = WorkloadStatus()
 
     @property
-    def template(self) -> Template:
+    def template(self) -> PodTemplate:
         """The template from which the workload's pods are created."""
         return self.spec.pod
 
@@ -73,7 +73,7 @@ class Workload(ManagedObject):
         )
 
     @property
-    def refusal(self) -> Condition | None:
+    def refusal(self) -> StatusCondition | None:
         """The condition that says why a ReplicaSet cannot be created. The rest of the status is then out of date."""
         stuck = self.status.condition("Progressing", "False")
         return stuck if stuck and stuck.reason == "ReplicaSetCreateError" else None
@@ -100,7 +100,7 @@ class DaemonSet(Workload):
 class Managed(Workload):
     """A custom resource that runs its pods through ReplicaSets, such as an Argo Rollout. It is derived from them."""
 
-    controller: Reference
+    controller: ObjectReference
 
     @property
     def kind(self) -> str:  # type: ignore[override]
@@ -134,14 +134,14 @@ class ControllerRevision(StoredRevision):
     kind = "ControllerRevision"
 
 
-class JobStatus(Conditions):
+class JobStatus(StatusConditions):
     active: int = 0
     failed: int = 0
     succeeded: int = 0
 
 
 class JobSpec(Part):
-    template: Template = Template()
+    template: PodTemplate = PodTemplate()
     suspend: bool = False
 
 
@@ -152,7 +152,7 @@ class Job(Object):
 
 
 class AutoscalerSpec(Part):
-    scale_target_ref: Reference
+    scale_target_ref: ObjectReference
     min_replicas: int = 1
     max_replicas: int
 
@@ -160,7 +160,7 @@ class AutoscalerSpec(Part):
 class Autoscaler(Object):
     kind = "HorizontalPodAutoscaler"
     spec: AutoscalerSpec
-    status: Conditions = Conditions()
+    status: StatusConditions = StatusConditions()
 
 
 class BudgetSpec(Part):

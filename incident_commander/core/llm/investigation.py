@@ -126,7 +126,7 @@ class ModelFix(Value):
     dependents: tuple[ServiceName, ...] | None = Field(default=None, exclude_if=lambda services: services is None)
 
 
-class Step(Value):
+class ConversationStep(Value):
     """One step of a conversation with a model.
 
     Attributes:
@@ -176,7 +176,7 @@ class ModelInvestigation(Value):
     number: int = 1
     started_at: UtcDatetime
     leading: tuple[ServiceName, ...] = ()
-    steps: tuple[Step, ...] = ()
+    steps: tuple[ConversationStep, ...] = ()
     suggestions: tuple[SuggestedCause, ...] = ()
     conclusion: Conclusion | None = None
     ended: str = ""
@@ -234,7 +234,7 @@ class ModelInvestigation(Value):
         return sum(priced, Decimal(0)) if priced else None
 
     @property
-    def rejected(self) -> tuple[Step, ...]:
+    def rejected(self) -> tuple[ConversationStep, ...]:
         """The steps in which a claim by the model was rejected."""
         return tuple(step for step in self.steps if step.kind == "rejected")
 
@@ -244,16 +244,16 @@ TOOL_UNAVAILABLE = "A runbook or tool is not available"
 INTERRUPTED = "The investigation was interrupted by a restart."
 
 
-def model_investigations_in(events: Iterable[Event]) -> tuple[ModelInvestigation, ...]:
+def extract_model_investigations(events: Iterable[Event]) -> tuple[ModelInvestigation, ...]:
     """Return the model investigations recorded in an incident's events, oldest first.
 
     Only the newest one can still be running.
     """
     found: dict[object, ModelInvestigation] = {}
-    steps: dict[object, list[Step]] = {}
+    steps: dict[object, list[ConversationStep]] = {}
     for event in events:
         if event.kind == "model.step":
-            steps.setdefault(event.payload["number"], []).append(Step.model_validate(event.payload["step"]))
+            steps.setdefault(event.payload["number"], []).append(ConversationStep.model_validate(event.payload["step"]))
         elif event.kind in MODEL_EVENTS:
             found[event.payload["number"]] = ModelInvestigation.model_validate(event.payload)
     return tuple(

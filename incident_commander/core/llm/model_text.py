@@ -6,14 +6,14 @@ from typing import TypeVar
 from ..base import JsonObject
 from ..event import Event
 from ..privacy.log_access import may_read_logs_of
-from ..texts.model_texts import without_untrusted_name
+from ..texts.model_texts import remove_untrusted_name
 from .investigation import (
     TOOL_UNAVAILABLE,
     Citation,
     Conclusion,
+    ConversationStep,
     ModelInvestigation,
     ServiceJudgement,
-    Step,
 )
 
 Statement = TypeVar("Statement", ServiceJudgement, Conclusion)
@@ -37,7 +37,10 @@ def conceal_model_text(event: Event) -> JsonObject:
     payload = event.payload
     match event.kind:
         case "model.step":
-            return {**payload, "step": _conceal_step(Step.model_validate(payload["step"])).model_dump(mode="json")}
+            return {
+                **payload,
+                "step": _conceal_step(ConversationStep.model_validate(payload["step"])).model_dump(mode="json"),
+            }
         case "model.started" | "model.finished":
             return _conceal_investigation(ModelInvestigation.model_validate(payload)).model_dump(mode="json")
         case "counsel.given":
@@ -48,7 +51,7 @@ def conceal_model_text(event: Event) -> JsonObject:
             return payload
 
 
-def _conceal_step(step: Step) -> Step:
+def _conceal_step(step: ConversationStep) -> ConversationStep:
     title = step.title if step.title == TOOL_UNAVAILABLE else STEP_TITLES[step.kind]
     judgement = step.judgement and _conceal_statement(step.judgement)
     return step.updated({"title": title, "text": "", "invented": (), "judgement": judgement})
@@ -59,7 +62,7 @@ def _conceal_investigation(whole: ModelInvestigation) -> ModelInvestigation:
     return whole.updated(
         {
             "steps": tuple(map(_conceal_step, whole.steps)),
-            "suggestions": tuple(_conceal_statement(without_untrusted_name(cause)) for cause in whole.suggestions),
+            "suggestions": tuple(_conceal_statement(remove_untrusted_name(cause)) for cause in whole.suggestions),
             "conclusion": conclusion and _conceal_statement(conclusion).updated({"title": "", "summary": ""}),
             "fix": fix and fix.updated({"reason": "", "evidence": _keep_own_citations(fix.evidence)}),
         }

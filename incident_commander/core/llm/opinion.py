@@ -114,7 +114,7 @@ class ModelOpinion:
         return len(self.faults) > 1 or any(each.link_to for each in self.faults)
 
 
-def opinion_of(
+def build_model_opinion(
     investigation: ModelInvestigation | None,
     cause: Hypothesis | None,
     *,
@@ -140,7 +140,7 @@ def opinion_of(
     return None if is_replaced and not opinion.disagrees else opinion
 
 
-def reportable(opinion: ModelOpinion | None, *, may_quote: bool) -> ModelOpinion | None:
+def select_reportable_opinion(opinion: ModelOpinion | None, *, may_quote: bool) -> ModelOpinion | None:
     """Return an opinion if it deserves an update of its own, or else None.
 
     If messages may not quote the model, a conclusion that only repeats the agents' component has nothing new to say.

@@ -7,7 +7,7 @@ from typing import Literal
 from ..base import Digest
 from ..event import Event
 from ..fixes.approval_options import open_options
-from ..fixes.attempts import attempts
+from ..fixes.attempts import list_attempts
 from ..fixes.manual import Order
 from ..fixes.plan import Action, Plan, Proposal, is_same_fix
 from ..record import IncidentRecord
@@ -31,7 +31,7 @@ class ProposalOutcome:
     state: ProposalState
 
 
-def proposal_of(investigation: ModelInvestigation | None) -> Proposal | None:
+def find_proposal(investigation: ModelInvestigation | None) -> Proposal | None:
     """Return the fix that an investigation proposes, or None if it proposes none.
 
     The plan's rationale names the investigation. The plan therefore never has the digest of a plan by the agents or of
@@ -44,14 +44,14 @@ def proposal_of(investigation: ModelInvestigation | None) -> Proposal | None:
     return Proposal(number=investigation.number, plan=plan, opinions=fix.opinions)
 
 
-def why_not_requested(record: IncidentRecord, proposal: Proposal) -> str:
+def explain_refused_proposal(record: IncidentRecord, proposal: Proposal) -> str:
     """Return why approval of a proposal was not requested, or an empty string if it was not refused."""
     events = record.of_kind("proposal.refused", "approval.requested")
     own = [event for event in events if event.payload["plan"] == proposal.plan.digest]
     return str(own[-1].payload["reason"]) if own and own[-1].kind == "proposal.refused" else ""
 
 
-def proposal_outcomes(record: IncidentRecord) -> tuple[ProposalOutcome, ...]:
+def list_proposal_outcomes(record: IncidentRecord) -> tuple[ProposalOutcome, ...]:
     """Return what has become of each fix that a model proposed, oldest first.
 
     If the agents asked for the same fix, or a person ordered it, the proposal shares that outcome. A fix that the model
@@ -60,7 +60,7 @@ def proposal_outcomes(record: IncidentRecord) -> tuple[ProposalOutcome, ...]:
     outcomes: list[ProposalOutcome] = []
     decisions: list[Event | None] = []
     for finished in record.of_kind("model.finished"):
-        if (proposal := proposal_of(ModelInvestigation.model_validate(finished.payload))) is None:
+        if (proposal := find_proposal(ModelInvestigation.model_validate(finished.payload))) is None:
             continue
         action = proposal.plan.action
         later = [each for each in record.events if each.sequence > finished.sequence]
@@ -69,7 +69,11 @@ def proposal_outcomes(record: IncidentRecord) -> tuple[ProposalOutcome, ...]:
         earlier = zip(outcomes, decisions, strict=True)
         if any(decided == decision and is_same_fix(each.plan.action, action) for each, decided in earlier):
             continue
-        state = _decided(record, action, decision) if decision else _undecided(record, action, about_fix)
+        state = (
+            _determine_decided_state(record, action, decision)
+            if decision
+            else _determine_undecided_state(record, action, about_fix)
+        )
         outcomes.append(ProposalOutcome(proposal.number, proposal.plan, state))
         decisions.append(decision)
     return tuple(outcomes)
@@ -88,13 +92,15 @@ def _is_decision(event: Event) -> bool:
     return event.kind == "order.given" or event.payload.get("answer") in ("approved", "denied")
 
 
-def _undecided(record: IncidentRecord, action: Action | None, about_fix: Sequence[Event]) -> ProposalState:
+def _determine_undecided_state(
+    record: IncidentRecord, action: Action | None, about_fix: Sequence[Event]
+) -> ProposalState:
     if any(is_same_fix(each.plan.action, action) for each in open_options(record)):
         return "requested"
     return "expired" if about_fix else "not_requested"
 
 
-def _decided(record: IncidentRecord, action: Action | None, decision: Event) -> ProposalState:
+def _determine_decided_state(record: IncidentRecord, action: Action | None, decision: Event) -> ProposalState:
     if decision.payload.get("answer") == "denied":
         return "denied"
     started = [each for each in record.of_kind("action.requested") if each.sequence > decision.sequence]
@@ -110,7 +116,7 @@ def _result(run: IncidentRecord) -> ProposalState:
     undone = run.latest("rollback.received")
     if undone is not None and undone.payload["applied"]:
         return "rolled_back"
-    if not (tried := attempts(run)):
+    if not (tried := list_attempts(run)):
         return "failed" if run.latest("action.received", "action.refused", "action.unknown") else "approved"
     if run.stage_event("stage.finished", "verify") is None:
         return "approved"

@@ -7,11 +7,11 @@ from dataclasses import dataclass
 
 from ..base import Value
 
-LONGEST_QUESTION = 300
+MAX_QUESTION_LENGTH = 300
 """The maximum length of a question, in characters."""
 
 
-class Fact(Value):
+class CitableFact(Value):
     """One line of evidence that an answer can cite.
 
     Attributes:
@@ -35,14 +35,14 @@ class LocalAnswer(Value):
     text: str = ""
     command: str = ""
     by: str = ""
-    facts: tuple[Fact, ...] = ()
+    facts: tuple[CitableFact, ...] = ()
 
 
 class Statement(Value):
     """A sentence of a model's answer, with the lines in which its quotations were found."""
 
     text: str
-    facts: tuple[Fact, ...]
+    facts: tuple[CitableFact, ...]
 
 
 class ModelReply(Value):
@@ -115,7 +115,7 @@ class Inquiry:
     """
 
     question: str
-    facts: Sequence[Fact]
+    facts: Sequence[CitableFact]
     earlier: Sequence[Exchange] = ()
     services: Sequence[str] = ()
     within: Sequence[str] | None = None

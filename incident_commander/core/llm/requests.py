@@ -32,7 +32,7 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class Answered(Generic[T_co]):
+class MeteredAnswer(Generic[T_co]):
     """An answer from an AI service, with the usage records of all calls made to obtain it, including failed calls.
 
     Attributes:

@@ -9,9 +9,9 @@ from typing import Annotated, NamedTuple
 from pydantic import AfterValidator, BeforeValidator
 from pydantic_core import SchemaError, SchemaValidator, core_schema
 
-MOST_MATCHERS = 20
+MAX_MATCHERS = 20
 """The maximum number of matchers in one route or silence."""
-LONGEST_MATCHER = 2000
+MAX_MATCHER_LENGTH = 2000
 """The maximum length of a matcher, in characters."""
 
 _QUOTED = r""""(?:[^"\\]|\\.)*+"|'[^']*+'"""
@@ -39,13 +39,17 @@ class LabelMatcher(NamedTuple):
     value: str
 
     def __str__(self) -> str:
-        label = self.label if re.fullmatch(r"[\w./:-]+", self.label) else _quoted(self.label)
-        return f"{label}{self.operator}{_quoted(self.value)}"
+        label = self.label if re.fullmatch(r"[\w./:-]+", self.label) else _quote_value(self.label)
+        return f"{label}{self.operator}{_quote_value(self.value)}"
 
     @property
     def is_positive(self) -> bool:
         """Whether the matcher requires the label to have a value, so that it cannot match all other alerts too."""
-        return bool(self.value) if self.operator == "=" else self.operator == "=~" and not expression(self.value)("")
+        return (
+            bool(self.value)
+            if self.operator == "="
+            else self.operator == "=~" and not compile_full_match(self.value)("")
+        )
 
 
 def parse_matchers(written: Iterable[str]) -> tuple[LabelMatcher, ...]:
@@ -54,11 +58,11 @@ def parse_matchers(written: Iterable[str]) -> tuple[LabelMatcher, ...]:
     Raises:
         ValueError: A text is not a matcher. The message says how to write it.
     """
-    return tuple(matcher for text in written for matcher in _parsed(text))
+    return tuple(matcher for text in written for matcher in _parse_matcher_text(text))
 
 
 @lru_cache(maxsize=1024)
-def expression(pattern: str, *, ignores_case: bool = True) -> Callable[[str], bool]:
+def compile_full_match(pattern: str, *, ignores_case: bool = True) -> Callable[[str], bool]:
     """Return a function that tests whether a whole text matches a regular expression.
 
     The test takes linear time, because it uses Rust's engine, whose syntax is almost that of Alertmanager's RE2.
@@ -68,16 +72,16 @@ def expression(pattern: str, *, ignores_case: bool = True) -> Callable[[str], bo
     """
     flags = "is" if ignores_case else "s"
     with suppress(SchemaError):
-        return _compiled(pattern, flags)
+        return _compile_pattern(pattern, flags)
     try:
-        return _compiled(_RE2_TOKEN.sub(_for_rust, pattern), flags)
+        return _compile_pattern(_RE2_TOKEN.sub(_for_rust, pattern), flags)
     except SchemaError as error:
         reason = str(error).splitlines()[-1].strip().removeprefix("SchemaError: ").removeprefix("error: ").rstrip(".")
         advice = "; use .* to match any text" if pattern.startswith("*") else ""
         raise ValueError(f"{pattern[:80]!r} is not a valid regular expression ({reason}){advice}") from None
 
 
-def _compiled(pattern: str, flags: str) -> Callable[[str], bool]:
+def _compile_pattern(pattern: str, flags: str) -> Callable[[str], bool]:
     # It must also be valid alone, or an unbalanced expression such as `a)|(b` could escape the anchors.
     for text in (pattern, f"(?{flags})^(?:{pattern})$"):
         validator = SchemaValidator(core_schema.str_schema(pattern=text, regex_engine="rust-regex"))
@@ -94,9 +98,9 @@ def _for_rust(token: re.Match[str]) -> str:
 
 
 @lru_cache(maxsize=4096)
-def _parsed(written: str) -> tuple[LabelMatcher, ...]:
-    if len(written) > LONGEST_MATCHER:
-        raise ValueError(f"a matcher has {len(written):,} characters, and the limit is {LONGEST_MATCHER:,}")
+def _parse_matcher_text(written: str) -> tuple[LabelMatcher, ...]:
+    if len(written) > MAX_MATCHER_LENGTH:
+        raise ValueError(f"a matcher has {len(written):,} characters, and the limit is {MAX_MATCHER_LENGTH:,}")
     text = (written if '"' in written else written.translate(_TYPOGRAPHIC_QUOTES)).strip()
     text = text[1:-1].strip() if text.startswith("{") and text.endswith("}") else text
     found: list[LabelMatcher] = []
@@ -106,21 +110,21 @@ def _parsed(written: str) -> tuple[LabelMatcher, ...]:
                 f'{text[:80]!r} is not a matcher; write it as team="data", or with one of the operators !=, =~ and !~, '
                 "and put a comma between matchers"
             )
-        matcher = LabelMatcher(_unquoted(parts[1]), parts[2], _unquoted(parts[3]))
+        matcher = LabelMatcher(_unquote_value(parts[1]), parts[2], _unquote_value(parts[3]))
         if parts[3][:1] not in "\"'" and re.search(r"\s\S+\s*(=|!~)", matcher.value):
             raise ValueError(f"{text[:80]!r} looks like several matchers; put a comma between them")
         if matcher.operator.endswith("~"):
-            expression(matcher.value)
+            compile_full_match(matcher.value)
         found.append(matcher)
         text = text[parts.end() :].strip()
     return tuple(found)
 
 
-def _quoted(text: str) -> str:
+def _quote_value(text: str) -> str:
     return '"' + re.sub(r'\\(?=[\\"]|$)|"', r"\\\g<0>", text) + '"'
 
 
-def _unquoted(text: str) -> str:
+def _unquote_value(text: str) -> str:
     if text.startswith('"'):
         return re.sub(r'\\([\\"])', r"\1", text[1:-1])
     return text[1:-1] if text.startswith("'") else text.strip()
@@ -128,8 +132,8 @@ def _unquoted(text: str) -> str:
 
 def _one_per_text(written: tuple[str, ...]) -> tuple[str, ...]:
     matchers = parse_matchers(written)
-    if len(matchers) > MOST_MATCHERS:
-        raise ValueError(f"there are {len(matchers)} matchers, and the limit is {MOST_MATCHERS}")
+    if len(matchers) > MAX_MATCHERS:
+        raise ValueError(f"there are {len(matchers)} matchers, and the limit is {MAX_MATCHERS}")
     normalised = tuple(map(str, matchers))
     parse_matchers(normalised)  # the added quotes count towards the length limit
     return normalised

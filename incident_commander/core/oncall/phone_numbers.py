@@ -34,10 +34,10 @@ def normalise_number(written: str) -> str | None:
 
 def is_same_number(first: str, second: str) -> bool:
     """Return whether two texts are spellings of one phone number. Texts that are not numbers must be equal."""
-    return comparison_key(first) == comparison_key(second)
+    return build_phone_number_key(first) == build_phone_number_key(second)
 
 
-def comparison_key(written: str) -> str:
+def build_phone_number_key(written: str) -> str:
     """Return a text that all spellings of a number share, for use in sets. It cannot always be dialled."""
     number = normalise_number(written)
     return written if number is None else _OPTIONAL_MOBILE_DIGIT.sub(r"\1\2\3", number)

@@ -5,7 +5,7 @@ from typing import Literal, Self
 
 from ..base import Value
 from ..event import Event, EventKind
-from ..texts.messages import some_of
+from ..texts.messages import format_shortened_list
 
 _MAX_NAMES = 5
 
@@ -53,14 +53,18 @@ class ResponderRequest(Value):
     @property
     def subject(self) -> str:
         """Who was asked, such as `ana` or `database (ana, ben)`."""
-        return self.name if self.recipients == (self.name,) else f"{self.name} ({some_of(self.recipients, _MAX_NAMES)})"
+        return (
+            self.name
+            if self.recipients == (self.name,)
+            else f"{self.name} ({format_shortened_list(self.recipients, _MAX_NAMES)})"
+        )
 
     def with_answer(self, recipient: str) -> Self:
         """Return the request after one of its recipients has answered."""
         return self.updated({"state": "answered", "answered_by": (*self.answered_by, recipient)})
 
 
-def requests_in(events: Iterable[Event]) -> dict[str, ResponderRequest]:
+def list_responder_requests(events: Iterable[Event]) -> dict[str, ResponderRequest]:
     """Return the requests since an incident was last opened, by ID and oldest first. `events` are oldest first."""
     requests: dict[str, ResponderRequest] = {}
     for event in events:

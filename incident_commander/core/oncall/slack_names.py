@@ -6,7 +6,7 @@ MAX_NAME_CHARACTERS = 40
 _RECORDED = re.compile(r"(?P<name>.*) \(Slack (?P<id>\w+)\)|Slack (?P<only_id>\w+)")
 
 
-def slack_name(username: str, user_id: str) -> str:
+def format_slack_name(username: str, user_id: str) -> str:
     """Return the name under which the ledger records a Slack user."""
     name = "".join(filter(str.isprintable, username))[:MAX_NAME_CHARACTERS]
     return f"{name} (Slack {user_id})" if name else f"Slack {user_id}"

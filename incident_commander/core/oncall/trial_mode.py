@@ -36,7 +36,7 @@ class TrialMode(Value):
     @property
     def end_text(self) -> str:
         """The end as text, which pages convert to the reader's time zone."""
-        return moment_text(self.ends_at)
+        return format_utc_date_and_time(self.ends_at)
 
     @property
     def headline(self) -> str:
@@ -75,6 +75,6 @@ class WithheldPage(Value):
         return f"{step}, round {self.round}" if self.round > 1 else step
 
 
-def moment_text(moment: datetime) -> str:
+def format_utc_date_and_time(moment: datetime) -> str:
     """Format a UTC time as `5 Jan 2027 at 09:00 UTC`."""
     return f"{moment.day} {moment:%b %Y at %H:%M} UTC"

@@ -21,7 +21,7 @@ from ..diagnosis.telemetry_summary import Item, TelemetrySummary
 from ..event import INSTALLATION, Event
 from ..incident import Incident
 from ..llm.model_text import conceal_model_text
-from .log_access import LogAccess, current_log_access, may_read_logs_of
+from .log_access import LogAccess, get_current_log_access, may_read_logs_of
 from .masking import walk_texts
 from .quotations import HIDDEN, Quotation, find_quotations, hide_quotations
 
@@ -70,7 +70,7 @@ def conceal_events(
         diagnoses: Further diagnoses whose findings these events may repeat.
         in_plans: Whether to change plans too, which changes their digests. A page never shows what a plan quotes.
     """
-    access = current_log_access()
+    access = get_current_log_access()
     if access is None:
         return tuple(events)
     findings = _merge_findings(_read_diagnosis(event) for event in (*events, *diagnoses))
@@ -83,9 +83,9 @@ def conceal_events(
     return tuple(shown)
 
 
-def conceal(value: M) -> M:
+def conceal_quotations(value: M) -> M:
     """Return a value about real systems, such as a risk or a certificate, without the quotations that are hidden."""
-    if current_log_access() is None:
+    if get_current_log_access() is None:
         return value
     whole = value.model_dump(mode="json")
     shown = _conceal_json(whole, None, _collect_findings(whole), in_plans=True)
@@ -108,25 +108,25 @@ def conceal_repeated_findings(texts: Iterable[str], diagnoses: Sequence[Event]) 
 
 def conceal_risk(risk: R) -> R:
     """Return a risk as the current reader may see it. Only a defect can quote a log."""
-    return conceal(risk) if risk.defect else risk
+    return conceal_quotations(risk) if risk.defect else risk
 
 
 def conceal_incident(incident: Incident) -> Incident:
     """Return an incident as the current reader may see it. Only the fix of a risk has texts from an analysis."""
-    return conceal(incident) if incident.risk else incident
+    return conceal_quotations(incident) if incident.risk else incident
 
 
 def conceal_memory(memory: Memory) -> Memory:
     """Return a past incident as the current reader may see it. Its learnings can repeat any finding of a diagnosis."""
     past = memory.remembered
-    if current_log_access() is None or past.world != "live":
+    if get_current_log_access() is None or past.world != "live":
         return memory
     return memory.updated({"remembered": past.updated({"outcome": past.outcome.updated({"learnings": ""})})})
 
 
 def conceal_summary(summary: TelemetrySummary) -> TelemetrySummary:
     """Return the summary of a real incident's telemetry as the current reader may see it."""
-    if current_log_access() is None:
+    if get_current_log_access() is None:
         return summary
     items = tuple(filter(None, map(conceal_item, summary.items)))
     shown = {item.id for item in items}
@@ -186,7 +186,7 @@ def _hide_findings(text: str, findings: _Findings, is_readable: Callable[[Quotat
 def _is_readable(quotation: Quotation, owner: str | None, known: frozenset[str] = frozenset()) -> bool:
     """Return whether a quotation is known to come from one of the reader's services."""
     if quotation.names_source:
-        return any(map(quotation.was_logged_by, current_log_access() or ()))
+        return any(map(quotation.was_logged_by, get_current_log_access() or ()))
     if quotation.text in known:
         return True
     if owner is None or not may_read_logs_of(owner):
@@ -213,7 +213,7 @@ def _find_owner(fields: JsonObject) -> str | None:
 def _read_diagnosis(event: Event) -> _Findings:
     if event.kind != "diagnosis.made":
         return _Findings()
-    key = event.hash, current_log_access()
+    key = event.hash, get_current_log_access()
     if (findings := _findings_by_event.get(key)) is None:
         findings = _findings_by_event[key] = _collect_findings(event.payload)
     return findings

@@ -17,7 +17,7 @@ A model reads all services, so only a reader of all services may see its text.
 _current: ContextVar[LogAccess] = ContextVar("log_access", default=None)
 
 
-def current_log_access() -> LogAccess:
+def get_current_log_access() -> LogAccess:
     """Return the access of the reader for whom the current code runs."""
     return _current.get()
 

@@ -12,7 +12,7 @@ from pydantic import JsonValue
 from ..alert import DECLARED_SOURCE, Alert
 from ..base import JsonObject
 from ..event import EventKind
-from .redaction import Substitute, is_identifier, redact, redact_field, redact_secrets, restore
+from .redaction import Substitute, is_identifier, redact_field, redact_secrets, redact_text, restore_redacted_values
 
 Identify = Callable[[str], str]
 """Returns eight hex digits that stand for a value, and from which it cannot be guessed."""
@@ -36,7 +36,7 @@ def mask_alert(alert: Alert, identify: Identify) -> Alert:
     substitute = _recording_in(originals, identify)
     fields = _mask_alert_fields(vars(alert), substitute)
     if recognition := alert.recognition:
-        place = {name: redact(text, substitute) for name, text in recognition.place.items()}
+        place = {name: redact_text(text, substitute) for name, text in recognition.place.items()}
         fields["recognition"] = recognition.updated({"place": place})
     return alert.model_copy(update=fields | {"originals": alert.originals | originals}) if originals else alert
 
@@ -57,9 +57,9 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
         if name == "alert" and isinstance(value, dict):
             masked[name] = value | _mask_alert_fields(value, substitute) | _mask_place(value, substitute)
         elif name in ("name", "service", "title") and isinstance(value, str):
-            masked[name] = redact(value, substitute)
+            masked[name] = redact_text(value, substitute)
         elif name == "scope" and isinstance(value, dict):
-            masked[name] = {place: redact(str(text), substitute) for place, text in value.items()}
+            masked[name] = {place: redact_text(str(text), substitute) for place, text in value.items()}
         else:
             masked[name] = mask_json(value, name)
     return masked, originals
@@ -96,12 +96,12 @@ def restore_payload(payload: JsonObject, originals: Mapping[str, str]) -> JsonOb
 def restore_json(value: JsonValue, originals: Mapping[str, str]) -> JsonValue:
     """Return a document with its placeholders replaced by their values."""
     if isinstance(value, dict):
-        return {restore(name, originals): restore_json(item, originals) for name, item in value.items()}
-    return restore(value, originals) if isinstance(value, str) else value
+        return {restore_redacted_values(name, originals): restore_json(item, originals) for name, item in value.items()}
+    return restore_redacted_values(value, originals) if isinstance(value, str) else value
 
 
 def _mask_alert_fields(alert: Mapping[str, Any], substitute: Substitute) -> dict[str, Any]:
-    fields: dict[str, Any] = {name: redact(alert[name], substitute) for name in _ALERT_TEXTS if alert.get(name)}
+    fields: dict[str, Any] = {name: redact_text(alert[name], substitute) for name in _ALERT_TEXTS if alert.get(name)}
     fields["labels"] = _mask_pairs(alert.get("labels", {}), substitute)
     annotations = alert.get("annotations", {})
     if alert.get("source") == DECLARED_SOURCE:  # A responder wrote them, and may give somebody's number.
@@ -112,14 +112,14 @@ def _mask_alert_fields(alert: Mapping[str, Any], substitute: Substitute) -> dict
 
 
 def _mask_pairs(pairs: Mapping[str, str], substitute: Substitute) -> dict[str, str]:
-    return {redact(name, substitute): redact_field(name, text, substitute) for name, text in pairs.items()}
+    return {redact_text(name, substitute): redact_field(name, text, substitute) for name, text in pairs.items()}
 
 
 def _mask_place(alert: JsonObject, substitute: Substitute) -> JsonObject:
     recognition = alert.get("recognition")
     if not isinstance(recognition, dict) or not isinstance(place := recognition.get("place"), dict):
         return {}
-    return {"recognition": recognition | {"place": {name: redact(str(place[name]), substitute) for name in place}}}
+    return {"recognition": recognition | {"place": {name: redact_text(str(place[name]), substitute) for name in place}}}
 
 
 def _recording_in(originals: dict[str, str], identify: Identify) -> Substitute:

@@ -12,7 +12,7 @@ from typing import Annotated, NamedTuple
 from pydantic import AfterValidator
 
 from .secret_names import find_named_secrets, is_secret_field
-from .secret_patterns import CONTACT_SHAPES, HIDDEN, LONG_WORD, SECRET_SHAPES, TOKEN_SHAPES, Shape
+from .secret_patterns import CONTACT_SHAPES, HIDDEN, LONG_WORD, SECRET_SHAPES, TOKEN_SHAPES, SecretShape
 
 Substitute = Callable[[str, str], str]
 """Returns the placeholder for a value, given its kind, such as `EMAIL`, and the value."""
@@ -43,7 +43,7 @@ def _hide(_kind: str, _value: str) -> str:
     return HIDDEN
 
 
-def redact(text: str, substitute: Substitute = _hide) -> str:
+def redact_text(text: str, substitute: Substitute = _hide) -> str:
     """Return a text with its secrets and personal data masked."""
     return _replace(text, substitute, hides_contacts=True)
 
@@ -75,30 +75,33 @@ def redact_field(name: str, value: str, substitute: Substitute = _hide) -> str:
         return substitute("SECRET", value)
     if value.isalnum() and is_identifier(name):
         return value
-    return redact(value, substitute)
+    return redact_text(value, substitute)
 
 
 def redact_fields(fields: Sequence[tuple[str, str]]) -> tuple[tuple[str, str], ...]:
     """Mask (name, value) pairs with `redact_field`. A field called `value` is judged by the field `name` or `key`."""
     named = next((value for name, value in fields if name in ("name", "key")), "value")
-    return tuple((redact(name), redact_field(named if name == "value" else name, value)) for name, value in fields)
+    return tuple((redact_text(name), redact_field(named if name == "value" else name, value)) for name, value in fields)
 
 
-def restore(text: str, originals: Mapping[str, str]) -> str:
+def restore_redacted_values(text: str, originals: Mapping[str, str]) -> str:
     """Replace the placeholders in a text with their values. Unknown placeholders stay."""
     return PLACEHOLDER.sub(lambda placeholder: originals.get(placeholder[0], placeholder[0]), text)
 
 
 def restore_fields(fields: Mapping[str, str], originals: Mapping[str, str]) -> dict[str, str]:
-    return {restore(name, originals): restore(text, originals) for name, text in fields.items()}
+    return {
+        restore_redacted_values(name, originals): restore_redacted_values(text, originals)
+        for name, text in fields.items()
+    }
 
 
 def redact_diff(diff: str) -> str:
     """Mask a unified diff like `redact`, but keep each line and its `+` or `-`, so that no change disappears."""
-    return "".join(redact(hunk, _hide_lines) for hunk in _HUNK_START.split(diff))
+    return "".join(redact_text(hunk, _hide_lines) for hunk in _HUNK_START.split(diff))
 
 
-MaskedText = Annotated[str, AfterValidator(redact)]
+MaskedText = Annotated[str, AfterValidator(redact_text)]
 MaskedDiff = Annotated[str, AfterValidator(redact_diff)]
 TextWithoutSecrets = Annotated[str, AfterValidator(redact_secrets)]
 """Types for the fields of a model. They mask a text when it is received, and again when it is read from storage."""
@@ -189,7 +192,7 @@ def _find_contacts(text: str) -> Iterator[_Found]:
             yield from _find_shape(shape, text, 0, len(text))
 
 
-def _find_shape(shape: Shape, text: str, start: int, end: int) -> list[_Found]:
+def _find_shape(shape: SecretShape, text: str, start: int, end: int) -> list[_Found]:
     return [
         _Found(*match.span("secret" if "secret" in shape.pattern.groupindex else 0), shape.kind)
         for match in shape.pattern.finditer(text, start, end)

@@ -9,7 +9,7 @@ from .secret_values import is_encoded_key, is_generated, is_random, is_uuid
 HIDDEN = "[hidden]"
 
 
-class Shape(NamedTuple):
+class SecretShape(NamedTuple):
     """One form of a secret.
 
     Attributes:
@@ -24,8 +24,8 @@ class Shape(NamedTuple):
     confirm: Callable[[re.Match[str]], bool] | None = None
 
 
-def _shape(kind: str, hints: str, pattern: str, confirm: Callable[[re.Match[str]], bool] | None = None) -> Shape:
-    return Shape(kind, tuple(hints.split("|")), re.compile(pattern), confirm)
+def _shape(kind: str, hints: str, pattern: str, confirm: Callable[[re.Match[str]], bool] | None = None) -> SecretShape:
+    return SecretShape(kind, tuple(hints.split("|")), re.compile(pattern), confirm)
 
 
 def _is_generated(match: re.Match[str]) -> bool:

@@ -34,7 +34,7 @@ def is_setting(name: str, value: str) -> bool:
 
 
 @lru_cache(maxsize=16384)
-def public_part(name: str, value: str) -> str:
+def extract_public_value(name: str, value: str) -> str:
     """Return the part of a variable's value that is safe to show, or an empty string if there is none.
 
     Harmless settings are returned whole. Addresses keep their scheme, host and port, while the user name, password,

@@ -3,7 +3,7 @@ spreadsheet.
 """
 
 from .header import BadSheet, Column
-from .rows import MOST_BYTES, Row, read_sheet
+from .rows import MAX_SHEET_BYTES, CsvRow, read_sheet
 from .writing import write_sheet
 
-__all__ = ["MOST_BYTES", "BadSheet", "Column", "Row", "read_sheet", "write_sheet"]
+__all__ = ["MAX_SHEET_BYTES", "BadSheet", "Column", "CsvRow", "read_sheet", "write_sheet"]

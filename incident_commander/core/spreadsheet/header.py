@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import tzinfo
 from itertools import islice
 
-from .times import named_zone
+from .times import parse_time_zone
 from .writing import FORMULA
 
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
@@ -78,7 +78,7 @@ class Header:
         Raises BadSheet if the zone is ambiguous.
         """
         try:
-            return named_zone(self.unit(column))
+            return parse_time_zone(self.unit(column))
         except ValueError as error:
             raise BadSheet(f"the time zone {self.unit(column)!r} of the column {column} {error}", self.line) from error
 
@@ -106,7 +106,7 @@ def find_header(text: str, columns: Sequence[Column]) -> Header:
     for at, line in lines:
         for separator in stated[1] if stated and stated[1] not in '" ' else _SEPARATORS:
             cells = next(csv.reader([line[:65_536]], delimiter=separator, skipinitialspace=True))
-            if (known := len({found[0].name for cell in cells if (found := _named(cell, names))})) > best[0]:
+            if (known := len({found[0].name for cell in cells if (found := _find_column(cell, names))})) > best[0]:
                 best = known, separator, at, [clean_cell(cell) for cell in cells]
     known, separator, at, headings = best
     if not known:
@@ -114,19 +114,19 @@ def find_header(text: str, columns: Sequence[Column]) -> Header:
         raise BadSheet(
             f"no header was found; the expected columns are {wanted}" if text.strip() else "the file is empty"
         )
-    places = places_of(headings, columns, at)
+    places = find_column_indexes(headings, columns, at)
     if missing := [each.name for each in columns if each.required and each.name not in places]:
         raise BadSheet(f"the header has no column {', '.join(missing)}", at)
     return Header(separator, at, headings, places)
 
 
-def places_of(headings: Sequence[str], columns: Sequence[Column], line: int | None = None) -> dict[str, int]:
+def find_column_indexes(headings: Sequence[str], columns: Sequence[Column], line: int | None = None) -> dict[str, int]:
     """Return the index of each column among the headings.
 
     Raises BadSheet if a column that is not `ranked` occurs twice.
     """
     names = _names(columns)
-    found = [(named[1], at, named[0]) for at, heading in enumerate(headings) if (named := _named(heading, names))]
+    found = [(named[1], at, named[0]) for at, heading in enumerate(headings) if (named := _find_column(heading, names))]
     places: dict[str, int] = {}
     for _, at, column in sorted(found, key=lambda each: each[:2]):
         if places.setdefault(column.name, at) != at and not column.ranked:
@@ -143,7 +143,7 @@ def clean_cell(cell: str) -> str:
     return text[1:].strip() if text.startswith("'") and FORMULA.match(text) else text
 
 
-def word_key(text: str) -> str:
+def normalise_spreadsheet_word(text: str) -> str:
     """Return the letters and digits of a heading or a word, in lower case."""
     return "".join(filter(str.isalnum, _wide(text).casefold()))
 
@@ -151,11 +151,13 @@ def word_key(text: str) -> str:
 def _names(columns: Sequence[Column]) -> dict[str, tuple[Column, int]]:
     """Map each accepted heading to its column and to its position among that column's headings."""
     spellings = [(name, column, rank) for column in columns for rank, name in enumerate((column.name, *column.also))]
-    return {word_key(name): (column, rank) for name, column, rank in reversed(spellings)}
+    return {normalise_spreadsheet_word(name): (column, rank) for name, column, rank in reversed(spellings)}
 
 
-def _named(heading: str, names: Mapping[str, tuple[Column, int]]) -> tuple[Column, int] | None:
-    return names.get(word_key(heading)) or names.get(word_key(_BRACKETS.sub("", _wide(heading))))
+def _find_column(heading: str, names: Mapping[str, tuple[Column, int]]) -> tuple[Column, int] | None:
+    return names.get(normalise_spreadsheet_word(heading)) or names.get(
+        normalise_spreadsheet_word(_BRACKETS.sub("", _wide(heading)))
+    )
 
 
 def _wide(text: str) -> str:

@@ -30,7 +30,7 @@ class Quantity(NamedTuple):
     unit: str
 
 
-def quantity(text: str, marks: frozenset[str]) -> Quantity:
+def parse_number_with_unit(text: str, marks: frozenset[str]) -> Quantity:
     """Parse a number and its unit.
 
     Args:
@@ -53,16 +53,16 @@ def quantity(text: str, marks: frozenset[str]) -> Quantity:
         values = {readings[mark] for mark in marks}
     value = Decimal(f"{values.pop()}{found['exponent'] or ''}")
     negative = "-" in (found["sign"], found["inner_sign"], found["last_sign"])
-    return Quantity(-value if negative else value, currency(found["before"] or found["after"] or ""))
+    return Quantity(-value if negative else value, normalise_currency(found["before"] or found["after"] or ""))
 
 
-def decimal_marks(texts: Iterable[str]) -> frozenset[str]:
+def detect_decimal_marks(texts: Iterable[str]) -> frozenset[str]:
     """Return the decimal separators used in `texts`, considering only unambiguous numbers."""
     readings = (_readings(found["digits"]) for text in texts if (found := _QUANTITY.fullmatch(_plain(text))))
     return frozenset(mark for each in readings if len(each) == 1 for mark in each)
 
 
-def currency(text: str) -> str:
+def normalise_currency(text: str) -> str:
     """Return the currency code for a symbol such as `$`. Any other text is returned in upper case."""
     return _SYMBOLS.get(text.upper(), text.upper())
 

@@ -9,12 +9,12 @@ from decimal import Decimal
 from functools import cached_property
 from itertools import islice
 
-from ..files.text import plain_text
-from .header import WORKBOOKS, BadSheet, Column, Header, clean_cell, find_header, word_key
-from .numbers import Quantity, decimal_marks, quantity
-from .times import day_orders, moment
+from ..files.text import decode_and_clean_text
+from .header import WORKBOOKS, BadSheet, Column, Header, clean_cell, find_header, normalise_spreadsheet_word
+from .numbers import Quantity, detect_decimal_marks, parse_number_with_unit
+from .times import detect_date_orders, parse_spreadsheet_time
 
-MOST_BYTES = 4 * 1024 * 1024
+MAX_SHEET_BYTES = 4 * 1024 * 1024
 _NOTHING = frozenset(("", "-", "\u2013", "\u2014", "n/a", "na", "null"))
 _ANSWERS = {
     **dict.fromkeys(("yes", "y", "true", "1", "x", "ja", "wahr", "oui", "vrai"), True),
@@ -32,15 +32,15 @@ class _Table:
     @cached_property
     def marks(self) -> frozenset[str]:
         # Spreadsheets that write decimal commas do not separate cells by commas.
-        return decimal_marks(self.cells) or frozenset("." if self.header.separator == "," else "")
+        return detect_decimal_marks(self.cells) or frozenset("." if self.header.separator == "," else "")
 
     @cached_property
     def day_first(self) -> frozenset[bool]:
-        return day_orders(self.cells)
+        return detect_date_orders(self.cells)
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class CsvRow:
     """One row of a CSV file.
 
     Its methods take a column name. They return None if the cell is empty, and raise BadSheet if it is invalid.
@@ -75,7 +75,7 @@ class Row:
     def quantity(self, column: str) -> Quantity | None:
         """Parse a cell as a number with an optional currency or percent sign."""
         try:
-            return None if self._is_empty(column) else quantity(self.text(column), self._table.marks)
+            return None if self._is_empty(column) else parse_number_with_unit(self.text(column), self._table.marks)
         except ValueError as error:
             raise self.problem(column, str(error)) from error
 
@@ -87,13 +87,17 @@ class Row:
         """
         zone = self._table.header.zone(column) or zone
         try:
-            return None if self._is_empty(column) else moment(self.text(column), self._table.day_first, zone)
+            return (
+                None
+                if self._is_empty(column)
+                else parse_spreadsheet_time(self.text(column), self._table.day_first, zone)
+            )
         except ValueError as error:
             raise self.problem(column, str(error)) from error
 
     def answer(self, column: str) -> bool | None:
         """Parse a cell that contains yes or no as a boolean."""
-        word = word_key(self.text(column))
+        word = normalise_spreadsheet_word(self.text(column))
         if word not in _ANSWERS and not self._is_empty(column):
             raise self.problem(column, "is neither yes nor no")
         return _ANSWERS.get(word)
@@ -113,7 +117,7 @@ class Row:
         return self.text(column).lower() in _NOTHING
 
 
-def read_sheet(raw: bytes, columns: Sequence[Column], most_bytes: int = MOST_BYTES) -> tuple[Row, ...]:
+def read_sheet(raw: bytes, columns: Sequence[Column], most_bytes: int = MAX_SHEET_BYTES) -> tuple[CsvRow, ...]:
     """Return the rows below the header, skipping empty rows, comments (`# ...`) and repeated headers.
 
     Raises:
@@ -124,7 +128,7 @@ def read_sheet(raw: bytes, columns: Sequence[Column], most_bytes: int = MOST_BYT
         raise BadSheet(f"the file is larger than {most_bytes:,} bytes")
     if raw.startswith(WORKBOOKS):
         raise BadSheet("this is a workbook; save it as CSV")
-    text = plain_text(raw)
+    text = decode_and_clean_text(raw)
     header = find_header(text, columns)
     found = [(line, cells) for line, cells in _records(text, header.separator, header.line) if header.is_data(cells)]
     wanted = header.places.values()
@@ -147,11 +151,11 @@ def _records(text: str, separator: str, first_line: int) -> Iterator[tuple[int, 
         raise BadSheet(f"a cell is too long, or a quotation mark is not closed ({error})", line) from error
 
 
-def _row(line: int, cells: Sequence[str], table: _Table) -> Row:
+def _row(line: int, cells: Sequence[str], table: _Table) -> CsvRow:
     header = table.header
     if any(cells[max(header.width, len(header.cells) - 1) :]):
         cause = f"it has more cells than the header; put quotation marks around a cell with {header.separator!r} in it"
         raise BadSheet(cause, line)
     wanted = header.places.values()
     others = {header.cells[at]: cell for at, cell in enumerate(cells[: header.width]) if cell and at not in wanted}
-    return Row(line, others, {name: cells[at] for name, at in header.places.items() if at < len(cells)}, table)
+    return CsvRow(line, others, {name: cells[at] for name, at in header.places.items() if at < len(cells)}, table)

@@ -23,7 +23,7 @@ _SPREADSHEET_DAYS = range(25_569, 73_051)
 _NO_TIME = "is not a time; write one such as 2026-03-31 14:05 +01:00"
 
 
-def moment(text: str, day_first: frozenset[bool], zone: tzinfo) -> datetime:
+def parse_spreadsheet_time(text: str, day_first: frozenset[bool], zone: tzinfo) -> datetime:
     """Parse a date or time and return it in UTC.
 
     Args:
@@ -39,7 +39,7 @@ def moment(text: str, day_first: frozenset[bool], zone: tzinfo) -> datetime:
         raise ValueError("was rounded by a spreadsheet; use the file as it was exported")
     plain = _plain(text)
     if _COUNT.fullmatch(plain):
-        return _counted(float(plain.replace(",", ".")), zone)
+        return _convert_numeric_time(float(plain.replace(",", ".")), zone)
     found = _WRITTEN.fullmatch(plain)
     readings = _readings(found, zone) if found else {}
     if not readings:
@@ -53,7 +53,7 @@ def moment(text: str, day_first: frozenset[bool], zone: tzinfo) -> datetime:
     return values.pop().astimezone(UTC)
 
 
-def day_orders(texts: Iterable[str]) -> frozenset[bool]:
+def detect_date_orders(texts: Iterable[str]) -> frozenset[bool]:
     """Return the date orders used in `texts`, considering only unambiguous dates such as `31/03/2026`.
 
     True means that the day comes first.
@@ -64,7 +64,7 @@ def day_orders(texts: Iterable[str]) -> frozenset[bool]:
 
 
 @cache
-def named_zone(text: str) -> tzinfo | None:
+def parse_time_zone(text: str) -> tzinfo | None:
     """Parse a time zone such as `Europe/Oslo` or `UTC+2`. Return None if the text is something else, such as `ms`.
 
     Raises:
@@ -83,7 +83,7 @@ def _plain(text: str) -> str:
     return " ".join(unicodedata.normalize("NFKC", text).lower().split())
 
 
-def _counted(count: float, zone: tzinfo) -> datetime:
+def _convert_numeric_time(count: float, zone: tzinfo) -> datetime:
     """Convert a spreadsheet day number, or a Unix timestamp in seconds or milliseconds, to a time."""
     if int(count) in _SPREADSHEET_DAYS:
         return (datetime(1899, 12, 30, tzinfo=zone) + timedelta(seconds=round(count * 86_400))).astimezone(UTC)

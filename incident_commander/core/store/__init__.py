@@ -6,8 +6,8 @@ from .dialect import DatabaseUnusable, check_database
 from .ledger import KeyReused, Ledger, LedgerBroken
 from .ledger_key import LedgerKeyUnusable
 from .ledger_verification import LedgerReport
-from .migrations import migrate
-from .repositories.alerts import AlertCounts, Alerts, EndpointReport, Member, StoredAlert
+from .migrations import upgrade_schema
+from .repositories.alerts import AlertCounts, Alerts, EndpointReport, MemberAlert, StoredAlert
 from .repositories.certificates import CertificateConflict, Certificates
 from .repositories.changes import Changes
 from .repositories.executions import Executions
@@ -15,13 +15,13 @@ from .repositories.grouping_decisions import GroupingDecision, GroupingDecisions
 from .repositories.heartbeats import Heartbeat, Heartbeats
 from .repositories.incidents import Incidents, UnknownIncident
 from .repositories.outbox import Outbox
-from .repositories.outcomes import Outcomes
+from .repositories.outcomes import OutcomeRepository
 from .repositories.passages import Passages
 from .repositories.practice import ActionKeyReused, PracticeRuns
-from .repositories.senders import Counts, Senders
+from .repositories.senders import SenderCounts, SenderRepository
 from .repositories.ties import Tie, Ties
 from .repositories.usage import CountedCall, UsageLog
-from .url import UnsupportedDatabase, blocking_url, shown_url, workflow_url
+from .url import UnsupportedDatabase, build_blocking_database_url, build_workflow_database_url, describe_database_url
 from .values import Values
 
 __all__ = [
@@ -32,7 +32,6 @@ __all__ = [
     "Certificates",
     "Changes",
     "CountedCall",
-    "Counts",
     "Database",
     "DatabaseClosed",
     "DatabaseUnusable",
@@ -48,15 +47,16 @@ __all__ = [
     "LedgerBroken",
     "LedgerKeyUnusable",
     "LedgerReport",
-    "Member",
+    "MemberAlert",
     "NewerData",
     "Outbox",
-    "Outcomes",
+    "OutcomeRepository",
     "Passages",
     "PracticeRuns",
     "Relation",
     "SchemaMissing",
-    "Senders",
+    "SenderCounts",
+    "SenderRepository",
     "StoredAlert",
     "Tie",
     "Ties",
@@ -65,11 +65,11 @@ __all__ = [
     "UnsupportedDatabase",
     "UsageLog",
     "Values",
-    "blocking_url",
+    "build_blocking_database_url",
+    "build_workflow_database_url",
     "check_data_version",
     "check_database",
+    "describe_database_url",
     "is_unavailable",
-    "migrate",
-    "shown_url",
-    "workflow_url",
+    "upgrade_schema",
 ]

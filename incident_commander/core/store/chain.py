@@ -10,7 +10,7 @@ from pydantic import ValidationError
 from pydantic_core import to_json, to_jsonable_python
 from rfc8785 import CanonicalizationError
 
-from ..base import Digest, IncidentId, Value, canonical_json
+from ..base import Digest, IncidentId, Value, encode_canonical_json
 from ..event import Event, NewEvent
 
 GENESIS = Digest("0" * 64)
@@ -20,7 +20,7 @@ StoredFields = dict[str, int | str]
 """An event as table columns."""
 
 
-class Gap(NamedTuple):
+class ArchivedRange(NamedTuple):
     """A range of consecutive events that were archived. The next event's previous hash is `last_hash`."""
 
     first: int
@@ -42,20 +42,22 @@ class Archived(Value):
     file: str
     sha256: str
     incidents: tuple[IncidentId, ...]
-    gaps: tuple[Gap, ...]
+    gaps: tuple[ArchivedRange, ...]
 
 
-def chained(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> tuple[Event, StoredFields]:
+def chain_event(
+    new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest
+) -> tuple[Event, StoredFields]:
     """Make `new` the next event of the chain, and return it with its columns.
 
     Raises:
         rfc8785.CanonicalizationError: the payload holds NaN, an integer beyond 2**53 or a lone surrogate.
     """
-    fields = chained_fields(new, sequence, recorded_at, previous_hash)
-    return appended(new, fields), fields
+    fields = build_chained_fields(new, sequence, recorded_at, previous_hash)
+    return build_appended_event(new, fields), fields
 
 
-def chained_fields(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> StoredFields:
+def build_chained_fields(new: NewEvent, sequence: int, recorded_at: datetime, previous_hash: Digest) -> StoredFields:
     """Return the same columns as `chained`, without the event. This takes a third of the time."""
     # The keys are in canonical order around the payload, which is so serialised only once.
     before: StoredFields = {
@@ -71,35 +73,35 @@ def chained_fields(new: NewEvent, sequence: int, recorded_at: datetime, previous
         "recorded_at": to_jsonable_python(recorded_at),
         "sequence": sequence,
     }
-    payload = canonical_json(new.payload)
+    payload = encode_canonical_json(new.payload)
     digest = hashlib.sha256(to_json(before)[:-1] + b',"payload":' + payload + b"," + to_json(after)[1:]).hexdigest()
     return {**before, **after, "payload": payload.decode(), "hash": digest}
 
 
-def appended(new: NewEvent, fields: StoredFields) -> Event:
+def build_appended_event(new: NewEvent, fields: StoredFields) -> Event:
     """Build the stored event from `new` and its columns, without parsing and validating the payload again."""
     return Event.model_validate({**fields, "payload": {}}).model_copy(update={"payload": new.payload})
 
 
-def event_hash(event: Event) -> Digest:
+def hash_event(event: Event) -> Digest:
     """Return the SHA-256 hash of the canonical JSON of every field except the hash itself."""
-    return Digest(hashlib.sha256(canonical_json(event.model_dump(mode="json", exclude={"hash"}))).hexdigest())
+    return Digest(hashlib.sha256(encode_canonical_json(event.model_dump(mode="json", exclude={"hash"}))).hexdigest())
 
 
-def sealed_text(event_hash: str) -> bytes:
+def build_seal_message(event_hash: str) -> bytes:
     """Return the message that an event's seal authenticates."""
     return b'{"hash":%b,"ledger":"event"}' % to_json(event_hash)
 
 
-def head_text(events: int, last_hash: str) -> bytes:
+def build_head_message(events: int, last_hash: str) -> bytes:
     """Return the message that is signed for the ledger's head."""
-    return canonical_json({"ledger": "head", "events": events, "last_hash": last_hash})
+    return encode_canonical_json({"ledger": "head", "events": events, "last_hash": last_hash})
 
 
 def to_fields(event: Event) -> StoredFields:
     """Return the columns of an event. Each contains the field's text exactly as it was hashed."""
     fields = event.model_dump(mode="json")
-    fields["payload"] = canonical_json(fields["payload"]).decode("utf-8")
+    fields["payload"] = encode_canonical_json(fields["payload"]).decode("utf-8")
     return fields
 
 
@@ -115,7 +117,7 @@ def read_fields(fields: Mapping[str, object]) -> Event:
         raise BrokenEvent(f"it is not a valid event ({type(error).__name__})") from error
 
 
-def from_fields(fields: Mapping[str, object]) -> Event:
+def read_fields_strictly(fields: Mapping[str, object]) -> Event:
     """Read an event and check that its columns have exactly the text that was written. Twice as slow as `read_fields`.
 
     Raises:

@@ -7,8 +7,8 @@ and then fail to page people.
 
 from sqlalchemy import Connection, inspect, text
 
-from .dialect import DatabaseUnusable, check_database, snapshot
-from .url import sqlite_file
+from .dialect import DatabaseUnusable, check_database, open_database_snapshot
+from .url import find_sqlite_file
 
 DATA_VERSION = "0020"
 """The revision of the newest migration. Revisions have four digits, so they sort as text."""
@@ -48,7 +48,7 @@ def check_data_version(url: str) -> None:
         DatabaseUnusable: The database cannot be reached, or the file is not a database.
     """
     check_database(url)
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         return
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         refuse_newer_version(read_data_version(connection))

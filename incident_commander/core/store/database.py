@@ -24,16 +24,22 @@ from sqlalchemy.exc import (
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlmodel import col
 
-from ..base import IncidentId, JsonObject, utc_now
+from ..base import IncidentId, JsonObject, get_utc_now
 from .data_version import read_data_version, refuse_newer_version
-from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
+from .dialect import (
+    WRITES,
+    DatabaseUnusable,
+    build_unusable_database_error,
+    create_database_engine,
+    open_database_snapshot,
+)
 from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
 from .ledger_verification import LedgerReport
 from .masked_values import MaskedValues
 from .repositories.accounts import StoredAccounts
 from .repositories.alerts import Alerts
-from .repositories.backlog import Backlog
+from .repositories.backlog import IncidentBacklog
 from .repositories.certificates import Certificates
 from .repositories.changes import Changes
 from .repositories.executions import Executions
@@ -43,11 +49,11 @@ from .repositories.incident_list import IncidentList
 from .repositories.incidents import Incidents
 from .repositories.milestones import Milestones
 from .repositories.outbox import Outbox
-from .repositories.outcomes import Outcomes
+from .repositories.outcomes import OutcomeRepository
 from .repositories.paging import PagingFacts
 from .repositories.passages import Passages
 from .repositories.practice import PracticeRuns
-from .repositories.senders import Senders
+from .repositories.senders import SenderRepository
 from .repositories.ties import Ties
 from .repositories.usage import UsageLog
 from .repository import READ_ONLY
@@ -57,7 +63,7 @@ from .search.remasking import Remasking
 from .tables import EventRow, PracticeRunRow
 from .upkeep.archive import Archive
 from .upkeep.outage import is_outage
-from .url import SLOW_ANSWER_SECONDS, sqlite_file
+from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
 from .write_lock import WriteLock
 
@@ -86,7 +92,7 @@ class SchemaMissing(Exception):
 class Unit:
     """A unit of work: one transaction, with all the repositories that use it."""
 
-    def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
+    def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = get_utc_now) -> None:
         self._session, self._key, self._now = session, key, now
         self._touched: set[IncidentId] = set()
         self._appended_by_others = 0
@@ -96,7 +102,7 @@ class Unit:
         self.alerts = Alerts(session, self._touched.add, self.flush, self.masked_values)
         self.incident_list = IncidentList(session)
         self.matches = Matches(session, self.masked_values)
-        self.backlog = Backlog(session)
+        self.backlog = IncidentBacklog(session)
         self.accounts = StoredAccounts(session)
         self.practice = PracticeRuns(session)
         self.certificates = Certificates(session)
@@ -106,12 +112,12 @@ class Unit:
         self.passages = Passages(session)
         self.usage = UsageLog(session)
         self.milestones = Milestones(session)
-        self.outcomes = Outcomes(session)
+        self.outcomes = OutcomeRepository(session)
         self.archive = Archive(session)
         self.outbox = Outbox(session)
         self.paging = PagingFacts(session, self.masked_values)
         self.ties = Ties(session, self.incidents)
-        self.senders = Senders(session)
+        self.senders = SenderRepository(session)
         self.heartbeats = Heartbeats(session, self.masked_values)
         self.grouping_decisions = GroupingDecisions(session)
 
@@ -184,7 +190,7 @@ class Database:
         committed_at: When a write last succeeded, on the monotonic clock.
     """
 
-    def __init__(self, url: str, ledger_key: Path | LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
+    def __init__(self, url: str, ledger_key: Path | LedgerKey, now: Callable[[], datetime] = get_utc_now) -> None:
         self.now = now
         self._url = url
         self._key_source = ledger_key
@@ -209,8 +215,12 @@ class Database:
             LedgerKeyUnusable: the ledger has events, and its key is missing or invalid.
             UnsupportedDatabase: the URL is for another kind of database.
         """
-        reading = async_engine(self._url, READERS, SLOW_ANSWER_SECONDS)
-        engines = _Engines(async_engine(self._url, 1, writes=True), reading, async_engine(self._url, URGENT_READERS))
+        reading = create_database_engine(self._url, READERS, SLOW_ANSWER_SECONDS)
+        engines = _Engines(
+            create_database_engine(self._url, 1, writes=True),
+            reading,
+            create_database_engine(self._url, URGENT_READERS),
+        )
         try:
             async with AsyncSession(engines.reading) as session:
                 if not accept_newer_data:
@@ -287,7 +297,7 @@ class Database:
     @property
     def file(self) -> Path | None:
         """The file of a SQLite database, or None for PostgreSQL."""
-        return sqlite_file(self._url)
+        return find_sqlite_file(self._url)
 
     @property
     def access(self) -> DatabaseAccess:
@@ -373,9 +383,9 @@ def has_events(url: str) -> bool:
 
     Raises SQLAlchemyError if it has no schema.
     """
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         return False
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         return bool(connection.scalar(_NEWEST))
 
 
@@ -392,4 +402,4 @@ def _why_not_opened(url: str, error: DatabaseError) -> SchemaMissing | DatabaseU
             f"the database has no usable schema ({error.orig}); run `alembic upgrade head`, or start with "
             "`incident-commander up`, which migrates"
         )
-    return unusable(url, error)
+    return build_unusable_database_error(url, error)

@@ -33,8 +33,8 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
 
-from .sqlite import DriverConnection, begin_immediate, close_threads, insert_rows
-from .url import ANSWER_SECONDS, application_url, blocking_url, shown_url
+from .sqlite import DriverConnection, begin_write_transaction, close_threads, insert_rows
+from .url import ANSWER_SECONDS, build_async_database_url, build_blocking_database_url, describe_database_url
 
 WRITES = "incident_commander_writes"
 """The execution option that marks a connection's transaction as a write."""
@@ -86,7 +86,7 @@ class _SqliteConnection(Protocol):
     def cursor(self) -> _Cursor: ...
 
 
-def async_engine(
+def create_database_engine(
     url: str, connections: int, answer_seconds: float = ANSWER_SECONDS, *, writes: bool = False
 ) -> AsyncEngine:
     """Create an engine whose transactions are read-only or, with the WRITES option, serialised writes.
@@ -97,7 +97,7 @@ def async_engine(
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
     """
-    parsed = application_url(url)
+    parsed = build_async_database_url(url)
     if parsed.get_backend_name() == "sqlite":
         engine = create_async_engine(
             parsed,
@@ -128,13 +128,13 @@ def async_engine(
     return engine
 
 
-def migration_engine(url: str) -> Engine:
+def create_migration_engine(url: str) -> Engine:
     """Return a blocking engine for schema migrations. Each migration is one serialised transaction.
 
     Raises:
         UnsupportedDatabase: the URL is for neither SQLite nor PostgreSQL.
     """
-    parsed = blocking_url(url)
+    parsed = build_blocking_database_url(url)
     if parsed.get_backend_name() == "sqlite":
         engine = create_engine(parsed, poolclass=NullPool)
         event.listen(engine, "connect", _prepare_sqlite_migration)
@@ -147,9 +147,9 @@ def migration_engine(url: str) -> Engine:
 
 
 @contextmanager
-def snapshot(url: str) -> Iterator[Connection]:
+def open_database_snapshot(url: str) -> Iterator[Connection]:
     """Open a blocking connection that reads one consistent snapshot for as long as needed, without blocking writers."""
-    parsed = blocking_url(url)
+    parsed = build_blocking_database_url(url)
     engine = create_engine(parsed, poolclass=NullPool)
     if parsed.get_backend_name() == "sqlite":
         event.listen(engine, "begin", _begin_sqlite)
@@ -167,27 +167,27 @@ def check_database(url: str) -> None:
         UnsupportedDatabase: the URL is for neither SQLite nor PostgreSQL.
         DatabaseUnusable: the database cannot be reached, or the file is not a database.
     """
-    parsed = blocking_url(url)
+    parsed = build_blocking_database_url(url)
     if parsed.get_backend_name() == "sqlite" and not Path(parsed.database or "").exists():
         return
-    engine = migration_engine(url)
+    engine = create_migration_engine(url)
     try:
         engine.connect().close()
     except DatabaseError as error:
-        raise unusable(url, error) from error
+        raise build_unusable_database_error(url, error) from error
     finally:
         engine.dispose()
 
 
-def unusable(url: str, error: DatabaseError) -> DatabaseUnusable:
+def build_unusable_database_error(url: str, error: DatabaseError) -> DatabaseUnusable:
     """Return the error for a database that could not be opened."""
     reason = " ".join(str(error.orig).split())
     if "file is not a database" in reason:
         reason = "the file is not a SQLite database; move it away, or change IC_DATA_DIR or IC_DATABASE_URL"
-    return DatabaseUnusable(f"{shown_url(url)} cannot be used: {reason}")
+    return DatabaseUnusable(f"{describe_database_url(url)} cannot be used: {reason}")
 
 
-async def insert_all(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+async def bulk_insert_rows(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
     """Insert one or more rows. All rows must have the same columns, containing text, numbers or timezone-aware times.
 
     Many rows share one statement. The drivers would otherwise run one statement per row.
@@ -223,7 +223,7 @@ def allow_deletes(connection: Connection, table: str, allowed: bool) -> None:
         connection.exec_driver_sql(f"ALTER TABLE {table} {'DISABLE' if allowed else 'ENABLE'} TRIGGER USER")
 
 
-def integrity_problem(connection: Connection, table: str) -> str | None:
+def find_integrity_problem(connection: Connection, table: str) -> str | None:
     """Run SQLite's integrity check on a table and its indexes. Return the problem, or None if there is none.
 
     PostgreSQL has no such check without an extension, so the result is always None there.
@@ -271,7 +271,7 @@ def _prepare_sqlite_migration(connection: _SqliteConnection, _record: object) ->
 
 def _begin_sqlite(connection: Connection) -> None:
     if connection.get_execution_options().get(WRITES, False):
-        begin_immediate(connection)
+        begin_write_transaction(connection)
     else:
         connection.exec_driver_sql("BEGIN")
 

@@ -29,7 +29,7 @@ from sqlalchemy import (
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..base import Digest, IncidentId, utc_now
+from ..base import Digest, IncidentId, get_utc_now
 from ..event import ALERT_EVENTS, INSTALLATION, Event, EventKind, NewEvent
 from ..fixes.manual import Order
 from ..incident import FIX_PREFIX
@@ -42,17 +42,17 @@ from .chain import (
     BrokenEvent,
     SignedHead,
     StoredFields,
-    appended,
-    chained_fields,
-    head_text,
+    build_appended_event,
+    build_chained_fields,
+    build_head_message,
+    build_seal_message,
     read_fields,
-    sealed_text,
 )
-from .dialect import insert_all
+from .dialect import bulk_insert_rows
 from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
 from .ledger_verification import HEAD_ID, SIGNED_HEAD, LedgerReport, check_head, read_signed_head, verify_ledger
-from .repositories.incident_list import of_services
+from .repositories.incident_list import build_services_condition
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
 from .tables import EventRow, IncidentRow
@@ -112,7 +112,7 @@ class Ledger:
         session: AsyncSession,
         key: LedgerKey,
         touch: Callable[[IncidentId], None],
-        now: Callable[[], datetime] = utc_now,
+        now: Callable[[], datetime] = get_utc_now,
     ) -> None:
         self._now = now
         self._session = session
@@ -313,7 +313,7 @@ class Ledger:
         If both checks fail, a wrong key is a more likely explanation than tampering.
         """
         first = (await self._session.execute(select(*_COLUMNS).order_by(_TABLE.c.sequence).limit(1))).first()
-        if first is None or self._key.sealed(sealed_text(first.hash), first.seal):
+        if first is None or self._key.sealed(build_seal_message(first.hash), first.seal):
             return False
         return not (await self._check_head(*await self._end())).valid
 
@@ -323,7 +323,7 @@ class Ledger:
         if self._head is None:
             return
         events, last_hash = self._head
-        signature = self._key.sign(head_text(events, last_hash))
+        signature = self._key.sign(build_head_message(events, last_hash))
         head = {"events": events, "last_hash": last_hash, "signature": signature}
         await self._session.execute(_SIGN_FIRST if self._was_empty else _SIGN, head)
         self._was_empty = False
@@ -332,7 +332,7 @@ class Ledger:
         await self.flush()
         events = [_mask(event, self._key) for event in events]
         stored, rows = await self._append(events, compared)
-        return [stored.get(event.key) or appended(event, rows[event.key]) for event in events]
+        return [stored.get(event.key) or build_appended_event(event, rows[event.key]) for event in events]
 
     async def _append(
         self, new: Sequence[NewEvent], compared: Sequence[str]
@@ -351,7 +351,7 @@ class Ledger:
             if stored is None:
                 events, last_hash = head or await self.signed_head()
                 written = _restore(event, originals.get(event.key))
-                fields = rows[event.key] = chained_fields(written, events + 1, self._now(), last_hash)
+                fields = rows[event.key] = build_chained_fields(written, events + 1, self._now(), last_hash)
                 head = events + 1, Digest(str(fields["hash"]))
                 self._touch(event.incident_id)
             elif differing := [name for name in compared if getattr(stored, name) != getattr(event, name)]:
@@ -360,10 +360,10 @@ class Ledger:
                     f"{stored.incident_id}, which differs in {', '.join(differing)}; use another key"
                 )
         if rows:
-            sealed = [{**row, "seal": self._key.seal(sealed_text(str(row["hash"])))} for row in rows.values()]
-            await insert_all(self._session, _TABLE, sealed)
+            sealed = [{**row, "seal": self._key.seal(build_seal_message(str(row["hash"])))} for row in rows.values()]
+            await bulk_insert_rows(self._session, _TABLE, sealed)
             notes = {each.key: each for each in new if each.kind == "incident.noted" and each.key in rows}
-            await add_notes(self._session, [appended(each, rows[key]) for key, each in notes.items()])
+            await add_notes(self._session, [build_appended_event(each, rows[key]) for key, each in notes.items()])
             self._head = head
         return known, rows
 
@@ -468,7 +468,11 @@ def _newest_by_kind(
     query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence > bindparam("after"))
     query = query.where(~_TABLE.c.incident_id.startswith(FIX_PREFIX))
     if within is not None:
-        own = col(IncidentRow.id) == _TABLE.c.incident_id, col(IncidentRow.practice_run).is_(None), of_services(within)
+        own = (
+            col(IncidentRow.id) == _TABLE.c.incident_id,
+            col(IncidentRow.practice_run).is_(None),
+            build_services_condition(within),
+        )
         query = query.where(exists().where(*own))
     newest = query.order_by(_TABLE.c.sequence.desc()).limit(1)
     return union_all(*(newest.where(_TABLE.c.kind == kind).subquery().select() for kind in kinds))

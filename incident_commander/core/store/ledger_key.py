@@ -12,7 +12,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.fernet import Fernet
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from .upkeep.private_files import private_folder
+from .upkeep.private_files import create_private_folder
 
 _KEY_BYTES = 32
 
@@ -65,7 +65,7 @@ class LedgerKey:
     def load_or_create(cls, path: Path) -> "LedgerKey":
         """Read the key, or create it. Processes that start at the same time get the same key."""
         if not path.exists():
-            private_folder(path.parent)
+            create_private_folder(path.parent)
             draft = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
             descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
             try:

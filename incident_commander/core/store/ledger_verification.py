@@ -11,8 +11,18 @@ from sqlmodel import col
 
 from ..base import Digest
 from ..event import Event
-from .chain import GENESIS, Archived, BrokenEvent, Gap, SignedHead, event_hash, from_fields, head_text, sealed_text
-from .dialect import integrity_problem
+from .chain import (
+    GENESIS,
+    Archived,
+    ArchivedRange,
+    BrokenEvent,
+    SignedHead,
+    build_head_message,
+    build_seal_message,
+    hash_event,
+    read_fields_strictly,
+)
+from .dialect import find_integrity_problem
 from .ledger_key import LedgerKey
 from .tables import EventRow, IncidentRow
 
@@ -96,7 +106,7 @@ def check_head(head: SignedHead | None, events: int, last_hash: Digest, key: Led
     if head is None:
         reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
         return LedgerReport(valid=events == 0, events=events, reason=reason)
-    if not key.signed(head_text(head.events, head.last_hash), head.signature):
+    if not key.signed(build_head_message(head.events, head.last_hash), head.signature):
         return LedgerReport(
             valid=False, events=events, reason="the head is forged: it was not signed with this installation's key"
         )
@@ -119,7 +129,7 @@ def check_head(head: SignedHead | None, events: int, last_hash: Digest, key: Led
 
 async def _find_integrity_problem(session: AsyncSession) -> str | None:
     connection = await session.connection()
-    return await connection.run_sync(integrity_problem, str(EventRow.__tablename__))
+    return await connection.run_sync(find_integrity_problem, str(EventRow.__tablename__))
 
 
 async def _has_incidents(session: AsyncSession) -> bool:
@@ -135,7 +145,11 @@ def _fields(row: Mapping[str, object] | RowMapping) -> dict[str, object]:
 
 
 def _check(
-    rows: Sequence[Mapping[str, object]], expected: int, previous: Digest, key: LedgerKey, gaps: Mapping[int, Gap]
+    rows: Sequence[Mapping[str, object]],
+    expected: int,
+    previous: Digest,
+    key: LedgerKey,
+    gaps: Mapping[int, ArchivedRange],
 ) -> tuple[tuple[int, str] | None, Digest]:
     """Check consecutive rows. Return the first invalid event's number and problem, and the last valid event's hash."""
     for row in rows:
@@ -157,11 +171,11 @@ def _check(
 
 def _wrong_with(row: Mapping[str, object], previous: Digest, key: LedgerKey) -> str:
     try:
-        event = from_fields(_fields(row))
+        event = read_fields_strictly(_fields(row))
     except BrokenEvent as error:
         return f"edited: {error}"
-    sealed = key.sealed(sealed_text(event.hash), str(row["seal"]))
-    if event_hash(event) != event.hash:
+    sealed = key.sealed(build_seal_message(event.hash), str(row["seal"]))
+    if hash_event(event) != event.hash:
         if sealed:
             return "edited or moved: its content does not have the hash that was sealed"
         return "edited: its content does not have its hash, and the hash is not sealed by this installation's key"

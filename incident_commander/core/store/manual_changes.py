@@ -13,7 +13,7 @@ class NotPossible(Exception):
     """The incident's state does not allow this change. The message gives the state."""
 
 
-async def real(unit: Unit, incident_id: IncidentId) -> Incident:
+async def require_real_incident(unit: Unit, incident_id: IncidentId) -> Incident:
     """Return an incident, checking that it is not part of a practice run. Raises UnknownIncident or NotPossible."""
     incident = await unit.incidents.get(incident_id)
     if incident.risk is not None:
@@ -23,15 +23,15 @@ async def real(unit: Unit, incident_id: IncidentId) -> Incident:
     return incident
 
 
-async def unfinished(unit: Unit, incident_id: IncidentId) -> Incident:
+async def require_open_real_incident(unit: Unit, incident_id: IncidentId) -> Incident:
     """Return an incident, checking that it is real and still open. Raises UnknownIncident or NotPossible."""
-    incident = await real(unit, incident_id)
+    incident = await require_real_incident(unit, incident_id)
     if incident.ended_at is not None:
         raise NotPossible(f"incident {incident_id!r} ended at {incident.ended_at:%Y-%m-%d %H:%M:%S} UTC")
     return incident
 
 
-async def append(
+async def record_manual_change(
     unit: Unit,
     incident_id: IncidentId,
     kind: EventKind,

@@ -6,7 +6,7 @@ from pydantic import BaseModel
 from sqlalchemy import Select
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..privacy.log_access import current_log_access
+from ..privacy.log_access import get_current_log_access
 
 T = TypeVar("T", bound=BaseModel)
 
@@ -16,7 +16,7 @@ READ_ONLY = "incident_commander.read_only"
 
 def is_for_limited_reader(session: AsyncSession) -> bool:
     """Return whether what a session reads must be concealed. A transaction that writes always gets the whole data."""
-    return current_log_access() is not None and READ_ONLY in session.info
+    return get_current_log_access() is not None and READ_ONLY in session.info
 
 
 class Repository:

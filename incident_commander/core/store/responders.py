@@ -1,35 +1,35 @@
 """Reads and records the requests for responders of an incident, which are stored in the ledger."""
 
 from ..base import IncidentId
-from ..oncall.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, requests_in
+from ..oncall.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, list_responder_requests
 from . import Unit
-from .manual_changes import append
+from .manual_changes import record_manual_change
 
-_NEWEST_EVENTS = 2000
+_MAX_EVENTS = 2000
 """The number of events that are read. An incident's requests produce far fewer."""
 
 
-async def requests_of(unit: Unit, incident_id: IncidentId) -> dict[str, ResponderRequest]:
+async def load_responder_requests(unit: Unit, incident_id: IncidentId) -> dict[str, ResponderRequest]:
     """Return the requests since an incident was last opened, by ID and oldest first."""
-    events = await unit.ledger.newest_of(incident_id, (*RESPONDER_EVENTS, "incident.status_changed"), _NEWEST_EVENTS)
-    return requests_in(reversed(events))
+    events = await unit.ledger.newest_of(incident_id, (*RESPONDER_EVENTS, "incident.status_changed"), _MAX_EVENTS)
+    return list_responder_requests(reversed(events))
 
 
 async def record_request(unit: Unit, incident_id: IncidentId, request: ResponderRequest, actor: str) -> None:
     """Record a new request, or the new state of a request."""
-    await append(unit, incident_id, EVENT_OF_STATE[request.state], actor, request.model_dump(mode="json"))
+    await record_manual_change(unit, incident_id, EVENT_OF_STATE[request.state], actor, request.model_dump(mode="json"))
 
 
 async def record_unanswered(unit: Unit, incident_id: IncidentId, request_id: str, actor: str) -> None:
     """Record that a request's last round of pages has ended, unless somebody has just answered it."""
-    request = (await requests_of(unit, incident_id)).get(request_id)
+    request = (await load_responder_requests(unit, incident_id)).get(request_id)
     if request is not None and request.state == "waiting":
         await record_request(unit, incident_id, request.updated({"state": "unanswered"}), actor)
 
 
 async def copy_requests(unit: Unit, source: IncidentId, target: IncidentId, actor: str) -> None:
     """Carry an incident's requests over to the incident that it is merged into."""
-    waiting = {each.name for each in (await requests_of(unit, target)).values() if each.state == "waiting"}
-    for request in (await requests_of(unit, source)).values():
+    waiting = {each.name for each in (await load_responder_requests(unit, target)).values() if each.state == "waiting"}
+    for request in (await load_responder_requests(unit, source)).values():
         if request.name not in waiting:
             await record_request(unit, target, request, actor)

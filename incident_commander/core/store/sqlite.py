@@ -25,10 +25,10 @@ DRIVER = "sqlite+inline"
 SCANS = "incident_commander_scans"
 """The execution option that marks a query that might scan thousands of rows before returning a result."""
 
-_ROWS_PER_INSERT = 500
+_MAX_ROWS_PER_INSERT = 500
 """The most rows in one INSERT, which keeps it far below SQLite's limit of 32,766 parameters."""
 
-_MOST_INLINE_PARAMETERS = 600
+_MAX_INLINE_PARAMETERS = 600
 """A statement with more parameters takes several milliseconds, during which the event loop can parse further alerts."""
 
 _THREADS = 2
@@ -78,7 +78,7 @@ class InlineSqlite(SQLiteDialect_pysqlite):
         """Execute a statement. A statement with the SCANS option runs in a thread that is not reserved for writers."""
         if context is not None and context.execution_options.get(SCANS):
             await_only(_to_its_end(self._scanner, lambda: cursor.execute(statement, parameters)))
-        elif parameters and len(parameters) > _MOST_INLINE_PARAMETERS:
+        elif parameters and len(parameters) > _MAX_INLINE_PARAMETERS:
             self.wait_for(lambda: cursor.execute(statement, parameters))
         else:
             cursor.execute(statement, parameters)
@@ -99,7 +99,7 @@ class InlineSqlite(SQLiteDialect_pysqlite):
         self._scanner.shutdown(wait=False)
 
 
-def begin_immediate(connection: Connection) -> None:
+def begin_write_transaction(connection: Connection) -> None:
     """Begin a write transaction. If another process is writing, wait for it in a thread."""
     dialect = connection.dialect
     driver = connection.connection.driver_connection
@@ -134,8 +134,8 @@ def insert_rows(connection: Connection, table: Table, rows: Sequence[Mapping[str
         if convert := table.c[name].type.dialect_impl(dialect).bind_processor(dialect):
             values[place :: len(names)] = map(cache(convert), values[place :: len(names)])
     columns, marks = ", ".join(f'"{name}"' for name in names), f"({','.join('?' * len(names))})"
-    for start in range(0, len(values), _ROWS_PER_INSERT * len(names)):
-        some = tuple(values[start : start + _ROWS_PER_INSERT * len(names)])
+    for start in range(0, len(values), _MAX_ROWS_PER_INSERT * len(names)):
+        some = tuple(values[start : start + _MAX_ROWS_PER_INSERT * len(names)])
         statement = f"INSERT INTO {table.name} ({columns}) VALUES {','.join([marks] * (len(some) // len(names)))}"
         connection.exec_driver_sql(statement, some)
 

@@ -7,7 +7,7 @@ from sqlalchemy import URL, make_url
 from sqlalchemy.exc import ArgumentError
 
 from .sqlite import DRIVER
-from .upkeep.private_files import private_file
+from .upkeep.private_files import create_private_file
 
 _SQLITE = ("sqlite", "sqlite+pysqlite", "sqlite+aiosqlite")
 _POSTGRESQL = ("postgresql", "postgres", "postgresql+psycopg", "postgres+psycopg")
@@ -33,7 +33,7 @@ class UnsupportedDatabase(Exception):
     """A database URL is invalid or not supported. The message says what is supported, without quoting the URL."""
 
 
-def application_url(written: str) -> URL:
+def build_async_database_url(written: str) -> URL:
     """Return the URL for the application's own tables, with an asyncio driver.
 
     Raises:
@@ -45,7 +45,7 @@ def application_url(written: str) -> URL:
     return url
 
 
-def blocking_url(written: str) -> URL:
+def build_blocking_database_url(written: str) -> URL:
     """Return the URL of the same database with a blocking driver, for migrations.
 
     Raises:
@@ -54,7 +54,7 @@ def blocking_url(written: str) -> URL:
     return _read(written)
 
 
-def workflow_url(written: str, *, with_limits: bool = False) -> str:
+def build_workflow_database_url(written: str, *, with_limits: bool = False) -> str:
     """Return the workflow database's URL in the form that the workflow engine needs, including the password.
 
     Raises:
@@ -64,7 +64,7 @@ def workflow_url(written: str, *, with_limits: bool = False) -> str:
     return url.set(drivername=url.get_backend_name()).render_as_string(hide_password=False)
 
 
-def shown_url(written: str) -> str:
+def describe_database_url(written: str) -> str:
     """Return the kind and location of a database for display, without the user, password or options."""
     url = _read(written)
     if url.get_backend_name() == "sqlite":
@@ -72,7 +72,7 @@ def shown_url(written: str) -> str:
     return f"postgresql {url.host or 'local'}{f':{url.port}' if url.port else ''}/{url.database or ''}"
 
 
-def sqlite_file(written: str) -> Path | None:
+def find_sqlite_file(written: str) -> Path | None:
     """Return the file of a SQLite database, or None for PostgreSQL."""
     url = _read(written)
     return Path(url.database) if url.get_backend_name() == "sqlite" and url.database else None
@@ -83,8 +83,8 @@ def make_folder(written: str) -> None:
 
     SQLite gives its journals the same mode.
     """
-    if file := sqlite_file(written):
-        private_file(file)
+    if file := find_sqlite_file(written):
+        create_private_file(file)
 
 
 def _read(written: str, limits: Mapping[str, str] = _LIMITS) -> URL:

@@ -2,16 +2,16 @@
 
 from ..diagnosis.findings import ChangedMetric, Diagnosis, Location
 from . import wording as text
-from .fault_texts import fault_text
-from .missing_data import missing_data
+from .fault_texts import get_fault_text
+from .missing_data import describe_missing_data
 from .titles import (
     NO_CAUSE_FOUND,
     UNCONFIRMED,
-    best_guess,
-    capitalised_title,
-    diagnosis_quotations,
-    diagnosis_title,
-    lead_title,
+    find_best_guess,
+    format_capitalised_title,
+    format_diagnosis_title,
+    format_lead_title,
+    list_diagnosis_quotations,
 )
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
@@ -21,55 +21,55 @@ _MAX_LINE_CHARACTERS = 1200
 """A limit for absurd input only. The analysis has already shortened each quotation around its decisive part."""
 
 
-def place_text(place: Location, *, ended: bool = False) -> str:
+def describe_failing_service(place: Location, *, ended: bool = False) -> str:
     """Return a clause such as `tariffs is failing (93% confidence); the reason is not known`.
 
     The service's name is not capitalised.
     """
     verb = "was" if ended else "is"
-    return f"{place.service} {verb} failing ({text.share(place.probability)} confidence); the reason is not known"
+    return f"{place.service} {verb} failing ({text.format_probability(place.probability)} confidence); the reason is not known"
 
 
-def finding_statement(diagnosis: Diagnosis) -> str:
+def describe_cause_or_lead(diagnosis: Diagnosis) -> str:
     """State the cause with its probability, or else the best lead, in sentences without quotations.
 
     It is empty if there is neither. The result contains untrusted input and is not escaped.
     """
-    title = diagnosis_title(diagnosis)
+    title = format_diagnosis_title(diagnosis)
     if cause := diagnosis.cause:
-        return f"{text.one_line(title, _MAX_LINE_CHARACTERS)} ({text.share(cause.probability)} confidence)."
+        return f"{text.format_as_one_line(title, _MAX_LINE_CHARACTERS)} ({text.format_probability(cause.probability)} confidence)."
     if diagnosis.place:
-        title = unconfirmed_title(diagnosis)
+        title = find_lead_title(diagnosis)
     if title in ("", NO_CAUSE_FOUND):
         return ""
     is_unlinked = title.startswith(UNCONFIRMED) and not diagnosis.has_path
     link = " It has no known link to the alert." if is_unlinked else ""
-    return text.as_sentence(text.one_line(title, _MAX_LINE_CHARACTERS)) + link
+    return text.format_clause_as_sentence(text.format_as_one_line(title, _MAX_LINE_CHARACTERS)) + link
 
 
-def unconfirmed_title(diagnosis: Diagnosis) -> str:
-    """Return the title of the first hypothesis if `finding_statement` presents it as a lead, or else ""."""
+def find_lead_title(diagnosis: Diagnosis) -> str:
+    """Return the title of the first hypothesis if `describe_cause_or_lead` presents it as a lead, or else ""."""
     if diagnosis.place:
-        return lead_title(diagnosis) if has_finding(diagnosis) else ""
-    title = diagnosis_title(diagnosis)
+        return format_lead_title(diagnosis) if has_finding(diagnosis) else ""
+    title = format_diagnosis_title(diagnosis)
     return title if title.startswith(UNCONFIRMED) else ""
 
 
 def has_finding(diagnosis: Diagnosis) -> bool:
     """Return whether a diagnosis says more than the alert does."""
-    return bool(diagnosis.cause or diagnosis.headline or best_guess(diagnosis))
+    return bool(diagnosis.cause or diagnosis.headline or find_best_guess(diagnosis))
 
 
-def quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
+def format_quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
     """Return the quotations of a diagnosis, each as one printable line. They are not escaped."""
-    title = diagnosis_title(diagnosis)
-    quotations = (_without_title(each, title) for each in diagnosis_quotations(diagnosis))
-    return tuple(text.one_line(each, _MAX_LINE_CHARACTERS) for each in quotations)
+    title = format_diagnosis_title(diagnosis)
+    quotations = (_without_title(each, title) for each in list_diagnosis_quotations(diagnosis))
+    return tuple(text.format_as_one_line(each, _MAX_LINE_CHARACTERS) for each in quotations)
 
 
-def quotations_beyond_alert(diagnosis: Diagnosis | None) -> tuple[str, ...]:
+def list_quotations_beyond_alert(diagnosis: Diagnosis | None) -> tuple[str, ...]:
     """Return the quotations for a page that shows the alert's own text, without those that only repeat that text."""
-    quotations = quotation_lines(diagnosis) if diagnosis else ()
+    quotations = format_quotation_lines(diagnosis) if diagnosis else ()
     return tuple(each for each in quotations if not each.startswith("the alert ") or ". Its value is " in each)
 
 
@@ -84,43 +84,46 @@ def _without_title(quotation: str, title: str) -> str:
     return ": ".join((*added, quoted))
 
 
-def evidence_statement(diagnosis: Diagnosis) -> str:
+def format_evidence_sentence(diagnosis: Diagnosis) -> str:
     """Return the quotations as a sentence that follows the title. It is not escaped.
 
     It is empty if nothing but the alert could be quoted, because every message about an incident names the alert.
     """
-    quotations = quotation_lines(diagnosis) if has_finding(diagnosis) else ()
-    return text.full_stop(f"Evidence: {', and '.join(quotations)}") if quotations else ""
+    quotations = format_quotation_lines(diagnosis) if has_finding(diagnosis) else ()
+    return text.add_full_stop(f"Evidence: {', and '.join(quotations)}") if quotations else ""
 
 
-def diagnosis_paragraph(diagnosis: Diagnosis) -> str:
+def format_diagnosis_paragraph(diagnosis: Diagnosis) -> str:
     """Return the title, the quotations and the missing data, for a team's channel. The result is not escaped.
 
     The quotations of a confidential cause are omitted.
     """
-    is_confidential = diagnosis.cause is not None and fault_text(diagnosis.cause.fault).withheld != ""
-    title = text.one_line(capitalised_title(diagnosis), _MAX_LINE_CHARACTERS)
-    evidence = "" if is_confidential else evidence_statement(diagnosis)
-    return text.paragraph(f"{title}.", evidence, missing_data(diagnosis))
+    is_confidential = diagnosis.cause is not None and get_fault_text(diagnosis.cause.fault).withheld != ""
+    title = text.format_as_one_line(format_capitalised_title(diagnosis), _MAX_LINE_CHARACTERS)
+    evidence = "" if is_confidential else format_evidence_sentence(diagnosis)
+    return text.join_sentences(f"{title}.", evidence, describe_missing_data(diagnosis))
 
 
-def changed_subject(changed: ChangedMetric) -> str:
+def describe_metric_subject(changed: ChangedMetric) -> str:
     """Return the service of a changed metric, followed by the instance if the metric belongs to a single instance."""
     return f"{changed.service} ({changed.instance})" if changed.instance else changed.service
 
 
-def changed_values(changed: ChangedMetric) -> str:
+def describe_value_change(changed: ChangedMetric) -> str:
     """Describe how a metric changed, such as `rose from 2 to 340`, including the unit."""
-    before, after = text.quantity(changed.before, changed.unit), text.quantity(changed.after, changed.unit)
+    before, after = (
+        text.format_quantity(changed.before, changed.unit),
+        text.format_quantity(changed.after, changed.unit),
+    )
     if before == after:  # rounding hides the change of a very small or a very steady value
         before, after = (f"{value:.10g} {changed.unit}".rstrip() for value in (changed.before, changed.after))
     return f"{'fell' if changed.after < changed.before else 'rose'} from {before} to {after}"
 
 
-def changed_text(changed: ChangedMetric) -> str:
+def describe_changed_metric(changed: ChangedMetric) -> str:
     """Return a sentence that describes a changed metric, followed by the metric's help text.
 
     The result contains untrusted input and is not escaped.
     """
-    said = f"{changed.metric} of {changed_subject(changed)} {changed_values(changed)}."
-    return f"{said} {text.as_sentence(changed.help.strip())}".rstrip()
+    said = f"{changed.metric} of {describe_metric_subject(changed)} {describe_value_change(changed)}."
+    return f"{said} {text.format_clause_as_sentence(changed.help.strip())}".rstrip()

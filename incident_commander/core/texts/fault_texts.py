@@ -31,16 +31,16 @@ _TEXTS = TypeAdapter(dict[FaultKind, FaultText]).validate_python(
 )
 
 
-def fault_text(fault: FaultKind) -> FaultText:
+def get_fault_text(fault: FaultKind) -> FaultText:
     return _TEXTS[fault]
 
 
-def fault_title(fault: FaultKind, service: str) -> str:
+def format_fault_title(fault: FaultKind, service: str) -> str:
     """State a kind of fault in a clause, such as `orders is leaking memory`."""
     return _TEXTS[fault].title.replace("SERVICE", service)
 
 
-def cause_phrase(fault: FaultKind, service: str) -> str:
+def format_fault_phrase(fault: FaultKind, service: str) -> str:
     """Describe a cause in a phrase for use in a sentence, such as `a memory leak in orders`."""
     return _TEXTS[fault].cause.replace("SERVICE", service)
 
@@ -54,16 +54,16 @@ class _Suspected(Protocol):
     def defect(self) -> Defect | None: ...
 
 
-def hypothesis_phrase(cause: _Suspected) -> str:
-    """Describe a hypothesis as `cause_phrase` does.
+def format_hypothesis_phrase(cause: _Suspected) -> str:
+    """Describe a hypothesis as `format_fault_phrase` does.
 
     Use `titles.py` for the cause of a diagnosis, which may be known although its kind of fault is `unknown`.
     For a failed Kubernetes node, the phrase refers to the node instead of a service.
     """
     is_node = cause.fault == "node_failure" and cause.defect is not None
-    return f"a failure of {cause.service}" if is_node else cause_phrase(cause.fault, cause.service)
+    return f"a failure of {cause.service}" if is_node else format_fault_phrase(cause.fault, cause.service)
 
 
-def cause_words(hypothesis: _Suspected) -> str:
+def format_cause_label(hypothesis: _Suspected) -> str:
     """Describe a cause, for example `memory leak in orders` or `attack traffic against search`."""
-    return hypothesis_phrase(hypothesis).removeprefix("a ").removeprefix("an ")
+    return format_hypothesis_phrase(hypothesis).removeprefix("a ").removeprefix("an ")

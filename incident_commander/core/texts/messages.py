@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pydantic import ValidationError
 
 
-def first_mistake(error: ValidationError, whole: str = "") -> str:
+def format_validation_error(error: ValidationError, whole: str = "") -> str:
     """Format the first validation error, such as `rules.1.actions: Field required`.
 
     If the error has no field, `whole` is used as its location.
@@ -14,13 +14,13 @@ def first_mistake(error: ValidationError, whole: str = "") -> str:
     return f"{'.'.join(str(part) for part in first['loc']) or whole}: {first['msg']}"
 
 
-def some_of(names: Sequence[str], most: int) -> str:
+def format_shortened_list(names: Sequence[str], most: int) -> str:
     """Format a list with at most `most` names, such as `checkout, cart and 3 more`."""
     more = f" and {len(names) - most} more" if len(names) > most else ""
     return f"{', '.join(names[:most])}{more}"
 
 
-def as_sentence(text: str) -> str:
+def format_as_sentence(text: str) -> str:
     """End the text with a full stop. Capitalise the text unless it begins with an identifier such as a path."""
     first = text.partition(" ")[0]
     capital = text[:1].upper() + text[1:] if first.rstrip(",;").isalpha() else text

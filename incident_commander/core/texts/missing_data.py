@@ -5,7 +5,14 @@ from collections.abc import Sequence
 from ..diagnosis.findings import Diagnosis
 from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
-from .wording import as_sentence, full_stop, listed, one_line, paragraph, signal_word
+from .wording import (
+    add_full_stop,
+    format_as_one_line,
+    format_clause_as_sentence,
+    format_signal_name,
+    join_sentences,
+    join_with_and,
+)
 
 UNKNOWN_FILE_NAME = "it is not a known file name"
 """Why a stray file in a case folder was not read. Such a file matters less than any telemetry that is missing."""
@@ -27,32 +34,34 @@ _MAX_FAILURES = 2
 _MAX_REASON_CHARACTERS = 300
 
 
-def missing_data(diagnosis: Diagnosis | None) -> str:
+def describe_missing_data(diagnosis: Diagnosis | None) -> str:
     """Return sentences about the sources that failed, and then about those that are not connected.
 
     The result is empty if the cause is known, or if nothing is missing. It contains untrusted input and is not escaped.
     """
     if diagnosis is None or diagnosis.cause is not None:
         return ""
-    failed, unconnected = failed_and_unconnected(diagnosis.shown_gaps)
+    failed, unconnected = partition_gaps(diagnosis.shown_gaps)
     failures = _failures(failed)
-    return paragraph(failures and f"Missing data: {failures}", _not_connected(unconnected))
+    return join_sentences(failures and f"Missing data: {failures}", _not_connected(unconnected))
 
 
-def gaps_text(gaps: Sequence[Gap]) -> str:
-    """Return the same as `missing_data` for gaps of any kind, to be shown under the heading "Missing data"."""
-    ordered = most_important_first(gaps)
+def describe_telemetry_gaps(gaps: Sequence[Gap]) -> str:
+    """Return the same as `describe_missing_data` for gaps of any kind, to be shown under the heading "Missing data"."""
+    ordered = sort_gaps_by_importance(gaps)
     failures = _failures([gap for gap in ordered if not lacks_source(gap)])
-    return paragraph(as_sentence(failures), _not_connected([gap for gap in ordered if lacks_source(gap)]))
+    return join_sentences(
+        format_clause_as_sentence(failures), _not_connected([gap for gap in ordered if lacks_source(gap)])
+    )
 
 
-def failed_and_unconnected(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:
+def partition_gaps(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:
     """Split the gaps that can hide a cause into failures and missing sources, each with the most important first."""
-    ordered = [gap for gap in most_important_first(gaps) if gap.signal in _SIGNALS_BY_IMPORTANCE]
+    ordered = [gap for gap in sort_gaps_by_importance(gaps) if gap.signal in _SIGNALS_BY_IMPORTANCE]
     return [gap for gap in ordered if not lacks_source(gap)], [gap for gap in ordered if lacks_source(gap)]
 
 
-def most_important_first(gaps: Sequence[Gap]) -> list[Gap]:
+def sort_gaps_by_importance(gaps: Sequence[Gap]) -> list[Gap]:
     """Sort gaps so that failures to read a source come before the sources that are not connected."""
     ranks = {signal: rank for rank, signal in enumerate(_SIGNALS_BY_IMPORTANCE)}
     return sorted(gaps, key=lambda gap: (lacks_source(gap), ranks.get(gap.signal, len(ranks))))
@@ -64,13 +73,15 @@ def _failures(gaps: list[Gap]) -> str:
     ordered = sorted(
         gaps, key=lambda gap: (gap.reason.endswith(UNKNOWN_FILE_NAME), gap is not first_of_signal[gap.signal])
     )
-    reasons = list(dict.fromkeys(one_line(gap.reason, _MAX_REASON_CHARACTERS).removesuffix(".") for gap in ordered))
+    reasons = list(
+        dict.fromkeys(format_as_one_line(gap.reason, _MAX_REASON_CHARACTERS).removesuffix(".") for gap in ordered)
+    )
     if not reasons:
         return ""
     more = f" (and {len(reasons) - _MAX_FAILURES} more)" if len(reasons) > _MAX_FAILURES else ""
-    return full_stop(f"{'; '.join(reasons[:_MAX_FAILURES])}{more}")
+    return add_full_stop(f"{'; '.join(reasons[:_MAX_FAILURES])}{more}")
 
 
 def _not_connected(gaps: list[Gap]) -> str:
-    signals = list(dict.fromkeys(signal_word(gap.signal) for gap in gaps))
-    return f"Not connected: {listed(signals)}." if signals else ""
+    signals = list(dict.fromkeys(format_signal_name(gap.signal) for gap in gaps))
+    return f"Not connected: {join_with_and(signals)}." if signals else ""

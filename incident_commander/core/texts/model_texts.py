@@ -1,7 +1,7 @@
 """States a model's conclusion, either with its own title or in a fixed sentence that has none of its text.
 
-The results are not escaped. They contain whatever the opinion contains, so pass the opinion through `in_our_words` or
-`for_message` first, unless the reader may see the model's text.
+The results are not escaped. They contain whatever the opinion contains, so pass the opinion through `replace_model_texts` or
+`prepare_opinion_for_message` first, unless the reader may see the model's text.
 """
 
 import re
@@ -12,10 +12,10 @@ from ..base import ServiceName
 from ..incident import Incident
 from ..llm.investigation import Conclusion, SuggestedCause
 from ..llm.opinion import Agreement, ModelOpinion
-from .fault_texts import cause_phrase
+from .fault_texts import format_fault_phrase
 from .plain_prose import is_plain_prose
-from .titles import hypothesis_title
-from .wording import as_sentence, full_stop, listed, paragraph, share
+from .titles import format_hypothesis_title
+from .wording import add_full_stop, format_clause_as_sentence, format_probability, join_sentences, join_with_and
 
 UNNAMED = ServiceName("a component without telemetry")
 """Replaces the name of such a component, which is untrusted and can come from the data of any service.
@@ -35,36 +35,38 @@ _AGREEMENTS: dict[Agreement, str] = {
 }
 
 
-def in_our_words(opinion: ModelOpinion) -> ModelOpinion:
+def replace_model_texts(opinion: ModelOpinion) -> ModelOpinion:
     """Return an opinion whose texts are fixed sentences, which are safe for every reader and for every message."""
     untitled = opinion.conclusion.updated({"title": "", "summary": ""})
-    return replace(opinion, conclusion=untitled, faults=tuple(map(without_untrusted_name, opinion.faults)))
+    return replace(opinion, conclusion=untitled, faults=tuple(map(remove_untrusted_name, opinion.faults)))
 
 
-def for_message(opinion: ModelOpinion, incident: Incident, *, may_quote: bool) -> ModelOpinion:
+def prepare_opinion_for_message(opinion: ModelOpinion, incident: Incident, *, may_quote: bool) -> ModelOpinion:
     """Return an opinion for a notification, the card or Slack.
 
     It keeps the model's title and summary only if `may_quote` is set, both are plain prose, and they cannot
     quote the diff of a file on a host.
     """
-    fixed, said = in_our_words(opinion), opinion.conclusion
+    fixed, said = replace_model_texts(opinion), opinion.conclusion
     if said.may_quote_diffs:
         return fixed
     ends = (name for each in opinion.faults for name in (each.is_monitored and each.service, each.link_to) if name)
     known = {*incident.services, *ends}
     # They are checked together, so that a phone number cannot be split between them.
     is_quotable = (
-        may_quote and said.title and is_plain_prose(paragraph(*map(as_sentence, (said.title, said.summary))), known)
+        may_quote
+        and said.title
+        and is_plain_prose(join_sentences(*map(format_clause_as_sentence, (said.title, said.summary))), known)
     )
     return replace(fixed, conclusion=said) if is_quotable else fixed
 
 
-def without_untrusted_name(cause: SuggestedCause) -> SuggestedCause:
+def remove_untrusted_name(cause: SuggestedCause) -> SuggestedCause:
     """Return a cause whose component is `UNNAMED`, unless it is a known one."""
     return cause if cause.is_monitored else cause.updated({"service": UNNAMED})
 
 
-def conclusion_text(conclusion: Conclusion | None, causes: Sequence[SuggestedCause]) -> str:
+def describe_model_conclusion(conclusion: Conclusion | None, causes: Sequence[SuggestedCause]) -> str:
     """Return the fixed sentence with the outcome and the confidence, or an empty string if the model gave no answer."""
     confidence = f" ({conclusion.confidence} confidence)" if conclusion else ""
     if causes:
@@ -75,50 +77,52 @@ def conclusion_text(conclusion: Conclusion | None, causes: Sequence[SuggestedCau
     return f"{said}{confidence}." if said else "The model cannot tell what the cause is."
 
 
-def suggested_phrase(cause: SuggestedCause) -> str:
+def format_suggested_cause_phrase(cause: SuggestedCause) -> str:
     """Describe a suggested cause in a phrase, such as `an outage of pay.example, which has no telemetry`."""
     if cause.link_to:
         phrase = f"a broken link between {cause.link_to} and {cause.service}"
     elif cause.fault == "unknown":
         phrase = f"a problem in {cause.service}"
     else:
-        phrase = cause_phrase(cause.fault, cause.service)
+        phrase = format_fault_phrase(cause.fault, cause.service)
     return phrase if cause.is_monitored or cause.service == UNNAMED else f"{phrase}, which has no telemetry"
 
 
-def fixed_sentence(opinion: ModelOpinion) -> str:
+def format_safe_opinion(opinion: ModelOpinion) -> str:
     """State an opinion without its title, and without the name of a component that has no telemetry."""
-    return conclusion_text(opinion.conclusion, in_our_words(opinion).faults)
+    return describe_model_conclusion(opinion.conclusion, replace_model_texts(opinion).faults)
 
 
-def opinion_title(opinion: ModelOpinion) -> str:
+def format_opinion_title(opinion: ModelOpinion) -> str:
     """Return the model's title without a label, or else our own sentence, which names the model."""
-    return opinion.conclusion.title or conclusion_text(opinion.conclusion, opinion.faults)
+    return opinion.conclusion.title or describe_model_conclusion(opinion.conclusion, opinion.faults)
 
 
-def brief_opinion(opinion: ModelOpinion) -> str:
+def format_brief_opinion(opinion: ModelOpinion) -> str:
     """State an opinion for a list or the dashboard, where the title has to come early."""
     said = opinion.conclusion
     titled = said.title and f"The model says: {said.title} ({said.confidence} confidence)."
-    return paragraph(titled or opinion_title(opinion), *opinion_notes(opinion))
+    return join_sentences(titled or format_opinion_title(opinion), *list_opinion_notes(opinion))
 
 
-def quoted_opinion(opinion: ModelOpinion, *, with_summary: bool = True) -> str:
+def format_quoted_opinion(opinion: ModelOpinion, *, with_summary: bool = True) -> str:
     """State an opinion with its title and its summary, labelled as the model's unverified words."""
     said = opinion.conclusion
     if not said.title:
-        return brief_opinion(opinion)
-    summary = full_stop(said.summary) if with_summary else ""
-    return paragraph(f"{title_label(opinion)}:", full_stop(said.title), summary, *opinion_notes(opinion))
+        return format_brief_opinion(opinion)
+    summary = add_full_stop(said.summary) if with_summary else ""
+    return join_sentences(
+        f"{format_model_title_label(opinion)}:", add_full_stop(said.title), summary, *list_opinion_notes(opinion)
+    )
 
 
-def title_label(opinion: ModelOpinion) -> str:
+def format_model_title_label(opinion: ModelOpinion) -> str:
     """Return the words that mark a title as the model's own, or an empty string if the opinion has no title."""
     said = opinion.conclusion
     return said.title and f"In the model's unverified words ({said.confidence} confidence)"
 
 
-def opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:
+def list_opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:
     """Return what a title may leave out: simultaneous faults, a broken link, and that it continues an earlier one."""
     notes = []
     if opinion.conclusion.title and opinion.has_several_components and not _title_names_all(opinion):
@@ -128,50 +132,50 @@ def opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:
     return tuple(notes)
 
 
-def agreement_text(opinion: ModelOpinion) -> str:
+def describe_checks_agreement(opinion: ModelOpinion) -> str:
     """Say whether the built-in checks agree, agree in part, found nothing, or disagree."""
     return _AGREEMENTS[opinion.agreement]
 
 
-def checks_text(opinion: ModelOpinion, *, in_full: bool = False) -> str:
+def describe_built_in_result(opinion: ModelOpinion, *, in_full: bool = False) -> str:
     """Say whether the built-in checks agree, and state their cause.
 
     Unless `in_full` is set, their cause is left out if it only repeats the model's title.
     """
     is_repetition = opinion.agreement == "agree" and bool(opinion.conclusion.title)
     if opinion.found is None or (is_repetition and not in_full):
-        return agreement_text(opinion)
-    return f"{agreement_text(opinion)} They {_finding(opinion)}."
+        return describe_checks_agreement(opinion)
+    return f"{describe_checks_agreement(opinion)} They {_finding(opinion)}."
 
 
-def opinion_with_agreement(opinion: ModelOpinion) -> str:
+def format_opinion_and_agreement(opinion: ModelOpinion) -> str:
     """State an opinion and whether the built-in checks agree, for use where their own result is shown anyway."""
-    return f"{quoted_opinion(opinion)} {agreement_text(opinion)}"
+    return f"{format_quoted_opinion(opinion)} {describe_checks_agreement(opinion)}"
 
 
-def answer_line(opinion: ModelOpinion) -> str:
+def format_answer_line(opinion: ModelOpinion) -> str:
     """State an incident's answer in one line, followed by the other opinion."""
     if opinion.leads:
-        return f"{brief_opinion(opinion)} {checks_text(opinion)}"
-    return f"The built-in checks {_finding(opinion)}. {brief_opinion(opinion)}"
+        return f"{format_brief_opinion(opinion)} {describe_built_in_result(opinion)}"
+    return f"The built-in checks {_finding(opinion)}. {format_brief_opinion(opinion)}"
 
 
-def headline_text(opinion: ModelOpinion | None) -> str:
+def format_model_headline(opinion: ModelOpinion | None) -> str:
     """Return the API's `model_headline`: our own sentence about the conclusion, if the agents found no cause."""
-    return "" if opinion is None or opinion.found else conclusion_text(opinion.conclusion, opinion.faults)
+    return "" if opinion is None or opinion.found else describe_model_conclusion(opinion.conclusion, opinion.faults)
 
 
-def opinion_text(opinion: ModelOpinion) -> str:
+def format_opinion_with_warning(opinion: ModelOpinion) -> str:
     """Return the fixed sentence, and say that the model disagrees with the agents if an action would need approval."""
-    said = fixed_sentence(opinion)
+    said = format_safe_opinion(opinion)
     return f"The model disagrees with the agents. It {said.removeprefix('The model ')}" if opinion.disagrees else said
 
 
-def disagreement_text(opinion: ModelOpinion | None) -> str:
+def describe_model_disagreement(opinion: ModelOpinion | None) -> str:
     """State the agents' cause and the model's conclusion, or return an empty string if they do not disagree."""
     if opinion is None or not opinion.disagrees:
         return ""
-    return f"The agents {_finding(opinion)}. {opinion_text(opinion)}"
+    return f"The agents {_finding(opinion)}. {format_opinion_with_warning(opinion)}"
 
 
 def _title_names_all(opinion: ModelOpinion) -> bool:
@@ -183,10 +187,13 @@ def _title_names_all(opinion: ModelOpinion) -> bool:
 def _finding(opinion: ModelOpinion) -> str:
     if (cause := opinion.found) is None:
         return "found no cause"
-    return f"found that {hypothesis_title(cause)} ({share(cause.probability)} confidence)"
+    return f"found that {format_hypothesis_title(cause)} ({format_probability(cause.probability)} confidence)"
 
 
 def _faults_phrase(causes: Sequence[SuggestedCause]) -> str:
     """Describe the first cause and the faults that are present at the same time. Alternatives are left out."""
-    phrases = [suggested_phrase(each) for each in (causes[0], *(each for each in causes[1:] if each.is_simultaneous))]
-    return f"{len(phrases)} simultaneous faults: {listed(phrases)}" if phrases[1:] else phrases[0]
+    phrases = [
+        format_suggested_cause_phrase(each)
+        for each in (causes[0], *(each for each in causes[1:] if each.is_simultaneous))
+    ]
+    return f"{len(phrases)} simultaneous faults: {join_with_and(phrases)}" if phrases[1:] else phrases[0]

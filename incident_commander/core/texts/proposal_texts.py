@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Literal
 
-from ..fixes.approval_options import Option
+from ..fixes.approval_options import ApprovalOption
 from ..fixes.ballot import VOTERS
 from ..fixes.plan import AgentOpinion
 from . import wording as text
@@ -23,12 +23,12 @@ _ABOUT_ONE_FIX = {
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 
 
-def source_text(proposed_by: ProposedBy, *, has_alternative: bool = False) -> str:
+def describe_proposer(proposed_by: ProposedBy, *, has_alternative: bool = False) -> str:
     """Say who proposed a fix. The result is empty if only the agents have proposed one."""
     return "" if proposed_by == "agents" and not has_alternative else _SOURCES[proposed_by]
 
 
-def options_text(options: Sequence[Option]) -> str:
+def describe_fix_options(options: Sequence[ApprovalOption]) -> str:
     """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
     if len(options) == 1:
         return text.plan_text(options[0].plan) + (", proposed by the model" if options[0].proposal else "")
@@ -37,19 +37,19 @@ def options_text(options: Sequence[Option]) -> str:
     )
 
 
-def unseen_text(options: Sequence[Option]) -> str:
+def describe_hidden_details(options: Sequence[ApprovalOption]) -> str:
     """Say what cannot be shown of the fixes that a person can choose from. It is empty if they are shown in full."""
     return " ".join(dict.fromkeys(warning for option in options for warning in find_unseen_warnings(option.plan)))
 
 
-def about_one_fix(reason: str) -> str:
+def reword_for_one_fix(reason: str) -> str:
     """Reword an agent's objection to all plans of a vote, for a model's proposal, which is examined alone."""
     for several, one in _ABOUT_ONE_FIX.items():
         reason = reason.replace(several, one)
     return reason
 
 
-def support_text(opinions: Sequence[AgentOpinion]) -> str:
+def describe_agent_support(opinions: Sequence[AgentOpinion]) -> str:
     """State how many agents support a model's proposal, and name them after a colon."""
     if not opinions:
         return "The agents have not examined it"
@@ -60,6 +60,6 @@ def support_text(opinions: Sequence[AgentOpinion]) -> str:
     return f"{len(supporters)} of {len(VOTERS)} agents {verb} it: {', '.join(supporters)}"
 
 
-def objection_texts(opinions: Sequence[AgentOpinion]) -> tuple[str, ...]:
+def describe_objections(opinions: Sequence[AgentOpinion]) -> tuple[str, ...]:
     """Return a sentence for each agent that objects to a model's proposal."""
     return tuple(f"The {each.agent} agent objects: {each.reason}" for each in opinions if each.stance == "objects")

@@ -23,7 +23,7 @@ CURRENT_NAMES = {
 """The current names of the zones that some browsers still report under a former name."""
 
 
-def zone_named(name: object) -> tzinfo:
+def find_time_zone(name: object) -> tzinfo:
     """Return the time zone with an IANA name, such as `Asia/Kolkata`. Return UTC for any other value."""
     if not isinstance(name, str) or name in _NAMES_OF_UTC:
         return UTC
@@ -32,7 +32,7 @@ def zone_named(name: object) -> tzinfo:
 
 
 @contextmanager
-def reading_in(zone: tzinfo) -> Iterator[None]:
+def use_reader_zone(zone: tzinfo) -> Iterator[None]:
     """Make `zone` the reader's time zone for the duration of the block."""
     token = _ZONE.set(zone)
     try:
@@ -46,33 +46,33 @@ def set_reader_zone(zone: tzinfo) -> None:
     _ZONE.set(zone)
 
 
-def reader_zone() -> tzinfo:
+def get_reader_zone() -> tzinfo:
     """Return the reader's time zone. As a string, it is the zone's IANA name."""
     return _ZONE.get()
 
 
-def local(moment: datetime) -> datetime:
+def convert_to_reader_zone(moment: datetime) -> datetime:
     """Return a moment in the reader's time zone."""
     return moment.astimezone(_ZONE.get())
 
 
-def zone_name(moment: datetime) -> str:
+def format_zone_name(moment: datetime) -> str:
     """Return the short name that the reader's time zone has at a moment, such as `UTC`, `CEST` or `UTC+05:45`."""
-    name = local(moment).tzname() or "UTC"
+    name = convert_to_reader_zone(moment).tzname() or "UTC"
     return name if name[0].isalpha() else f"UTC{name[:3]}:{name[3:] or '00'}"
 
 
-def local_time(moment: datetime, form: str = "%H:%M:%S") -> str:
+def format_local_time(moment: datetime, form: str = "%H:%M:%S") -> str:
     """Format a moment in the reader's time zone, followed by the zone's short name, such as `14:03:22 CET`."""
-    return f"{local(moment):{form}} {zone_name(moment)}"
+    return f"{convert_to_reader_zone(moment):{form}} {format_zone_name(moment)}"
 
 
-def local_date_time(moment: datetime) -> str:
+def format_local_date_time(moment: datetime) -> str:
     """Format a moment in the reader's time zone as `2026-11-23 14:03:22 CET`."""
-    return local_time(moment, "%Y-%m-%d %H:%M:%S")
+    return format_local_time(moment, "%Y-%m-%d %H:%M:%S")
 
 
-def typed_time(written: str, zone: tzinfo) -> datetime | None:
+def parse_typed_time(written: str, zone: tzinfo) -> datetime | None:
     """Return the moment that a person typed into a form, or None if the field is empty.
 
     A time that occurs twice, because the clocks go back, means its first occurrence.

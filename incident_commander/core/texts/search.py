@@ -1,7 +1,7 @@
 """The search syntax that people and models use for telemetry."""
 
 
-def matches(text: str, search: str) -> bool:
+def matches_search(text: str, search: str) -> bool:
     """Return whether a text matches a search, ignoring case.
 
     The search `a b|c` matches a text that contains both a and b, or contains c. An empty search matches every text.

@@ -18,31 +18,31 @@ def fits_title(text: str) -> bool:
     return len(text.split()) <= MAX_TITLE_WORDS
 
 
-def first_that_fits(*titles: str) -> str:
+def choose_fitting_title(*titles: str) -> str:
     """Return the first title that is neither empty nor too long, or else the last one."""
     return next((title for title in titles if title and fits_title(title)), titles[-1])
 
 
-def with_short_name(statement: str, name: str) -> str:
+def shorten_name_in_title(statement: str, name: str) -> str:
     """Turn a statement into a title by shortening the name in it. The other words are always kept."""
-    words = own_name(name).split()
+    words = shorten_arn_to_name(name).split()
     excess = len(statement.split()) + _LEAD_PREFIX_WORDS - MAX_TITLE_WORDS
     if excess <= 0 or len(words) <= 1:
-        return statement.replace(name, own_name(name))
+        return statement.replace(name, shorten_arn_to_name(name))
     kept = words[: max(1, len(words) - excess)]
     return statement.replace(name, f"{' '.join(kept).rstrip(',')}…")
 
 
-def own_name(name: str) -> str:
+def shorten_arn_to_name(name: str) -> str:
     """Return the name of the resource that an ARN identifies. Any other name is returned unchanged."""
     return _ARN_PREFIX.sub("", name)
 
 
-def _checked(template: str) -> str:
+def _require_short_title(template: str) -> str:
     if not fits_title(template):
         raise ValueError(f"{template!r} has {len(template.split())} words; shorten it to at most {MAX_TITLE_WORDS}")
     return template
 
 
-TitleTemplate = Annotated[str, AfterValidator(_checked)]
+TitleTemplate = Annotated[str, AfterValidator(_require_short_title)]
 """A title in a TOML file, in which SERVICE stands for the name of a component."""

@@ -6,8 +6,8 @@ untrusted input, such as the names of services, and are not escaped.
 """
 
 from ..diagnosis.findings import Diagnosis, FaultKind, Hypothesis
-from .fault_texts import cause_words, fault_title
-from .title_limit import first_that_fits, fits_title, own_name, with_short_name
+from .fault_texts import format_cause_label, format_fault_title
+from .title_limit import choose_fitting_title, fits_title, shorten_arn_to_name, shorten_name_in_title
 
 NO_CAUSE_FOUND = "no cause was found"
 UNCONFIRMED = "unconfirmed:"
@@ -18,7 +18,7 @@ _MIN_GUESS_PROBABILITY = 0.2
 """The probability at which a kind of fault is worth mentioning although nothing can be quoted for it."""
 
 
-def diagnosis_title(diagnosis: Diagnosis) -> str:
+def format_diagnosis_title(diagnosis: Diagnosis) -> str:
     """Return the title of a diagnosis, whatever its verdict is."""
     if diagnosis.title:
         return diagnosis.title
@@ -26,14 +26,14 @@ def diagnosis_title(diagnosis: Diagnosis) -> str:
         return _leading_statement(diagnosis)
     if diagnosis.place:
         service = diagnosis.place.service
-        return with_short_name(f"{service} is failing; the reason is not known", service)
+        return shorten_name_in_title(f"{service} is failing; the reason is not known", service)
     is_stored_false_alarm = diagnosis.headline and not diagnosis.quotations and diagnosis.first_failing is None
     if is_stored_false_alarm:
         return "the alert may be misleading"
-    return lead_title(diagnosis) or NO_CAUSE_FOUND
+    return format_lead_title(diagnosis) or NO_CAUSE_FOUND
 
 
-def lead_title(diagnosis: Diagnosis) -> str:
+def format_lead_title(diagnosis: Diagnosis) -> str:
     """Return the title of the most probable cause, marked as unconfirmed, or "" if it is not worth mentioning."""
     if not diagnosis.hypotheses:
         return ""
@@ -41,34 +41,36 @@ def lead_title(diagnosis: Diagnosis) -> str:
     if (diagnosis.location or lead).probability < MIN_LEAD_PROBABILITY:
         return ""
     statements = [_title_of_fault("unknown", lead.service)]
-    if diagnosis.headline or best_guess(diagnosis):
+    if diagnosis.headline or find_best_guess(diagnosis):
         statements = [_leading_statement(diagnosis), _title_of_fault(lead.fault, lead.service), *statements]
-    return first_that_fits(*(f"{UNCONFIRMED} {statement}" for statement in statements))
+    return choose_fitting_title(*(f"{UNCONFIRMED} {statement}" for statement in statements))
 
 
-def hypothesis_title(hypothesis: Hypothesis) -> str:
+def format_hypothesis_title(hypothesis: Hypothesis) -> str:
     """Return what a hypothesis states, without saying how certain it is."""
     of_defect = hypothesis.defect.title if hypothesis.defect else ""
     is_failed_node = hypothesis.fault == "node_failure" and hypothesis.defect is not None
-    of_node = with_short_name(f"{hypothesis.service} has failed", hypothesis.service) if is_failed_node else ""
-    return first_that_fits(hypothesis.title, of_defect, of_node, _title_of_fault(hypothesis.fault, hypothesis.service))
+    of_node = shorten_name_in_title(f"{hypothesis.service} has failed", hypothesis.service) if is_failed_node else ""
+    return choose_fitting_title(
+        hypothesis.title, of_defect, of_node, _title_of_fault(hypothesis.fault, hypothesis.service)
+    )
 
 
-def capitalised_title(diagnosis: Diagnosis) -> str:
+def format_capitalised_title(diagnosis: Diagnosis) -> str:
     """Return the title for the start of a sentence. The name of a service or a resource keeps its spelling."""
-    title = diagnosis_title(diagnosis)
+    title = format_diagnosis_title(diagnosis)
     first_word = title.partition(" ")[0]
     names: set[str] = {each.service for each in diagnosis.hypotheses}
     if diagnosis.location:
         names.add(diagnosis.location.service)
     if diagnosis.defect:
         names.update(diagnosis.defect.object.replace("/", " ").split()[1:])
-    first_words = {own_name(name).partition(" ")[0] for name in names}
+    first_words = {shorten_arn_to_name(name).partition(" ")[0] for name in names}
     is_name = first_word in first_words or not first_word.removesuffix(":").isalpha()
     return title if is_name else title[:1].upper() + title[1:]
 
 
-def diagnosis_quotations(diagnosis: Diagnosis) -> tuple[str, ...]:
+def list_diagnosis_quotations(diagnosis: Diagnosis) -> tuple[str, ...]:
     """Return the measurements or log lines that the title rests on, as clauses."""
     if diagnosis.title:
         return diagnosis.quotations
@@ -82,20 +84,20 @@ def diagnosis_quotations(diagnosis: Diagnosis) -> tuple[str, ...]:
     return (diagnosis.headline,) if diagnosis.headline else ()
 
 
-def best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
+def find_best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
     """Return the most likely cause, if its kind of fault is known and likely enough to be worth mentioning."""
     closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
     return closest if closest and closest.fault != "unknown" and closest.probability >= _MIN_GUESS_PROBABILITY else None
 
 
 def _title_of_fault(fault: FaultKind, service: str) -> str:
-    return with_short_name(fault_title(fault, service), service)
+    return shorten_name_in_title(format_fault_title(fault, service), service)
 
 
 def _leading_statement(diagnosis: Diagnosis) -> str:
     leading = diagnosis.hypotheses[0]
     # Earlier versions began the headline with the observation, or else with the kind of fault as a noun.
     stored = diagnosis.headline.partition(": ")[0].partition(", so ")[0]
-    if leading.title or leading.defect or stored == cause_words(leading):
-        return hypothesis_title(leading)
-    return first_that_fits(stored, hypothesis_title(leading))
+    if leading.title or leading.defect or stored == format_cause_label(leading):
+        return format_hypothesis_title(leading)
+    return choose_fitting_title(stored, format_hypothesis_title(leading))

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from ..fixes.plan import Plan
 from ..fixes.restore_diffs import Omission
-from .wording import listed
+from .wording import join_with_and
 
 NOT_SHOWN = "Part of this fix cannot be shown"
 """Each such warning begins with these words, by which it is told from a plan's other warnings."""
@@ -24,7 +24,9 @@ def warn_of_unseen(reason: str) -> str:
 
 def warn_of_unseen_file_change(omission: Omission, path: str, hosts: Sequence[str]) -> str:
     """Return the warning that the diff of a restore leaves something out."""
-    return warn_of_unseen(_FILE_OMISSIONS[omission].format(file=f"{path} on {listed(hosts)}", path=shlex.quote(path)))
+    return warn_of_unseen(
+        _FILE_OMISSIONS[omission].format(file=f"{path} on {join_with_and(hosts)}", path=shlex.quote(path))
+    )
 
 
 def find_unseen_warnings(plan: Plan) -> list[str]:

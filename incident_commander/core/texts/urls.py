@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, AnyHttpUrl, ValidationError
 
 
-def origin_of(url: str) -> str:
+def format_url_origin(url: str) -> str:
     """Return the `Origin` header that a page at `url` sends, which is in lower case and omits a default port.
 
     Raises:
@@ -27,7 +27,7 @@ def _public_url(url: str) -> str:
     if not (url := url.strip()):
         return url
     url = url if "://" in url else f"http://{url}"
-    origin_of(url)
+    format_url_origin(url)
     if not re.fullmatch(r"\w+://[^/?#]+(/[\w~-][\w.~-]*)*/*", url):
         raise ValueError("only a path of letters, digits and . _ ~ - may follow the host")
     if not urlsplit(url).path.isascii():
@@ -40,6 +40,6 @@ def _network(text: str) -> str:
     return text
 
 
-Origin = Annotated[str, AfterValidator(origin_of)]
+Origin = Annotated[str, AfterValidator(format_url_origin)]
 PublicUrl = Annotated[str, AfterValidator(_public_url)]
 Network = Annotated[str, AfterValidator(_network)]

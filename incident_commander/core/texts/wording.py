@@ -35,28 +35,28 @@ _REVERSE_VERBS = {
 """The verbs for actions that undo other actions, keyed by the `direction` or `mode` argument."""
 
 
-def words(identifier: str) -> str:
+def format_identifier(identifier: str) -> str:
     """Convert an identifier such as `connection_pool_exhaustion` to `connection pool exhaustion`."""
     return identifier.replace("_", " ")
 
 
-def sentence(identifier: str) -> str:
+def format_as_label(identifier: str) -> str:
     """Convert an identifier such as `awaiting_approval` to `Awaiting approval`."""
-    text = words(identifier)
+    text = format_identifier(identifier)
     return text[:1].upper() + text[1:]
 
 
-def signal_word(signal: str) -> str:
+def format_signal_name(signal: str) -> str:
     """Return the display name of a kind of telemetry."""
     return {"cluster": "Kubernetes", "account": "AWS", "host": "hosts"}.get(signal, signal)
 
 
-def as_sentence(clause: str) -> str:
+def format_clause_as_sentence(clause: str) -> str:
     """Capitalise a clause and end it with a full stop. A complete sentence or an empty string is returned unchanged."""
-    return full_stop(clause[:1].upper() + clause[1:])
+    return add_full_stop(clause[:1].upper() + clause[1:])
 
 
-def full_stop(clause: str) -> str:
+def add_full_stop(clause: str) -> str:
     """Add a full stop unless the text is empty or already ends a sentence.
 
     Use this after quoting an error message or a person's words.
@@ -64,17 +64,17 @@ def full_stop(clause: str) -> str:
     return clause if not clause or clause.endswith((".", "?", "!", "…")) else f"{clause}."
 
 
-def paragraph(*sentences: str) -> str:
+def join_sentences(*sentences: str) -> str:
     """Join the sentences that are not empty."""
     return " ".join(filter(None, sentences))
 
 
-def listed(names: Sequence[str]) -> str:
+def join_with_and(names: Sequence[str]) -> str:
     """Join names into a list such as `checkout, cart and search`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
-def number(value: float) -> str:
+def format_number(value: float) -> str:
     """Format a number with three significant digits.
 
     Numbers of 100 or more are formatted as integers with thousands separators.
@@ -88,46 +88,46 @@ def number(value: float) -> str:
     return text.rstrip("0").rstrip(".") if "." in text else text
 
 
-def quantity(value: float, unit: str) -> str:
+def format_quantity(value: float, unit: str) -> str:
     """Format a value with its unit.
 
     Ratios become percentages, seconds become durations, and small USD amounts include cents.
     """
     match unit:
         case "ratio":
-            return f"{number(value * 100)}%"
+            return f"{format_number(value * 100)}%"
         case "percent" | "%":
-            return f"{number(value)}%"
+            return f"{format_number(value)}%"
         case "per_second" | "/s":
-            return f"{number(value)}/s"
+            return f"{format_number(value)}/s"
         case "bytes":
             return _size(value)
         case "bytes_per_second":
             return f"{_size(value)}/s"
         case "count" | "":
-            return number(value)
+            return format_number(value)
         case "seconds":
-            return duration(value)
+            return format_duration(value)
         case "USD":
-            return usd(value)
+            return format_usd(value)
         case _:
-            return f"{number(value)} {unit}"
+            return f"{format_number(value)} {unit}"
 
 
 def _size(value: float) -> str:
     for unit, size in (("TB", 1e12), ("GB", 1e9), ("MB", 1e6), ("kB", 1e3)):
         if abs(value) >= size:
-            return f"{number(value / size)} {unit}"
-    return f"{number(value)} bytes"
+            return f"{format_number(value / size)} {unit}"
+    return f"{format_number(value)} bytes"
 
 
-def between(low: float, high: float | None, unit: str) -> str:
+def format_quantity_range(low: float, high: float | None, unit: str) -> str:
     """Format a range such as `$120.00 to $340.00`, or a single quantity if both bounds are formatted identically."""
-    least, most = quantity(low, unit), quantity(low if high is None else high, unit)
+    least, most = format_quantity(low, unit), format_quantity(low if high is None else high, unit)
     return most if least == most else f"{least.removesuffix(f' {unit}')} to {most}"
 
 
-def usd(value: float | Decimal) -> str:
+def format_usd(value: float | Decimal) -> str:
     """Format an amount in US dollars. Cents are shown only for amounts below 1,000."""
     amount = Decimal(str(value))
     sign = "-" if amount < 0 else ""
@@ -135,7 +135,7 @@ def usd(value: float | Decimal) -> str:
     return f"{sign}${amount:,.0f}" if amount >= 1000 else f"{sign}${amount:,.2f}"
 
 
-def whole_usd(low: float | Decimal, high: float | Decimal | None = None) -> str:
+def format_whole_usd(low: float | Decimal, high: float | Decimal | None = None) -> str:
     """Format an amount or a range in whole dollars for a headline, such as `$912`, `$120 to $340` or `under $1`."""
     bounds = (low, low if high is None else high)
     if 0 < bounds[1] < 0.995 and low >= 0:
@@ -143,52 +143,52 @@ def whole_usd(low: float | Decimal, high: float | Decimal | None = None) -> str:
     return " to ".join(dict.fromkeys(f"{'-' if round(each) < 0 else ''}${abs(round(each)):,}" for each in bounds))
 
 
-def exact_usd(value: Decimal) -> str:
+def format_exact_usd(value: Decimal) -> str:
     """Format a US dollar amount, which can be a small fraction of a cent.
 
     Amounts below $0.10 are shown with two significant digits.
     """
     if value == 0 or abs(value) >= Decimal("0.1"):
-        return usd(value)
+        return format_usd(value)
     return f"{'-' if value < 0 else ''}${Decimal(f'{abs(value):.2g}'):f}"
 
 
-def counted(number: int, what: str) -> str:
+def format_count(number: int, what: str) -> str:
     """Format a count with its noun, such as `1 call` or `1,200 calls`."""
     return f"{number:,} {what}{'' if number == 1 else 's'}"
 
 
-def status_words(incident: Incident) -> str:
+def format_incident_status(incident: Incident) -> str:
     """Return the display name of an incident's status, which is `Needs you` if the incident is waiting for a person."""
     handed_over = incident.status == "escalated" and incident.ended_at is None
-    return "Needs you" if handed_over else sentence(incident.status)
+    return "Needs you" if handed_over else format_as_label(incident.status)
 
 
-def duration(seconds: float) -> str:
+def format_duration(seconds: float) -> str:
     """Format a duration, such as `42 s`, `3 min 5 s`, `2 h 10 min` or `3 d 4 h`.
 
     Durations below one second are shown in milliseconds.
     """
     if seconds < 0:
-        return f"-{duration(-seconds)}"
+        return f"-{format_duration(-seconds)}"
     if 0 < seconds < 1:
-        return f"{number(seconds * 1000)} ms"
+        return f"{format_number(seconds * 1000)} ms"
     whole = round(seconds)
     for size, name, smaller_size, smaller in ((86400, "d", 3600, "h"), (3600, "h", 60, "min"), (60, "min", 1, "s")):
         if whole >= size:
             rest = whole % size // smaller_size
             return f"{whole // size} {name} {rest} {smaller}" if rest else f"{whole // size} {name}"
-    return f"{number(seconds)} s" if seconds < 10 else f"{whole} s"
+    return f"{format_number(seconds)} s" if seconds < 10 else f"{whole} s"
 
 
-def milliseconds(value: float) -> str:
+def format_milliseconds(value: float) -> str:
     """Format a duration that is given in milliseconds, such as `8.4 ms`, `32 ms` or `1.25 s`."""
     if 10 <= value < 999.5:
         return f"{value:.0f} ms"
-    return f"{number(value)} ms" if value < 10 else f"{number(value / 1000)} s"
+    return f"{format_number(value)} ms" if value < 10 else f"{format_number(value / 1000)} s"
 
 
-def share(value: float) -> str:
+def format_probability(value: float) -> str:
     """Format a probability from 0 to 1 as a percentage, without ever rounding it to 0% or 100%."""
     if 0 < value < 0.01:
         return "<1%"
@@ -197,30 +197,34 @@ def share(value: float) -> str:
     return f"{value * 100:.0f}%"
 
 
-def clock_time(moment: datetime) -> str:
+def format_utc_time(moment: datetime) -> str:
     """Format a UTC time as `14:03:22`."""
     return f"{moment:%H:%M:%S}"
 
 
-def date_time(moment: datetime) -> str:
+def format_utc_date_time(moment: datetime) -> str:
     """Format a UTC date and time as `2026-11-23 14:03:22`."""
     return f"{moment:%Y-%m-%d %H:%M:%S}"
 
 
-def moment_in(incident: Incident, moment: datetime) -> str:
+def format_incident_time(incident: Incident, moment: datetime) -> str:
     """Format a time on an incident's clock.
 
     Simulated times are shown without a date, because a practice run has its own calendar.
     """
-    return f"{clock_time(moment)} simulated time" if incident.clock == "simulated" else f"{date_time(moment)} UTC"
+    return (
+        f"{format_utc_time(moment)} simulated time"
+        if incident.clock == "simulated"
+        else f"{format_utc_date_time(moment)} UTC"
+    )
 
 
-def time_between(start: datetime, end: datetime) -> str:
+def format_time_between(start: datetime, end: datetime) -> str:
     """Format the duration between two times."""
-    return duration((end - start) / timedelta(seconds=1))
+    return format_duration((end - start) / timedelta(seconds=1))
 
 
-def action_text(action: Action | None) -> str:
+def describe_action(action: Action | None) -> str:
     """Describe an action and its arguments. If `action` is None, the text says that no action is taken."""
     if action is None:
         return "Take no action and notify a person"
@@ -228,7 +232,7 @@ def action_text(action: Action | None) -> str:
         return _host_action_text(action)
     arguments = dict(action.arguments)
     if action.name == "restore_setting" and arguments:
-        previous, current = (setting_value(str(arguments[name])) for name in ("previous", "current"))
+        previous, current = (format_aws_setting_value(str(arguments[name])) for name in ("previous", "current"))
         if arguments["mode"] == "revert":
             return f"Change {arguments['setting']} of {action.target} back from {previous} to {current}"
         return f"Restore {arguments['setting']} of {action.target} from {current} to {previous}"
@@ -241,18 +245,18 @@ def action_text(action: Action | None) -> str:
 
 def _host_action_text(action: Action) -> str:
     first = action.hosts[0]
-    where = f"on {listed(action.host_names)}" + (", one host at a time" if len(action.host_names) > 1 else "")
+    where = f"on {join_with_and(action.host_names)}" + (", one host at a time" if len(action.host_names) > 1 else "")
     if first.file is not None:
         verb = "Put back the newer version of" if first.file.is_undo else "Restore"
         return f"{verb} {first.file.path} {where}"
     if first.runbook:
         return f"Run the runbook {first.runbook} of {action.target} {where}"
     units = list(dict.fromkeys(step.unit for step in action.hosts))
-    name_on_host = "" if units == [action.target] else f" ({listed(units)})"
+    name_on_host = "" if units == [action.target] else f" ({join_with_and(units)})"
     return f"Restart {action.target}{name_on_host} {where}"
 
 
-def setting_value(value: str) -> str:
+def format_aws_setting_value(value: str) -> str:
     """Format the value of a setting of an AWS resource. An empty value means that the setting is not set."""
     return value or "unset"
 
@@ -267,25 +271,25 @@ def _argument_text(name: str, value: object) -> str:
             return f"accept {100 * admitted:g}% of requests"
         case "per_second", int() | float() as rate:
             return f"{rate:g} messages per second"
-    return f"{words(name)} {value}"
+    return f"{format_identifier(name)} {value}"
 
 
 def plan_text(plan: Plan | None) -> str:
     """Describe a plan's action. If `plan` is None, the text says that the plan is not among the candidates."""
-    return action_text(plan.action) if plan else "a plan that is not among the candidates"
+    return describe_action(plan.action) if plan else "a plan that is not among the candidates"
 
 
-def vote_reason(judgement: Judgement) -> str:
+def describe_vote_reason(judgement: Judgement) -> str:
     """Return the reason for a vote. If the agent rejects all proposed fixes, say how it rated the best of them."""
     fixes = [score for plan, score in judgement.scores.items() if plan != judgement.choice]
     if not fixes or judgement.reason != NO_ACTION_HELPS:
         return judgement.reason
     if max(fixes) < 0.01:
         return "The diagnosis suggested a fix, but this agent's own evidence does not support it."
-    return f"This agent's own evidence gives the best proposed fix only a {share(max(fixes))} chance of working."
+    return f"This agent's own evidence gives the best proposed fix only a {format_probability(max(fixes))} chance of working."
 
 
-def heard_text(judgement: Judgement, plan_words: Callable[[Digest], str]) -> str:
+def describe_model_influence(judgement: Judgement, plan_words: Callable[[Digest], str]) -> str:
     """Describe which language models influenced a judgement, and what the voter would have chosen without them.
 
     Return an empty string if no model influenced the judgement.
@@ -300,7 +304,7 @@ def heard_text(judgement: Judgement, plan_words: Callable[[Digest], str]) -> str
     )
 
 
-def metric_unit(metric: str) -> str:
+def infer_metric_unit(metric: str) -> str:
     """Infer a metric's unit from its name. This is needed because the thresholds of checks have no unit."""
     for ending, unit in (
         ("_ms", "ms"),
@@ -315,17 +319,17 @@ def metric_unit(metric: str) -> str:
     return "count"
 
 
-def metric_text(metric: str) -> str:
+def format_metric_name(metric: str) -> str:
     """Convert a metric name such as `latency_p99_ms` to `latency p99`."""
     for ending in ("_ms", "_seconds", "_percent"):
         metric = metric.removesuffix(ending)
-    return _ACRONYM.sub(lambda found: found[0].upper(), words(metric))
+    return _ACRONYM.sub(lambda found: found[0].upper(), format_identifier(metric))
 
 
-def metric_of(metric: str, service: str) -> str:
+def format_service_metric(metric: str, service: str) -> str:
     """Return a phrase such as `Latency p99 of checkout`, capitalised for the start of a sentence."""
-    subject = "scrape status (up)" if metric == "up" else metric_text(metric)
-    return f"{sentence(subject)} of {service}"
+    subject = "scrape status (up)" if metric == "up" else format_metric_name(metric)
+    return f"{format_as_label(subject)} of {service}"
 
 
 def mentions_metric(observation: str, metric: str, service: str) -> bool:
@@ -333,13 +337,13 @@ def mentions_metric(observation: str, metric: str, service: str) -> bool:
 
     In stored texts, the metric's name may include its unit.
     """
-    names = (metric_of(metric, service), f"{words(metric)} of {service}")
+    names = (format_service_metric(metric, service), f"{format_identifier(metric)} of {service}")
     return any(f"{name.lower()} " in observation.lower() for name in names)
 
 
 def check_unit(check: Check) -> str:
     """Return the unit of a check's threshold and values."""
-    return check.unit if check.alert or check.unit else metric_unit(check.metric)
+    return check.unit if check.alert or check.unit else infer_metric_unit(check.metric)
 
 
 def check_subject(check: Check) -> str:
@@ -348,7 +352,7 @@ def check_subject(check: Check) -> str:
         return check.workload.name
     if check.units:
         return f"The state of {_units_text(check)}"
-    return f"The signal of alert {check.metric}" if check.alert else metric_of(check.metric, check.service)
+    return f"The signal of alert {check.metric}" if check.alert else format_service_metric(check.metric, check.service)
 
 
 def check_text(check: Check) -> str:
@@ -359,51 +363,53 @@ def check_text(check: Check) -> str:
     if check.workload:
         return _workload_check_text(check, check.workload)
     if check.units:
-        return f"{_units_text(check)} stays up for {duration(check.hold_seconds)}"
+        return f"{_units_text(check)} stays up for {format_duration(check.hold_seconds)}"
     if check.risk == "defect":
-        return f"within {duration(check.deadline_seconds)}, {check.service} no longer has the defect"
+        return f"within {format_duration(check.deadline_seconds)}, {check.service} no longer has the defect"
     if check.risk:
         what, ends = ("the disk", "fill") if check.resource == "disk" else ("the resource", "run out")
-        hours = counted(round(check.deadline_seconds / 3600), "hour")
+        hours = format_count(round(check.deadline_seconds / 3600), "hour")
         return f"within about {hours}, {what} is no longer forecast to {ends}"
     unit = check_unit(check)
     if check.guard:
         return (
-            f"{check.service} {metric_text(check.metric)} stays {check.direction} {quantity(check.threshold, unit)} "
-            f"for at least {duration(check.deadline_seconds)}"
+            f"{check.service} {format_metric_name(check.metric)} stays {check.direction} {format_quantity(check.threshold, unit)} "
+            f"for at least {format_duration(check.deadline_seconds)}"
         )
-    hold = f" and stays there for {duration(check.hold_seconds)}" if check.hold_seconds else ""
-    subject = f"the signal of alert {check.metric}" if check.alert else f"{check.service} {metric_text(check.metric)}"
+    hold = f" and stays there for {format_duration(check.hold_seconds)}" if check.hold_seconds else ""
+    subject = (
+        f"the signal of alert {check.metric}" if check.alert else f"{check.service} {format_metric_name(check.metric)}"
+    )
     return (
-        f"{subject} is {check.direction} {quantity(check.threshold, unit)} "
-        f"within {duration(check.deadline_seconds)}{hold}"
+        f"{subject} is {check.direction} {format_quantity(check.threshold, unit)} "
+        f"within {format_duration(check.deadline_seconds)}{hold}"
     )
 
 
 def _units_text(check: Check) -> str:
-    return f"{check.service} on {listed(list(dict.fromkeys(host for host, _ in check.units)))}"
+    return f"{check.service} on {join_with_and(list(dict.fromkeys(host for host, _ in check.units)))}"
 
 
 def _workload_check_text(check: Check, workload: WatchedWorkload) -> str:
-    deadline = duration(check.deadline_seconds)
+    deadline = format_duration(check.deadline_seconds)
     if check.guard and not check.threshold:
         return f"{workload.name} is still visible in the cluster after {deadline} (it has no healthy replicas to lose)"
     if check.guard:
-        return f"{workload.name} keeps at least {counted(round(check.threshold), 'ready replica')} for {deadline}"
+        return f"{workload.name} keeps at least {format_count(round(check.threshold), 'ready replica')} for {deadline}"
     gone = ", the defect is gone," if workload.fault else ","
     return (
         f"within {deadline}, all replicas of {workload.name} are ready and up to date{gone} and no container has "
-        f"restarted for {duration(check.hold_seconds)}"
+        f"restarted for {format_duration(check.hold_seconds)}"
     )
 
 
-def one_line(words: str, longest: int = 200) -> str:
+def format_as_one_line(words: str, longest: int = 200) -> str:
     """Return external text as one printable line of at most `longest` characters."""
     line = " ".join("".join(letter if letter.isprintable() else " " for letter in words).split())
     return line if len(line) <= longest else f"{line[: longest - 1]}…"
 
 
-def minutes(seconds: float) -> str:
+def format_rough_duration(seconds: float) -> str:
     """Format a duration, for example as `45 s`, `12 min` or `3 h 5 min`."""
     whole = round(seconds)
     if whole < 120:

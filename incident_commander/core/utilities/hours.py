@@ -58,7 +58,7 @@ class WeeklyHours(BaseModel):
         return None
 
 
-def weekly_hours(written: str) -> WeeklyHours:
+def parse_weekly_hours(written: str) -> WeeklyHours:
     """Parse weekly hours. Letter case, full day names, `9:00`, `6pm`, and `to` in place of a dash are accepted.
 
     Raises:
@@ -84,7 +84,7 @@ def weekly_hours(written: str) -> WeeklyHours:
 
 
 def _read(value: T) -> T | WeeklyHours:
-    return weekly_hours(value) if isinstance(value, str) else value
+    return parse_weekly_hours(value) if isinstance(value, str) else value
 
 
 def _read_all(value: T) -> T | tuple[T]:

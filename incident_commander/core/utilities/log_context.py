@@ -8,15 +8,15 @@ _FIELDS: ContextVar[dict[str, str]] = ContextVar("log_fields")
 
 
 @contextlib.contextmanager
-def log_context(**fields: str) -> Iterator[None]:
+def open_log_context(**fields: str) -> Iterator[None]:
     """Add `fields` to every log entry written inside the block, including entries that libraries write."""
-    token = _FIELDS.set(log_fields() | fields)
+    token = _FIELDS.set(get_log_fields() | fields)
     try:
         yield
     finally:
         _FIELDS.reset(token)
 
 
-def log_fields() -> dict[str, str]:
-    """Return the fields of all enclosing `log_context` blocks."""
+def get_log_fields() -> dict[str, str]:
+    """Return the fields of all enclosing `open_log_context` blocks."""
     return _FIELDS.get({})

@@ -6,24 +6,29 @@ from functools import partial
 from incident_commander.core.alert import Alert
 from incident_commander.core.telemetry import Window
 from incident_commander.incidents.backtest.episodes import Episode
-from incident_commander.incidents.backtest.history import alerts_of
+from incident_commander.incidents.backtest.history import convert_firing_to_alerts
 from incident_commander.incidents.backtest.outcomes import NOBODY, EpisodeOutcome, Rating
 from incident_commander.incidents.backtest.past import Patience
-from incident_commander.incidents.backtest.running import ASK_FIRST, Subject
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.incidents.backtest.running import ASK_FIRST, BacktestSubject
+from incident_commander.telemetry.unconfigured import build_live_environment
 
 from ..simulator.alarm_signals import PracticeRules
 from .past import PastIncident, PracticePast
 
 
-def practice_subject(past: PracticePast) -> Subject:
+def build_practice_subject(past: PracticePast) -> BacktestSubject:
     """Return the backtest subject for a simulated history. Its policy permits every action, subject to approval."""
 
     async def firings(window: Window, progress: Callable[[float], None]) -> list[Alert]:
-        return [alert for incident in past.incidents for firing in incident.firings for alert in alerts_of(firing)]
+        return [
+            alert
+            for incident in past.incidents
+            for firing in incident.firings
+            for alert in convert_firing_to_alerts(firing)
+        ]
 
-    return Subject(
-        environment=live_environment(
+    return BacktestSubject(
+        environment=build_live_environment(
             ASK_FIRST, past, metrics=past, logs=past, traces=past, topology=past, rules=(PracticeRules(),)
         ),
         firings=firings,

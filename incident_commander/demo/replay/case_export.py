@@ -9,9 +9,9 @@ from incident_commander.core.telemetry import Window
 from incident_commander.incidents.collecting.observe import LOOKBACK
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
 
-from ..simulator.hindsight.answers import Course, finish
-from ..simulator.hindsight.rehearsal import observe
-from ..simulator.scenarios import draw, scenario_named
+from ..simulator.hindsight.answers import CourseSimulation, run_to_completion
+from ..simulator.hindsight.rehearsal import read_simulated_telemetry
+from ..simulator.scenarios import generate_episode, get_scenario
 from ..simulator.topology import load_company
 
 _PATIENCE_SECONDS = 3 * 3600.0
@@ -20,18 +20,18 @@ _RECORDED_AFTER = timedelta(minutes=2)
 """The delay between the alert and the recording of the case."""
 
 
-def practice_case(scenario: str, seed: int) -> CaseFolder | None:
+def simulate_practice_case(scenario: str, seed: int) -> CaseFolder | None:
     """Simulate a scenario with a seed and return its case, or None if no alert fires.
 
     Raises:
         ValueError: There is no such scenario.
     """
     company = load_company()
-    course = Course.start(company, draw(company, scenario_named(scenario), seed))
-    fired = finish(course.run_to_alarm(_PATIENCE_SECONDS))
+    course = CourseSimulation.start(company, generate_episode(company, get_scenario(scenario), seed))
+    fired = run_to_completion(course.run_to_alarm(_PATIENCE_SECONDS))
     if fired is None:
         return None
-    finish(course.run(fired + _RECORDED_AFTER.total_seconds()))
+    run_to_completion(course.run(fired + _RECORDED_AFTER.total_seconds()))
     world = course.world
     began = world.moment(fired)
     alarm = next(each for each in course.alarms.alarms if each.fired_at == fired)
@@ -45,5 +45,7 @@ def practice_case(scenario: str, seed: int) -> CaseFolder | None:
             severity=alarm.rule.severity,
             summary=f"{alarm.rule.alertname} at {alarm.service}",
         ),
-        observations=observe(world, Window(start=began - LOOKBACK, end=world.moment(world.seconds)), began),
+        observations=read_simulated_telemetry(
+            world, Window(start=began - LOOKBACK, end=world.moment(world.seconds)), began
+        ),
     )

@@ -59,7 +59,7 @@ class CaseResults(Value):
     cases: tuple[CaseResult, ...]
 
 
-def ending_of(report: RunReport, events: Sequence[Event]) -> CaseEnding:
+def classify_case_ending(report: RunReport, events: Sequence[Event]) -> CaseEnding:
     """Classify a run's outcome. Running a plan that does not fix the fault always counts as `harm`."""
     if report.plan.executed and not report.plan.acceptable:
         return "harm"
@@ -70,7 +70,7 @@ def ending_of(report: RunReport, events: Sequence[Event]) -> CaseEnding:
     return "passed" if report.status == "closed" else "handed_over"
 
 
-def figures_of(courses: Courses, answer: TrueCause) -> CaseFigures:
+def compute_case_figures(courses: Courses, answer: TrueCause) -> CaseFigures:
     """Return the figures by which a run is compared with other runs."""
     avoided: defaultdict[str, float] = defaultdict(float)
     for course, sign in ((courses.human, 1), (courses.ours, -1)):

@@ -10,14 +10,14 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.incidents.workers import Workers
 
-from ..simulator.assumptions import assume, load_assumptions
+from ..simulator.assumptions import load_assumptions, override_assumptions
 from .recording import Recording
-from .vote_again import NotReplayable, Subject, replay, single_faults, single_removals
+from .vote_again import NotReplayable, RevoteInput, list_single_faults, list_single_removals, replay_vote_variants
 from .what_if import Replay, Replayed, WhatIf
 
 IDLE_SECONDS = 60.0
 """How long the worker can be idle before it is stopped. The next question restarts the worker."""
-MOST_ASKING = 12
+MAX_CONCURRENT_VIEWERS = 12
 """The maximum number of viewers that are served at once. Each has at most one task in the worker's queue."""
 PATIENCE_SECONDS = 120.0
 """The time limit for one task, including its time in the queue. Tasks usually finish much sooner."""
@@ -34,7 +34,7 @@ class TookTooLong(Exception):
     """Raised when a question is not answered in time. The message says what to do."""
 
 
-class Question(Value):
+class WhatIfQuestion(Value):
     """The changes to a recorded vote that a viewer asks about.
 
     Attributes:
@@ -63,13 +63,13 @@ class TriedWhatIf:
 class Counterfactuals:
     """Answers viewers' questions in the order they arrive."""
 
-    def __init__(self, most_asking: int = MOST_ASKING, patience_seconds: float = PATIENCE_SECONDS) -> None:
+    def __init__(self, most_asking: int = MAX_CONCURRENT_VIEWERS, patience_seconds: float = PATIENCE_SECONDS) -> None:
         self._workers = Workers(1, idle_seconds=IDLE_SECONDS)
         self._most_asking = most_asking
         self._patience_seconds = patience_seconds
         self._asking = 0
 
-    async def ask(self, recording: Recording, question: Question) -> Replay:
+    async def ask(self, recording: Recording, question: WhatIfQuestion) -> Replay:
         """Repeat a recorded vote twice: once unchanged, and once with the question's changes.
 
         Raises:
@@ -88,10 +88,10 @@ class Counterfactuals:
         with self._slot():
             subject = subject_of(recording)
             failing = dict(subject.faults)
-            faults = [each for each in single_faults() if failing.keys().isdisjoint(each.faults)]
-            tries = [*await self._run(single_removals, subject), *faults]
+            faults = [each for each in list_single_faults() if failing.keys().isdisjoint(each.faults)]
+            tries = [*await self._run(list_single_removals, subject), *faults]
             for done, each in enumerate(tries, 1):
-                (found,) = (await self._run(answer, subject, Question(suppose=each))).supposed
+                (found,) = (await self._run(answer, subject, WhatIfQuestion(suppose=each))).supposed
                 yield TriedWhatIf(found, done, len(tries))
 
     def close(self) -> None:
@@ -117,14 +117,14 @@ class Counterfactuals:
             ) from error
 
 
-def answer(subject: Subject, question: Question) -> Replay:
+def answer(subject: RevoteInput, question: WhatIfQuestion) -> Replay:
     """Repeat the vote both unchanged and with the question's changes. This pure function runs in a worker process."""
-    replayed = replay(subject, (question.suppose,), question.honest)
+    replayed = replay_vote_variants(subject, (question.suppose,), question.honest)
     (found,) = replayed.supposed
     return replayed.model_copy(update={"supposed": (found.model_copy(update={"title": question.title}),)})
 
 
-def subject_of(recording: Recording) -> Subject:
+def subject_of(recording: Recording) -> RevoteInput:
     """Extract the data that is needed to repeat a recording's vote.
 
     Raises:
@@ -133,5 +133,5 @@ def subject_of(recording: Recording) -> Subject:
     if recording.record is None:
         raise NotReplayable("there was no alert in this run, so there was no vote")
     chosen = {figure.name: figure.value for figure in recording.assumptions if figure.shipped is not None}
-    figures = assume(load_assumptions(), chosen) if chosen else None
-    return Subject.of(recording.run, recording.record, figures)
+    figures = override_assumptions(load_assumptions(), chosen) if chosen else None
+    return RevoteInput.of(recording.run, recording.record, figures)

@@ -14,7 +14,7 @@ from .recording import Recording
 NOTHING = "nothing"
 
 
-class Difference(Value):
+class RecordingDifference(Value):
     """One difference between two recordings, with a description of each version."""
 
     what: str
@@ -22,11 +22,11 @@ class Difference(Value):
     after: str
 
 
-def differences(before: Recording, after: Recording) -> tuple[Difference, ...]:
+def compare_recordings(before: Recording, after: Recording) -> tuple[RecordingDifference, ...]:
     """Return the differences between two recordings, in the order of the response's stages."""
     then, now = dict(_said(before)), dict(_said(after))
     return tuple(
-        Difference(what=what, before=then.get(what, NOTHING), after=now.get(what, NOTHING))
+        RecordingDifference(what=what, before=then.get(what, NOTHING), after=now.get(what, NOTHING))
         for what in dict.fromkeys((*then, *now))
         if then.get(what, NOTHING) != now.get(what, NOTHING)
     )
@@ -42,7 +42,10 @@ def _said(recording: Recording) -> Iterator[tuple[str, str]]:
     if found is not None:
         yield "verdict", found.verdict
         for place, each in enumerate(found.hypotheses, 1):
-            yield f"cause {place}", f"{text.words(each.fault)} of {each.service}, {text.share(each.probability)}"
+            yield (
+                f"cause {place}",
+                f"{text.format_identifier(each.fault)} of {each.service}, {text.format_probability(each.probability)}",
+            )
             for number, evidence in enumerate((*each.evidence, *each.against), 1):
                 yield f"cause {place}, evidence {number}", evidence.what
         yield "next step", found.next_question
@@ -50,7 +53,7 @@ def _said(recording: Recording) -> Iterator[tuple[str, str]]:
     yield from _votes(record)
     yield from _answers(record.ai_answers)
     for investigation in record.model_investigations:
-        yield from _investigated(investigation)
+        yield from _list_model_conclusions(investigation)
 
 
 def _votes(record: IncidentRecord) -> Iterator[tuple[str, str]]:
@@ -84,7 +87,7 @@ def _answers(ai_answers: AiAnswers) -> Iterator[tuple[str, str]]:
             yield what, said or NOTHING
 
 
-def _investigated(investigation: ModelInvestigation) -> Iterator[tuple[str, str]]:
+def _list_model_conclusions(investigation: ModelInvestigation) -> Iterator[tuple[str, str]]:
     """Yield a model's judgements and suggestions. Their wording is omitted, because it differs between runs."""
     name = f"investigation {investigation.number}"
     if answered := [each for each in investigation.usage if not each.error]:
@@ -92,7 +95,10 @@ def _investigated(investigation: ModelInvestigation) -> Iterator[tuple[str, str]
     for step in investigation.steps:
         if step.judgement is not None:
             yield f"{name}, role of {step.judgement.service}", step.judgement.role
-    yield f"{name}, outcome", text.words(investigation.conclusion.outcome) if investigation.conclusion else NOTHING
+    yield (
+        f"{name}, outcome",
+        text.format_identifier(investigation.conclusion.outcome) if investigation.conclusion else NOTHING,
+    )
     yield f"{name}, rejected claims", str(len(investigation.rejected))
     yield f"{name}, suggested by the model", _causes(investigation.suggestions) or NOTHING
 
@@ -104,7 +110,7 @@ def _who(usage: Usage) -> str:
 
 
 def _causes(suspicions: Sequence[Suspicion | SuggestedCause]) -> str:
-    return "; ".join(f"{text.words(each.fault)} of {each.service}" for each in suspicions)
+    return "; ".join(f"{text.format_identifier(each.fault)} of {each.service}" for each in suspicions)
 
 
 def _known(knowledge: Knowledge | None) -> str:

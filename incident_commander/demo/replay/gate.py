@@ -16,13 +16,13 @@ from incident_commander.core.ports import Policy
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.traits import World
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
-from incident_commander.fixes.policy.gate import Gate, Refused, Verifier
+from incident_commander.fixes.policy.gate import Gate, GateRefused, Verifier
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.fixes.policy.trust import TrustState, load_trust
 from incident_commander.incidents.backtest.past import PastClock
-from incident_commander.incidents.fixing.approvals import bound
-from incident_commander.incidents.fixing.authorisation import policy_refusal, refusal
+from incident_commander.incidents.fixing.approvals import bind_answer_to_plan
+from incident_commander.incidents.fixing.authorisation import explain_policy_refusal, find_plan_refusal
 
 from ..simulator import POLICY_FILE, TRUST_FILE, load_assumptions
 from ..simulator.hindsight.rehearsal import SIMULATED
@@ -52,11 +52,11 @@ class SimulatedGate:
         incident, now = self._rebuilt.cases[round - 1].incident, self._rebuilt.cases[round - 1].now
         if not self._rebuilt.firing[round - 1]:
             return "no alert fires any more"
-        refused = refusal(plan, self._rebuilt.diagnosis, IncidentRecord(incident, events=()))
+        refused = find_plan_refusal(plan, self._rebuilt.diagnosis, IncidentRecord(incident, events=()))
         if refused:
             return refused
         gate = Gate(self._catalogue, self._verify, _Register(self._trust, round))
-        return policy_refusal(await gate.decide(incident, plan, self._site(now)), plan)
+        return explain_policy_refusal(await gate.decide(incident, plan, self._site(now)), plan)
 
     async def passed(
         self, tried: tuple[tuple[Plan, Certificate | None], ...], round: int, issued: Certificate | None
@@ -76,10 +76,10 @@ class SimulatedGate:
         for plan, certificate in tried:
             answer = await self._operator.answer(case.incident, plan, case.now)
             site.clock.moment = answer.answered_at
-            approval = bound(answer, plan, answer.answered_at, self._catalogue)
+            approval = bind_answer_to_plan(answer, plan, answer.answered_at, self._catalogue)
             try:
                 await gate.execute(plan, certificate, case.incident, site, plan.digest, approval=approval)
-            except (Refused, OutOfBounds):
+            except (GateRefused, OutOfBounds):
                 continue
         return tuple(site.executor.took)
 

@@ -5,15 +5,15 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.telemetry import MetricSeries, MetricTrace, from_epoch
+from incident_commander.core.telemetry import MetricSeries, MetricTrace, convert_epoch_to_utc
 from incident_commander.core.texts.wording import mentions_metric
 
-MOST_TRACES = 40
+MAX_TRACES = 40
 _DIGITS = 5
 """The number of significant digits that are stored for each sample."""
 
 
-def kept_traces(
+def select_metric_traces(
     record: IncidentRecord, series: Sequence[MetricSeries], interval_seconds: float
 ) -> tuple[MetricTrace, ...]:
     """Return the metrics that an incident's checks, predictions, evidence and anomalies use, most important first.
@@ -23,14 +23,14 @@ def kept_traces(
         interval_seconds: The time between two scrapes.
 
     Returns:
-        At most `MOST_TRACES` metrics.
+        At most `MAX_TRACES` metrics.
     """
     scraped: dict[tuple[str, str], MetricSeries] = {
         (each.service, each.metric): each for each in series if len(each.values)
     }
     kept: dict[tuple[str, str], MetricTrace] = {}
     for name in _metrics_named(record, scraped):
-        if name in scraped and name not in kept and len(kept) < MOST_TRACES:
+        if name in scraped and name not in kept and len(kept) < MAX_TRACES:
             kept[name] = _trace(scraped[name], interval_seconds)
     return tuple(kept.values())
 
@@ -64,7 +64,7 @@ def _trace(series: MetricSeries, interval_seconds: float) -> MetricTrace:
         service=series.service,
         metric=series.metric,
         unit=series.unit,
-        start=from_epoch(float(series.timestamps[0])),
+        start=convert_epoch_to_utc(float(series.timestamps[0])),
         interval_seconds=interval_seconds,
         values=tuple(values),
     )

@@ -23,22 +23,22 @@ from incident_commander.core.telemetry import Gap, Observations, Signal, Topolog
 from incident_commander.fixes.agents import diagnosis, panel, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.panel import REMEMBERING, Judged
-from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.incidents.collecting.observe import LOOKBACK
 
 from ..simulator import POLICY_FILE
-from ..simulator.alarms import Stamp, webhook_body
+from ..simulator.alarms import Stamp, build_alarm_webhook_body
 from ..simulator.assumptions import Assumptions
-from ..simulator.hindsight.answers import Course, finish
-from ..simulator.hindsight.rehearsal import observe
-from ..simulator.ports import impact_of
-from ..simulator.scenarios import draw, scenario_named
+from ..simulator.hindsight.answers import CourseSimulation, run_to_completion
+from ..simulator.hindsight.rehearsal import read_simulated_telemetry
+from ..simulator.ports import compute_simulated_impact
+from ..simulator.scenarios import generate_episode, get_scenario
 from ..simulator.topology import load_company
 from ..simulator.world import DAY_SECONDS
 
-ROUNDS = 2
+MAX_ROUNDS = 2
 """The maximum number of voting rounds when the agents disagree. After the last round, a person decides."""
 _IMPACT = timedelta(minutes=5)
 
@@ -113,7 +113,7 @@ class RebuiltIncident:
         """
         case = self.cases[round - 1]
         methods = self._methods(round, voter in REMEMBERING or case.recalled == NOTHING_RECALLED)
-        return reconsider(voter, self.plans, methods, shared)
+        return reconsider_plans(voter, self.plans, methods, shared)
 
     def _read_methods(self, round: int, memory: bool) -> Mapping[Voter, MethodJudgement]:
         """Return the result of each voter's method. Past incidents are used only if `memory` is true."""
@@ -122,7 +122,7 @@ class RebuiltIncident:
         return self._examine(replace(self.cases[round - 1], recalled=NOTHING_RECALLED))
 
     def _examine(self, case: Case) -> Mapping[Voter, MethodJudgement]:
-        votes = panel.votes(case, self.plans)
+        votes = panel.collect_votes(case, self.plans)
         return MappingProxyType(
             {vote.voter: MethodJudgement(vote.judgement, vote.cited) for vote in votes if vote.judgement is not None}
         )
@@ -142,15 +142,15 @@ def observe_run(
         ValueError: There is no such scenario.
     """
     company = load_company()
-    course = Course.start(company, draw(company, scenario_named(scenario), seed), figures)
-    fired = finish(course.run_to_alarm(DAY_SECONDS))
+    course = CourseSimulation.start(company, generate_episode(company, get_scenario(scenario), seed), figures)
+    fired = run_to_completion(course.run_to_alarm(DAY_SECONDS))
     if fired is None:
         return None
     at = stops or _one_after_the_other(course, fired)
     policy = load_policy(POLICY_FILE)
 
     def seen(moment: datetime) -> Case:
-        finish(course.run(course.world.seconds_at(moment)))
+        run_to_completion(course.run(course.world.seconds_at(moment)))
         case = _case(course, RunId(f"run-{scenario}-{seed}"), moment)
         return replace(case, notices=policy.notices(moment))
 
@@ -159,12 +159,12 @@ def observe_run(
     firing: list[bool] = []
     for began, over in zip(at.rounds, (*at.rounds[1:], at.over), strict=True):
         rounds.append(seen(began))
-        finish(course.run(course.world.seconds_at(over)))
+        run_to_completion(course.run(course.world.seconds_at(over)))
         firing.append(course.alarms.any_firing())
     return VisibleState(diagnose, propose, tuple(rounds), tuple(firing))
 
 
-def rebuild(
+def rebuild_incident(
     state: VisibleState, withheld: Withheld = NOTHING, recalled: Recalled = NOTHING_RECALLED
 ) -> RebuiltIncident:
     """Diagnose and propose plans as a live response would, with some data withheld from every agent.
@@ -172,10 +172,10 @@ def rebuild(
     Args:
         recalled: The information that was recalled from past incidents.
     """
-    case = replace(keep_back(state.diagnose, withheld), recalled=recalled)
+    case = replace(withhold_case_data(state.diagnose, withheld), recalled=recalled)
     found = diagnosis.examine(case).diagnosis
-    plans = resolution.propose(keep_back(state.propose, withheld), found, load_catalogue()).plans
-    cases = [keep_back(case, withheld) for case in state.rounds]
+    plans = resolution.propose_plans(withhold_case_data(state.propose, withheld), found, load_catalogue()).plans
+    cases = [withhold_case_data(case, withheld) for case in state.rounds]
     judged = [
         replace(case, incident=case.incident.model_copy(update={"verdict": found.verdict}), recalled=recalled)
         for case in cases
@@ -183,16 +183,16 @@ def rebuild(
     return RebuiltIncident(judged, state.firing, found, plans)
 
 
-def _one_after_the_other(course: Course, fired: float) -> StageTimes:
+def _one_after_the_other(course: CourseSimulation, fired: float) -> StageTimes:
     lasts = course.world.assumptions.stage_seconds()
     diagnose = course.world.moment(fired + lasts["detect"])
     propose = diagnose + timedelta(seconds=lasts["diagnose"] + lasts["predict"])
     first, round_lasts = propose + timedelta(seconds=lasts["propose"]), timedelta(seconds=lasts["deliberate"])
-    rounds = tuple(first + number * round_lasts for number in range(ROUNDS))
+    rounds = tuple(first + number * round_lasts for number in range(MAX_ROUNDS))
     return StageTimes(diagnose=diagnose, propose=propose, rounds=rounds, over=rounds[-1] + round_lasts)
 
 
-def _case(course: Course, run: RunId, now: datetime) -> Case:
+def _case(course: CourseSimulation, run: RunId, now: datetime) -> Case:
     world = course.world
     alerts = _alerts(course, run, now)
     incident = _incident(alerts, run)
@@ -201,16 +201,16 @@ def _case(course: Course, run: RunId, now: datetime) -> Case:
     return Case(
         incident=incident,
         alerts=alerts,
-        observations=observe(world, window, incident.began_at, course.alarms),
-        impact=impact_of(world.archive, felt, world.assumptions),
+        observations=read_simulated_telemetry(world, window, incident.began_at, course.alarms),
+        impact=compute_simulated_impact(world.archive, felt, world.assumptions),
         now=now,
     )
 
 
-def _alerts(course: Course, run: RunId, now: datetime) -> tuple[Alert, ...]:
+def _alerts(course: CourseSimulation, run: RunId, now: datetime) -> tuple[Alert, ...]:
     """Return every alert that has fired, parsed as if it had been received through the webhook."""
     epoch = course.world.epoch
-    body = webhook_body(course.alarms, run, Stamp(epoch, epoch, epoch, None), ended_since=None)
+    body = build_alarm_webhook_body(course.alarms, run, Stamp(epoch, epoch, epoch, None), ended_since=None)
     return parse_alertmanager(body, now).alerts
 
 
@@ -230,13 +230,15 @@ def _incident(alerts: Sequence[Alert], run: RunId) -> Incident:
     )
 
 
-def keep_back(case: Case, withheld: Withheld) -> Case:
+def withhold_case_data(case: Case, withheld: Withheld) -> Case:
     """Remove the withheld data from a case, and record it in the case as missing telemetry."""
-    seen = remaining(case.observations, withheld, "are withheld in this replay", "repeat it without withholding them")
+    seen = withhold_telemetry(
+        case.observations, withheld, "are withheld in this replay", "repeat it without withholding them"
+    )
     return replace(case, observations=seen, impact=None if "impact" in withheld.signals else case.impact)
 
 
-def remaining(seen: Observations, withheld: Withheld, why: str, remedy: str) -> Observations:
+def withhold_telemetry(seen: Observations, withheld: Withheld, why: str, remedy: str) -> Observations:
     """Return the observations without the withheld data, and with a gap for each withheld kind of telemetry."""
     signals = withheld.signals
     gaps = (Gap(signal=signal, reason=f"{signal} {why}", remedy=remedy) for signal in signals)

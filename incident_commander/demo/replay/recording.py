@@ -19,10 +19,10 @@ from incident_commander.core.practice import Baseline, Courses, PracticeRun, Tru
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import MetricTrace
-from incident_commander.core.times import IncidentTimes, incident_times
+from incident_commander.core.times import IncidentTimes, compute_incident_times
 
 from .run_report import RunReport
-from .stand_ins import without_stand_ins
+from .stand_ins import remove_stand_in_data
 
 RECORDING_FORMAT = 2
 """The version of the file format. Increase it when a change makes older recordings unreadable."""
@@ -104,7 +104,7 @@ class Recording(Value):
     def shown_record(self) -> IncidentRecord | None:
         """The record as the pages show it, without anything that a stand-in server made up."""
         record = self.record
-        return None if record is None else without_stand_ins(record)
+        return None if record is None else remove_stand_in_data(record)
 
     @property
     def times(self) -> IncidentTimes | None:
@@ -114,7 +114,7 @@ class Recording(Value):
             return None
         # The ledgers of older recordings lack the recovery.
         recovered_at = self.courses.ours.well_at if self.answer.onset else None
-        return incident_times(record).updated({"recovered_at": recovered_at})
+        return compute_incident_times(record).updated({"recovered_at": recovered_at})
 
     def sealed(self) -> "Recording":
         """Return a copy of the recording with its digest filled in."""

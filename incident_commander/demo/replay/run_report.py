@@ -10,7 +10,7 @@ from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.incident import IncidentStatus
 from incident_commander.core.practice import PracticeRun, TrueCause
 from incident_commander.core.record import Comparison, IncidentRecord
-from incident_commander.fixes.consensus.certificate import supporters
+from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 
 
 class RootCauseReport(Value):
@@ -133,7 +133,9 @@ def judge_run(
         ),
         certificate=CertificateReport(
             valid=certificate_valid and action is not None,
-            ballots=len(supporters(tally.certificate)) if action and tally and tally.certificate else 0,
+            ballots=len(list_certificate_supporters(tally.certificate))
+            if action and tally and tally.certificate
+            else 0,
         ),
         clock=ClockReport(
             mttd_seconds=comparison.mttd_seconds,

@@ -10,11 +10,11 @@ from urllib.parse import urlsplit
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.event import Event
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.requests import AiAnswers
 from incident_commander.core.llm.usage import ENDPOINT_KINDS, UNPRICED, ReasoningTask, Usage
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.postmortem import write_postmortem
 
 NOT_ANSWERED = "No real service answered."
 
@@ -36,13 +36,13 @@ _WITH_MODEL_ID = ("Claude", "Nova", "Titan embeddings", "Strands")
 _DRAFT = re.compile(r"\A.*?\n\nDrafted by [^\n]+ \(loopback\); [^\n]+\n", re.DOTALL)
 
 
-def without_stand_ins(record: IncidentRecord) -> IncidentRecord:
+def remove_stand_in_data(record: IncidentRecord) -> IncidentRecord:
     """Return the record without the answers, token counts, prices, durations and IDs of stand-in servers."""
     scripted = {each.number for each in record.model_investigations if any(u.is_stand_in for u in each.usage)}
     events: list[Event] = []
     for event in record.events:
         if event.kind == "postmortem.written" and scripted:
-            payload: JsonObject | None = {**event.payload, "markdown": postmortem(record.incident, events)}
+            payload: JsonObject | None = {**event.payload, "markdown": write_postmortem(record.incident, events)}
         else:
             payload = _payload(event, event.payload.get("number") in scripted)
         if payload is not None:
@@ -59,7 +59,7 @@ def _payload(event: Event, is_scripted: bool) -> JsonObject | None:
         case "update.published":
             return {**payload, "body": _DRAFT.sub("", str(payload["body"]))}
         case "model.step":
-            step = Step.model_validate(payload["step"])
+            step = ConversationStep.model_validate(payload["step"])
             if is_scripted and step.kind not in ("question", "call"):
                 return None
             said = NOT_ANSWERED if any(each.is_stand_in for each in step.usage) else step.text

@@ -17,8 +17,8 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.workers import Workers
 
-from .rebuilding import NOTHING, ROUNDS, RebuiltIncident, Withheld, keep_back
-from .vote_again import SIGNALS, NotReplayable, advising_models, vote_on
+from .rebuilding import MAX_ROUNDS, NOTHING, RebuiltIncident, Withheld, withhold_case_data
+from .vote_again import SIGNALS, NotReplayable, list_advising_models, vote_on_rebuilt_incident
 from .voting import VoteReplay
 from .what_if import Replayed, WhatIf
 
@@ -54,8 +54,8 @@ class StoredVotes:
         stored = text.plan_text(record.chosen) if record.chosen else ""
         is_same = stored == ("" if found[0].ending == "no_quorum" else found[0].decision)
         original = "" if is_same else f" The original result was: {stored or 'no decision'}."
-        if models := advising_models(record.newest_investigation):
-            advice = f"The original vote used advice from {text.listed(models)}."
+        if models := list_advising_models(record.newest_investigation):
+            advice = f"The original vote used advice from {text.join_with_and(models)}."
             return found, f"{advice} This version votes without a model's advice.{original}"
         return found, "" if is_same else f"The sources return different data now.{original}"
 
@@ -72,16 +72,16 @@ def _as_of_then(case: Case) -> Case:
 
 def _variants(case: Case, plans: tuple[Plan, ...]) -> list[Replayed]:
     def rebuilt(withheld: Withheld) -> RebuiltIncident:
-        seen = keep_back(case, withheld)
-        return RebuiltIncident([seen] * ROUNDS, [True] * ROUNDS, diagnosis.examine(seen).diagnosis, plans)
+        seen = withhold_case_data(case, withheld)
+        return RebuiltIncident([seen] * MAX_ROUNDS, [True] * MAX_ROUNDS, diagnosis.examine(seen).diagnosis, plans)
 
     whole = rebuilt(NOTHING)
     tried = [(whole, WhatIf()), *((whole, WhatIf(absent=(voter,))) for voter in VOTERS)]
     tried += [(rebuilt(each), WhatIf(withheld=each)) for each in (Withheld(signals=(signal,)) for signal in SIGNALS)]
-    found = [vote_on(incident, suppose, _unjustified)[0] for incident, suppose in tried]
+    found = [vote_on_rebuilt_incident(incident, suppose, _explain_unjustified_plan)[0] for incident, suppose in tried]
     result = found[0].ending, found[0].decision
     return [each.updated({"flips": (each.ending, each.decision) != result}) for each in found]
 
 
-def _unjustified(votes: VoteReplay, plan: Plan, round: int) -> str:
-    return "" if diagnosis.justifies(votes.rebuilt.diagnosis, plan) else "the cause is too uncertain to act on"
+def _explain_unjustified_plan(votes: VoteReplay, plan: Plan, round: int) -> str:
+    return "" if diagnosis.justifies_plan(votes.rebuilt.diagnosis, plan) else "the cause is too uncertain to act on"

@@ -21,22 +21,22 @@ from incident_commander.core.practice import PracticeRun
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Signal
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.titles import hypothesis_title
-from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.core.texts.titles import format_hypothesis_title
+from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE
 from incident_commander.diagnosis.root_cause.resources import is_symptom
 from incident_commander.fixes.consensus.faults import FAULT_KINDS, FOOLED_MODEL
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
 from ..simulator import Assumptions
 from .gate import SimulatedGate
-from .rebuilding import NOTHING, RebuiltIncident, StageTimes, VisibleState, Withheld, observe_run, rebuild
-from .voting import Decision, RoundHeld, VoteReplay
+from .rebuilding import NOTHING, RebuiltIncident, StageTimes, VisibleState, Withheld, observe_run, rebuild_incident
+from .voting import RoundHeld, VoteDecision, VoteReplay
 from .what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound, WhatIf
 
 SIGNALS: tuple[Signal, ...] = ("metrics", "logs", "traces", "changes", "topology", "impact")
 """The kinds of telemetry that can be withheld from the agents."""
-MOST_METRICS = 4
+MAX_WITHHELD_METRICS = 4
 """The number of individual metrics that a search withholds, one at a time. Each requires a new diagnosis."""
 
 Refusal = Callable[[VoteReplay, Plan, int], str]
@@ -48,7 +48,7 @@ class NotReplayable(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class RevoteInput:
     """The data that is needed to repeat the vote on a practice incident. Instances can be pickled.
 
     Attributes:
@@ -59,7 +59,7 @@ class Subject:
         certified: The plan that won the recorded vote, or None. This considers only the first round and any further
             rounds that were held because the voters disagreed.
         recalled: The information that was recalled from past incidents at the time.
-        advised_by: The language models whose advice changed a recorded ballot. See `advising_models`.
+        advised_by: The language models whose advice changed a recorded ballot. See `list_advising_models`.
     """
 
     scenario: str
@@ -102,17 +102,17 @@ class Subject:
             ),
             certified=certificate.plan_digest if certificate is not None else None,
             recalled=record.recalled,
-            advised_by=advising_models(record),
+            advised_by=list_advising_models(record),
         )
 
 
-def advising_models(record: IncidentRecord) -> tuple[str, ...]:
+def list_advising_models(record: IncidentRecord) -> tuple[str, ...]:
     """Return the language models whose advice changed a ballot, which was possible in earlier versions."""
     named = (model for signed in record.all_ballots for model in signed.ballot.judgement.models)
     return tuple(dict.fromkeys(model for model in named if model != FOOLED_MODEL))
 
 
-def replay(subject: Subject, what_ifs: Iterable[WhatIf], honest: Collection[Voter] = ()) -> Replay:
+def replay_vote_variants(subject: RevoteInput, what_ifs: Iterable[WhatIf], honest: Collection[Voter] = ()) -> Replay:
     """Repeat the vote unchanged, and under each of the changed conditions.
 
     Args:
@@ -138,22 +138,22 @@ def replay(subject: Subject, what_ifs: Iterable[WhatIf], honest: Collection[Vote
     )
 
 
-def what_flips(subject: Subject) -> Replay:
+def find_decisive_changes(subject: RevoteInput) -> Replay:
     """Repeat the vote with one change at a time: without a voter, a signal or a key metric, or with another quorum.
 
     Raises:
         NotReplayable: The rebuilt run raises no alert.
     """
-    return replay(subject, single_removals(subject))
+    return replay_vote_variants(subject, list_single_removals(subject))
 
 
-def single_removals(subject: Subject) -> tuple[WhatIf, ...]:
-    """Return the variants that `what_flips` tries, fastest first.
+def list_single_removals(subject: RevoteInput) -> tuple[WhatIf, ...]:
+    """Return the variants that `find_decisive_changes` tries, fastest first.
 
     Raises:
         NotReplayable: The rebuilt run raises no alert.
     """
-    required = rule().required
+    required = load_quorum_rule().required
     return (
         *(WhatIf(absent=(voter,)) for voter in VOTERS),
         *(WhatIf(required=number) for number in range(1, len(VOTERS) + 1) if number != required),
@@ -162,7 +162,7 @@ def single_removals(subject: Subject) -> tuple[WhatIf, ...]:
     )
 
 
-def single_faults() -> tuple[WhatIf, ...]:
+def list_single_faults() -> tuple[WhatIf, ...]:
     """Return one variant for each combination of a voter and a kind of fault."""
     return tuple(WhatIf(faults={voter: kind}) for kind in FAULT_KINDS for voter in VOTERS)
 
@@ -181,7 +181,7 @@ def _stops(record: IncidentRecord, rounds: int) -> StageTimes:
 
 
 @lru_cache(maxsize=2)
-def _visible_state(subject: Subject) -> VisibleState:
+def _visible_state(subject: RevoteInput) -> VisibleState:
     state = observe_run(subject.scenario, subject.seed, subject.figures, subject.stops)
     if state is None:
         raise NotReplayable(
@@ -191,33 +191,37 @@ def _visible_state(subject: Subject) -> VisibleState:
 
 
 @lru_cache(maxsize=16)
-def _rebuilt(subject: Subject, withheld: Withheld) -> RebuiltIncident:
-    return rebuild(_visible_state(subject), withheld, subject.recalled)
+def _rebuilt(subject: RevoteInput, withheld: Withheld) -> RebuiltIncident:
+    return rebuild_incident(_visible_state(subject), withheld, subject.recalled)
 
 
 def _relevant_metrics(rebuilt: RebuiltIncident) -> tuple[tuple[ServiceName, str], ...]:
     """Return the most relevant metrics. Metrics of the faulty service and of exhausted resources come first."""
     seen, cause = rebuilt.cases[0].observations, rebuilt.diagnosis.cause
     found = [
-        each for each in deviations_seen(seen) if each.harmful and each.ongoing and each.meaning.kind not in NO_TROUBLE
+        each
+        for each in find_significant_deviations(seen)
+        if each.harmful and each.ongoing and each.meaning.kind not in NO_TROUBLE
     ]
     where = cause.service if cause is not None else None
     found.sort(key=lambda each: (each.series.service != where, is_symptom(each), -each.score, each.series.metric))
-    return tuple((each.series.service, each.series.metric) for each in found[:MOST_METRICS])
+    return tuple((each.series.service, each.series.metric) for each in found[:MAX_WITHHELD_METRICS])
 
 
-def _repeat_vote(subject: Subject, suppose: WhatIf) -> tuple[Replayed, Decision]:
+def _repeat_vote(subject: RevoteInput, suppose: WhatIf) -> tuple[Replayed, VoteDecision]:
     """Repeat the vote under changed conditions. If data is withheld, repeat the diagnosis too."""
-    return vote_on(_rebuilt(subject, suppose.withheld), suppose, _refused_in_practice)
+    return vote_on_rebuilt_incident(_rebuilt(subject, suppose.withheld), suppose, _refused_in_practice)
 
 
 def _refused_in_practice(votes: VoteReplay, plan: Plan, round: int) -> str:
     return asyncio.run(SimulatedGate(votes.rebuilt, votes.verify).refusal(plan, round))
 
 
-def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tuple[Replayed, Decision]:
+def vote_on_rebuilt_incident(
+    rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal
+) -> tuple[Replayed, VoteDecision]:
     """Run the vote on an incident that was rebuilt without the data that `suppose` withholds."""
-    installed = rule()
+    installed = load_quorum_rule()
     required = suppose.required or installed.required
     votes = VoteReplay(rebuilt, installed.model_copy(update={"required": required}))
     decision = votes.decide(suppose.faults, suppose.absent, suppose.seed)
@@ -225,7 +229,7 @@ def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tupl
     # count only.
     won = [_won(held.outcome, rebuilt, required) for held in decision.rounds]
     last = next((number for number, plans in enumerate(won) if plans), len(won) - 1)
-    ending, plan, why = _ended(votes, decision.rounds[last], won[last], refusal)
+    ending, plan, why = _determine_round_ending(votes, decision.rounds[last], won[last], refusal)
     cause = rebuilt.diagnosis.cause
     replayed = Replayed(
         suppose=suppose,
@@ -233,7 +237,7 @@ def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tupl
         required=required,
         bears=2 * required - installed.n - 1 if 2 * required > installed.n else None,
         verdict=rebuilt.diagnosis.verdict,
-        cause=None if cause is None else hypothesis_title(cause),
+        cause=None if cause is None else format_hypothesis_title(cause),
         failing=rebuilt.diagnosis.place.service if rebuilt.diagnosis.place else "",
         plans=tuple(text.plan_text(each) for each in rebuilt.plans),
         rounds=tuple(_round(held, rebuilt) for held in decision.rounds[: last + 1]),
@@ -249,7 +253,7 @@ def _won(outcome: Tally, rebuilt: RebuiltIncident, required: int) -> list[Plan]:
     return [plan for plan in rebuilt.plans if len(outcome.votes.get(plan.digest, ())) >= required]
 
 
-def _ended(
+def _determine_round_ending(
     votes: VoteReplay, held: RoundHeld, won: Sequence[Plan], refusal: Refusal
 ) -> tuple[Ending, Plan | None, str]:
     """Return the outcome of a round, the chosen plan and the reason."""
@@ -298,22 +302,24 @@ def _ballot(voter: Voter, held: RoundHeld, plans: dict[Digest, str]) -> Replayed
         confidence=sent.confidence if sent is not None else None,
         reason=sent.reason if sent is not None else "",
         rejected=rejected,
-        heard=text.heard_text(sent, lambda digest: plans.get(digest, text.plan_text(None))) if sent is not None else "",
+        heard=text.describe_model_influence(sent, lambda digest: plans.get(digest, text.plan_text(None)))
+        if sent is not None
+        else "",
     )
 
 
-def _differs(subject: Subject, decision: Decision) -> str:
+def _differs(subject: RevoteInput, decision: VoteDecision) -> str:
     """Describe how the repeated vote differs from the recorded one. Return an empty string if they match."""
     outcome = _other_outcome(subject, decision)
     if not subject.advised_by:
         return outcome
     return (
         f"{outcome or 'the decision is the same, but the scores may differ'}; the recorded vote used advice from "
-        f"{text.listed(subject.advised_by)}, and this version votes without a model's advice"
+        f"{text.join_with_and(subject.advised_by)}, and this version votes without a model's advice"
     )
 
 
-def _other_outcome(subject: Subject, decision: Decision) -> str:
+def _other_outcome(subject: RevoteInput, decision: VoteDecision) -> str:
     """Describe the first difference in the plans, the choices or the decision, if there is one."""
     rebuilt = _rebuilt(subject, NOTHING)
     if tuple(plan.digest for plan in rebuilt.plans) != subject.plans:

@@ -16,12 +16,17 @@ from incident_commander.core.incident import Incident
 from incident_commander.fixes.agents.sharing import MethodJudgement
 from incident_commander.fixes.consensus.certificate import verify_certificate
 from incident_commander.fixes.consensus.deliberation import open_poll
-from incident_commander.fixes.consensus.faults import INJECTED_TEXT, Knowledge, honest_submission, submissions
+from incident_commander.fixes.consensus.faults import (
+    INJECTED_TEXT,
+    FaultyVoterKnowledge,
+    build_honest_submission,
+    build_submissions,
+)
 from incident_commander.fixes.consensus.keys import Keyring
 from incident_commander.fixes.consensus.poll import Poll, Submission
-from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
-from incident_commander.fixes.consensus.tally import tally
-from incident_commander.fixes.consensus.voter_key import local_key
+from incident_commander.fixes.consensus.quarantine import decide_quarantines, load_rules
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.fixes.consensus.voter_key import create_local_voter_key
 
 from .rebuilding import RebuiltIncident
 
@@ -44,7 +49,7 @@ class RoundHeld:
 
 
 @dataclass(frozen=True, slots=True)
-class Decision:
+class VoteDecision:
     """All rounds of a vote. Voting ends when a certificate is issued or the round limit is reached."""
 
     rounds: tuple[RoundHeld, ...]
@@ -61,11 +66,11 @@ class VoteReplay:
     def __init__(self, rebuilt: RebuiltIncident, rule: QuorumRule) -> None:
         self.rebuilt = rebuilt
         self.rule = rule
-        self._keys = Keyring({voter: local_key(voter, _key(voter)) for voter in VOTERS})
+        self._keys = Keyring({voter: create_local_voter_key(voter, _key(voter)) for voter in VOTERS})
         self._quarantine = load_rules()
         earlier = replace(self._poll(1), incident_id=IncidentId("an incident before"))
         self._earlier_ballots = tuple(
-            honest_submission(voter, reading.judgement, earlier, self._keys.signer(voter)).ballot
+            build_honest_submission(voter, reading.judgement, earlier, self._keys.signer(voter)).ballot
             for voter, reading in rebuilt.readings(1).items()
         )
 
@@ -88,7 +93,7 @@ class VoteReplay:
         absent: Collection[Voter] = (),
         seed: int = 0,
         text: str = INJECTED_TEXT,
-    ) -> Decision:
+    ) -> VoteDecision:
         """Repeat the vote and return its rounds.
 
         Faulty voters know more than in a live vote: they see the round's honest judgements and all earlier ballots.
@@ -105,20 +110,20 @@ class VoteReplay:
         for number in range(1, len(self.rebuilt.cases) + 1):
             poll, readings = self._poll(number), self.rebuilt.readings(number, shared)
             honest = {voter: reading.judgement for voter, reading in readings.items()}
-            knows = Knowledge(known=tuple(honest.values()), seen=seen, text=text)
+            knows = FaultyVoterKnowledge(known=tuple(honest.values()), seen=seen, text=text)
             sent: list[Submission] = []
             for voter in VOTERS:
                 if voter not in absent:
                     kind, own, signer = faults.get(voter), honest.get(voter), self._keys.signer(voter)
-                    sent += submissions(kind, voter, own, self.rebuilt.plans, poll, signer, seed, knows)
-            outcome = tally(poll, sent, self.rule, self.public_keys, poll.opened_at, quarantined)
+                    sent += build_submissions(kind, voter, own, self.rebuilt.plans, poll, signer, seed, knows)
+            outcome = tally_ballots(poll, sent, self.rule, self.public_keys, poll.opened_at, quarantined)
             rounds.append(RoundHeld(poll, honest, tuple(sent), outcome))
             if outcome.certificate is not None:
                 break
-            quarantined |= {each.voter for each in quarantines(outcome, self._quarantine, poll.opened_at)}
+            quarantined |= {each.voter for each in decide_quarantines(outcome, self._quarantine, poll.opened_at)}
             seen = (*seen, *(each.ballot for each in sent))
-            shared = _cited(sent, outcome, readings)
-        return Decision(tuple(rounds))
+            shared = _collect_cited_evidence(sent, outcome, readings)
+        return VoteDecision(tuple(rounds))
 
     def _poll(self, number: int) -> Poll:
         case = self.rebuilt.cases[number - 1]
@@ -129,7 +134,7 @@ def _key(voter: Voter) -> Ed25519PrivateKey:
     return Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"a rehearsal of {voter}".encode()).digest())
 
 
-def _cited(
+def _collect_cited_evidence(
     sent: Collection[Submission], outcome: Tally, readings: Mapping[Voter, MethodJudgement]
 ) -> frozenset[Evidence]:
     """Return the evidence that the counted ballots cite."""

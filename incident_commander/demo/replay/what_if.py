@@ -48,7 +48,7 @@ class WhatIf(Value):
         parts = [
             *(f"without {voter}" for voter in self.absent),
             *(f"without {signal}" for signal in self.withheld.signals),
-            *(f"without {text.words(metric)} of {service}" for service, metric in self.withheld.metrics),
+            *(f"without {text.format_identifier(metric)} of {service}" for service, metric in self.withheld.metrics),
             *(() if self.required is None else (f"at {self.required} of {len(VOTERS)} ballots",)),
             *(f"{voter}: {kind}" for voter, kind in self.faults.items()),
         ]

@@ -18,7 +18,7 @@ CASES = (("database_cascade", 3), ("ddos_attack", 2))
 
 _NEWEST = "demo"
 _LOOK_SECONDS = 0.05
-_LONGEST_CATCH_UP_SECONDS = 10.0
+_MAX_CATCH_UP_SECONDS = 10.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Demo:
         return not self.run.ended and (self.incident is None or self.incident.ended_at is None)
 
 
-async def newest_demo(unit: Unit) -> Demo | None:
+async def find_newest_demo(unit: Unit) -> Demo | None:
     """Return the most recently started demo, or None if no demo has been started."""
     stored = await unit.values.get(_NEWEST)
     run = await unit.practice.find(RunId(str(stored["run"]))) if stored else None
@@ -62,14 +62,14 @@ class Demos:
     async def running(self) -> PracticeRun | None:
         """Return the run of the demo in progress, or None if no demo is running."""
         async with self.database.read() as unit:
-            demo = await newest_demo(unit)
+            demo = await find_newest_demo(unit)
         return demo.run if demo and demo.is_running else None
 
     async def start(self, *, quiet: bool = False, until_read: bool = False) -> PracticeRun | None:
         """Start a demo and return its run, or None if a demo is already running. See `Pacing` for the arguments."""
         async with self._starting:
             async with self.database.read() as unit:
-                last = await newest_demo(unit)
+                last = await find_newest_demo(unit)
             if last and last.is_running:
                 return None
             before = (last.run.scenario, last.run.seed) if last else None
@@ -77,7 +77,7 @@ class Demos:
             pacing = Pacing(seconds=self.seconds, quiet=quiet, until_read=until_read)
             run = await self.company.start(scenario, seed, pacing=pacing)
             async with self.database.write() as unit:
-                other = await newest_demo(unit)  # another worker may have been quicker
+                other = await find_newest_demo(unit)  # another worker may have been quicker
                 if first := not (other and other.is_running):
                     await unit.values.put(_NEWEST, {"run": run.id})
             await (self.practise if first else self.company.end)(run.id)
@@ -95,7 +95,7 @@ class Demos:
         Then wait for the demo to end. The wait never exceeds the time for which the demo has already been running.
         """
         async with self.database.read() as unit:
-            demo = await newest_demo(unit)
+            demo = await find_newest_demo(unit)
         if demo is None or demo.run.ended or demo.run.pacing is None or not demo.run.pacing.until_read:
             return
         async with self.database.write() as unit:
@@ -103,7 +103,7 @@ class Demos:
             await unit.practice.update(run.updated({"pacing": Pacing(seconds=0)}))
         lost_seconds = (datetime.now(UTC) - run.started_at).total_seconds()
         with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(min(lost_seconds, _LONGEST_CATCH_UP_SECONDS)):
+            async with asyncio.timeout(min(lost_seconds, _MAX_CATCH_UP_SECONDS)):
                 while not await self._has_ended(run.id):  # noqa: ASYNC110 - another worker may end it
                     await asyncio.sleep(_LOOK_SECONDS)
 

@@ -44,7 +44,7 @@ _LOOK_SECONDS = 0.1
 """How often a pause checks whether its run was reset or switched to full speed."""
 
 
-async def paced(database: Database, context: StageContext, part: str) -> StageContext:
+async def apply_pacing(database: Database, context: StageContext, part: str) -> StageContext:
     """Return the context for a stage that has begun.
 
     For a paced run, pause first and return a context that adds pauses.

@@ -17,8 +17,8 @@ from incident_commander.incidents.workers import Workers
 
 from .. import simulator
 from ..simulator import Assumptions, PracticeCompany, Received
-from ..simulator.hindsight.cache import cached_hindsight
-from ..simulator.hindsight.courses import Escalation
+from ..simulator.hindsight.cache import load_or_compute_hindsight
+from ..simulator.hindsight.courses import SimulatedEscalation
 from ..simulator.topology import Company
 
 SOURCE = Provenance(
@@ -95,13 +95,13 @@ async def compare_run(
     )
 
 
-class Hindsight:
+class HindsightScorer:
     """Computes the baselines and outcomes of ended practice runs in worker processes."""
 
     def __init__(self, workers: Workers, cache: Path | None = None, company: Company | None = None) -> None:
         self._workers = workers
         self._company = company
-        self._hindsight = partial(cached_hindsight, cache) if cache else simulator.hindsight_of
+        self._hindsight = partial(load_or_compute_hindsight, cache) if cache else simulator.compute_hindsight
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> simulator.Hindsight:
         """See simulator.hindsight_of."""
@@ -114,8 +114,8 @@ class Hindsight:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
-        escalation: Escalation | None = None,
+        escalation: SimulatedEscalation | None = None,
     ) -> simulator.RunOutcome:
         """See simulator.outcome_of."""
-        outcome = partial(simulator.outcome_of, company=self._company)
+        outcome = partial(simulator.compute_run_outcome, company=self._company)
         return (await self._workers.run(outcome, scenario, seed, received, predictions, figures, escalation)).value

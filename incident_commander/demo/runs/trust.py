@@ -7,7 +7,7 @@ from incident_commander.fixes.policy.trust import TRUST_FILE, load_trust
 from ..simulator import TRUST_FILE as PRACTICE_TRUST_FILE
 
 
-def installed_ladder(catalogue: Catalogue) -> Ladder:
+def load_installed_ladder(catalogue: Catalogue) -> Ladder:
     """Return the trust ladder with the rules that are included in the package.
 
     Raises:

@@ -1,8 +1,8 @@
 """Simulates the practice company: a small shop that has faults, telemetry and alerts, and reacts to actions."""
 
-from .assumptions import Assumptions, assume, load_assumptions
+from .assumptions import Assumptions, load_assumptions, override_assumptions
 from .company import POLICY_FILE, TRUST_FILE, PracticeCompany
-from .hindsight.results import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
+from .hindsight.results import Hindsight, RunOutcome, build_impact_courses, compute_hindsight, compute_run_outcome
 from .remedies import Received
 from .scenarios import Scenario, load_scenarios
 
@@ -15,10 +15,10 @@ __all__ = [
     "Received",
     "RunOutcome",
     "Scenario",
-    "assume",
-    "courses",
-    "hindsight_of",
+    "build_impact_courses",
+    "compute_hindsight",
+    "compute_run_outcome",
     "load_assumptions",
     "load_scenarios",
-    "outcome_of",
+    "override_assumptions",
 ]

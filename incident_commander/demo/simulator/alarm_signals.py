@@ -7,7 +7,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Window
 
-from .alarms import Rule, load_rules
+from .alarms import SimulatedAlertRule, load_rules
 
 
 class PracticeRules:
@@ -19,14 +19,16 @@ class PracticeRules:
         """Return the metric that each alert's rule watches, or None if it is not known."""
         rules = {rule.alertname: rule for rule in load_rules()}
         return tuple(
-            alarm_signal(rules[alert.name], alert.service, alert.starts_at, metrics)
+            build_alarm_signal(rules[alert.name], alert.service, alert.starts_at, metrics)
             if alert.name in rules and alert.service is not None
             else None
             for alert in alerts
         )
 
 
-def alarm_signal(rule: Rule, service: ServiceName, fired_at: datetime, metrics: Sequence[MetricSeries]) -> AlertSignal:
+def build_alarm_signal(
+    rule: SimulatedAlertRule, service: ServiceName, fired_at: datetime, metrics: Sequence[MetricSeries]
+) -> AlertSignal:
     """Return the metric signal of one alarm.
 
     The signal omits the run's ID and the current value, so that a replay gets the same signal.

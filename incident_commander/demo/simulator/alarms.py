@@ -13,18 +13,18 @@ import numpy as np
 from pydantic import Field
 
 from incident_commander.core.alert import PRACTICE_RUN_LABEL, Severity
-from incident_commander.core.base import JsonObject, RunId, ServiceName, Value, canonical_json
+from incident_commander.core.base import JsonObject, RunId, ServiceName, Value, encode_canonical_json
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.telemetry import ServiceKind
 
-from .archive import COLUMN, Archive
+from .archive import COLUMN, SampleArchive
 from .assumptions import Assumptions
 
 RULES_FILE = Path(__file__).parent / "alarms.toml"
 STILL_FIRING = "0001-01-01T00:00:00Z"
 
 
-class Rule(Value):
+class SimulatedAlertRule(Value):
     """An alert rule that watches one metric on services of the given kinds.
 
     `hold` selects the assumption that sets how long the condition must be true before the alert fires.
@@ -40,17 +40,17 @@ class Rule(Value):
 
 
 class _RulesFile(Value):
-    rules: tuple[Rule, ...]
+    rules: tuple[SimulatedAlertRule, ...]
 
 
 @lru_cache(maxsize=1)
-def load_rules(path: Path = RULES_FILE) -> tuple[Rule, ...]:
+def load_rules(path: Path = RULES_FILE) -> tuple[SimulatedAlertRule, ...]:
     """Read and validate the rules."""
     return load_toml(path, _RulesFile).rules
 
 
 @dataclass(slots=True)
-class Alarm:
+class SimulatedAlarm:
     """The state of one alert rule for one service.
 
     Attributes:
@@ -61,7 +61,7 @@ class Alarm:
         resolved_at: When the alarm was last resolved. That period of firing began at `last_fired_at`.
     """
 
-    rule: Rule
+    rule: SimulatedAlertRule
     position: int
     service: ServiceName
     hold_seconds: float
@@ -76,13 +76,13 @@ class Alarm:
 class Alarms:
     """The state of every alarm of a company, updated with each scrape."""
 
-    def __init__(self, archive: Archive, assumptions: Assumptions) -> None:
+    def __init__(self, archive: SampleArchive, assumptions: Assumptions) -> None:
         hold = {
             "critical": assumptions.alert_for_critical_seconds.value,
             "warning": assumptions.alert_for_warning_seconds.value,
         }
         self.alarms = [
-            Alarm(rule, i, spec.name, hold[rule.hold])
+            SimulatedAlarm(rule, i, spec.name, hold[rule.hold])
             for rule in load_rules()
             for i, spec in enumerate(archive.services)
             if spec.kind in rule.kinds and rule.metric in archive.exported[i]
@@ -112,7 +112,7 @@ class Alarms:
         """Return the name and service of every firing alarm."""
         return tuple((a.rule.alertname, a.service) for a in self.alarms if a.fired_at is not None)
 
-    def evaluate(self, archive: Archive, row: int) -> bool:
+    def evaluate(self, archive: SampleArchive, row: int) -> bool:
         """Evaluate the rules on one more scrape. Return True if an alarm began or ended."""
         at = (row + 1) * archive.interval
         self.scrapes = row + 1
@@ -136,7 +136,7 @@ class Alarms:
         return changed
 
     @staticmethod
-    def _holds(alarm: Alarm, at: float, value: float) -> bool:
+    def _holds(alarm: SimulatedAlarm, at: float, value: float) -> bool:
         alarm.value = value
         alarm.last_true = at
         if alarm.pending_since is None:
@@ -148,7 +148,9 @@ class Alarms:
         return False
 
 
-def webhook_body(alarms: Alarms, run: RunId, stamp: Callable[[float], str], *, ended_since: float | None) -> JsonObject:
+def build_alarm_webhook_body(
+    alarms: Alarms, run: RunId, stamp: Callable[[float], str], *, ended_since: float | None
+) -> JsonObject:
     """Return an Alertmanager webhook v4 body: every firing alarm, and those that ended after `ended_since`.
 
     Args:
@@ -199,7 +201,7 @@ class Stamp:
         return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def _entry(alarm: Alarm, run: RunId, starts_at: str, ends_at: str | None) -> JsonObject:
+def _entry(alarm: SimulatedAlarm, run: RunId, starts_at: str, ends_at: str | None) -> JsonObject:
     labels: JsonObject = {
         "alertname": alarm.rule.alertname,
         "service": alarm.service,
@@ -216,5 +218,5 @@ def _entry(alarm: Alarm, run: RunId, starts_at: str, ends_at: str | None) -> Jso
         "startsAt": starts_at,
         "endsAt": ends_at or STILL_FIRING,
         "generatorURL": "",
-        "fingerprint": sha256(canonical_json(labels)).hexdigest()[:16],
+        "fingerprint": sha256(encode_canonical_json(labels)).hexdigest()[:16],
     }

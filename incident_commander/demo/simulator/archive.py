@@ -45,7 +45,7 @@ WIDTH = len(COLUMNS) + len(HIDDEN_COLUMNS)
 COLUMN = {name: i for i, name in enumerate([*(metric for metric, _ in COLUMNS), *HIDDEN_COLUMNS])}
 
 
-def metrics_of(spec: ServiceSpec, *, holds_credentials: bool) -> tuple[str, ...]:
+def list_exported_metrics(spec: ServiceSpec, *, holds_credentials: bool) -> tuple[str, ...]:
     """Return the names of the metrics that a service exports."""
     metrics = ["request_rate", "error_ratio", "latency_p50_ms", "latency_p99_ms"]
     if not spec.external:
@@ -70,7 +70,7 @@ def metrics_of(spec: ServiceSpec, *, holds_credentials: bool) -> tuple[str, ...]
 
 
 @dataclass(slots=True)
-class Archive:
+class SampleArchive:
     """The samples so far, one row per scrape.
 
     Attributes:

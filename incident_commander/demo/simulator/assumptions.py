@@ -14,9 +14,9 @@ from incident_commander.core.incident import STAGES
 from incident_commander.core.provenance import Provenance
 
 ASSUMPTIONS_FILE = Path(__file__).parent / "assumptions.toml"
-MOST_SECONDS = 7200.0
+MAX_STEP_SECONDS = 7200.0
 """The maximum duration that can be assumed for one step in a modelled person's response."""
-MOST_USD = 1000.0
+MAX_PRICE_USD = 1000.0
 _CHOOSABLE = ("human_", "operator_", "usd_")
 
 
@@ -86,7 +86,7 @@ class Assumptions(Value):
         }
 
 
-def assumed(reason: str) -> Provenance:
+def build_assumed_provenance(reason: str) -> Provenance:
     """Return the provenance of a figure that is based on these assumptions."""
     return Provenance(kind="assumed", source="demo/simulator/assumptions.toml", reason=reason)
 
@@ -100,7 +100,7 @@ def load_assumptions(path: Path = ASSUMPTIONS_FILE) -> Assumptions:
     return _read(path)
 
 
-def assume(figures: Assumptions, chosen: Mapping[str, float]) -> Assumptions:
+def override_assumptions(figures: Assumptions, chosen: Mapping[str, float]) -> Assumptions:
     """Replace some assumptions with values that a viewer chose, and record the viewer as their source.
 
     Only assumptions about people and money can be chosen. The company's behaviour is fixed, because changing it would
@@ -114,7 +114,7 @@ def assume(figures: Assumptions, chosen: Mapping[str, float]) -> Assumptions:
         shipped: Assumed | None = getattr(figures, name, None) if name in may_be_chosen() else None
         if shipped is None:
             raise ValueError(f"no figure {name!r} can be chosen; there are {', '.join(may_be_chosen())}")
-        largest = MOST_SECONDS if name.endswith("_seconds") else MOST_USD
+        largest = MAX_STEP_SECONDS if name.endswith("_seconds") else MAX_PRICE_USD
         if not (math.isfinite(value) and 0 <= value <= largest):
             raise ValueError(f"{name} must be from 0 to {largest:g}, not {value:g}")
         source = f"the viewer's own figure; the file says {shipped.value:g}: {shipped.source}"

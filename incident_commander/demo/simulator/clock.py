@@ -7,12 +7,12 @@ from weakref import WeakValueDictionary
 
 from incident_commander.core.incident import ClockKind
 
-from .simulation_requests import Line
+from .simulation_requests import SimulationQueue
 
 _QUEUES: WeakValueDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakValueDictionary()
 
 
-async def give_way() -> None:
+async def yield_to_event_loop() -> None:
     """Yield to the event loop, so that simulations do not delay real alerts.
 
     Only one waiting simulation resumes in each iteration of the loop.
@@ -61,7 +61,7 @@ class Dial:
 class PracticeClock:
     """Implements the `Clock` port for a practice run."""
 
-    def __init__(self, dial: Dial, line: Line) -> None:
+    def __init__(self, dial: Dial, line: SimulationQueue) -> None:
         self._dial = dial
         self._line = line
 

@@ -20,20 +20,20 @@ from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Topology
 
 from .alarms import Alarms
-from .archive import Archive
+from .archive import SampleArchive
 from .assumptions import Assumptions, load_assumptions
-from .clock import Dial, give_way
-from .hindsight.courses import Escalation
-from .hindsight.results import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
-from .ports import environment_of
+from .clock import Dial, yield_to_event_loop
+from .hindsight.courses import SimulatedEscalation
+from .hindsight.results import Hindsight, RunOutcome, build_impact_courses, compute_hindsight, compute_run_outcome
+from .ports import build_practice_environment
 from .remedies import Received
 from .runs import Runs
-from .scenarios import Scenario, draw, load_scenarios, scenario_named
-from .signals.exposition import expose
-from .signals.logs import written
-from .signals.traces import sampled
-from .simulation_requests import Line
-from .simulation_server import STRETCH_TICKS, keep
+from .scenarios import Scenario, generate_episode, get_scenario, load_scenarios
+from .signals.exposition import export_practice_metrics
+from .signals.logs import generate_scrape_logs
+from .signals.traces import generate_scrape_spans
+from .simulation_requests import SimulationQueue
+from .simulation_server import STRETCH_TICKS, serve_simulation
 from .state import TICK_SECONDS
 from .topology import Company, load_company
 from .world import DAY_SECONDS, HISTORY_SECONDS, World
@@ -41,7 +41,7 @@ from .world import DAY_SECONDS, HISTORY_SECONDS, World
 POLICY_FILE = Path(__file__).parent / "policy.toml"
 TRUST_FILE = Path(__file__).parent / "trust.toml"
 """The file that defines what is allowed in the practice company, in the format of the action policy."""
-FASTEST_PACE = 600.0
+MAX_PACE = 600.0
 _REMEMBERED = 64
 ENDED_IN_MEMORY = 4
 """The number of ended runs that stay in memory after their telemetry is read. Each run uses several megabytes."""
@@ -54,7 +54,7 @@ class Compute(Protocol):
     """Computes the right answer and the outcome of a run, in another process if possible."""
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
-        """Return the result of `hindsight_of`."""
+        """Return the result of `compute_hindsight`."""
         ...
 
     async def outcome(
@@ -64,9 +64,9 @@ class Compute(Protocol):
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
-        escalation: Escalation | None = None,
+        escalation: SimulatedEscalation | None = None,
     ) -> RunOutcome:
-        """Return the result of `outcome_of`."""
+        """Return the result of `compute_run_outcome`."""
         ...
 
 
@@ -75,7 +75,7 @@ class _Here:
     company: Company
 
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
-        return await asyncio.to_thread(hindsight_of, scenario, seed, figures, self.company)
+        return await asyncio.to_thread(compute_hindsight, scenario, seed, figures, self.company)
 
     async def outcome(
         self,
@@ -84,10 +84,10 @@ class _Here:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
-        escalation: Escalation | None = None,
+        escalation: SimulatedEscalation | None = None,
     ) -> RunOutcome:
         return await asyncio.to_thread(
-            outcome_of, scenario, seed, received, predictions, figures, escalation, self.company
+            compute_run_outcome, scenario, seed, received, predictions, figures, escalation, self.company
         )
 
 
@@ -96,9 +96,9 @@ class _Simulation:
     """A running simulation, with its clock, its message queue and its archive of samples."""
 
     run: PracticeRun
-    line: Line
+    line: SimulationQueue
     dial: Dial
-    archive: Archive
+    archive: SampleArchive
     task: asyncio.Task[None]
 
 
@@ -135,7 +135,7 @@ class PracticeCompany:
         self._building = asyncio.Lock()
         self._leads = True
         self._hindsight: dict[tuple[str, int], asyncio.Future[Hindsight]] = {}
-        self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], RunOutcome] = {}
+        self._outcomes: dict[tuple[RunId, int, SimulatedEscalation | None, tuple[Digest, ...]], RunOutcome] = {}
 
     def scenarios(self) -> tuple[Scenario, ...]:
         return load_scenarios()
@@ -164,12 +164,12 @@ class PracticeCompany:
             seed = secrets.randbelow(100_000)
         if not 0 <= seed < 2**32:
             raise ValueError(f"the seed must be a whole number from 0 to {2**32 - 1}, not {seed}")
-        if pace is not None and not (math.isfinite(pace) and 0 < pace <= FASTEST_PACE):
-            raise ValueError(f"the pace must be above 0 and at most {FASTEST_PACE:g}, not {pace:g}")
+        if pace is not None and not (math.isfinite(pace) and 0 < pace <= MAX_PACE):
+            raise ValueError(f"the pace must be above 0 and at most {MAX_PACE:g}, not {pace:g}")
         if external_alerting and pace is None:
             raise ValueError("external alerting needs a run with a pace: set one")
-        chosen = scenario_named(scenario) if scenario is not None else secrets.choice(load_scenarios())
-        world = World(self._company, draw(self._company, chosen, seed), self.assumptions)
+        chosen = get_scenario(scenario) if scenario is not None else secrets.choice(load_scenarios())
+        world = World(self._company, generate_episode(self._company, chosen, seed), self.assumptions)
         opened_at = world.moment(HISTORY_SECONDS)
         run = PracticeRun(
             id=RunId(f"run-{secrets.token_hex(6)}"),
@@ -207,7 +207,7 @@ class PracticeCompany:
             UnknownPracticeRun: there is no such run.
         """
         simulation = await self._simulation_of(run)
-        environment = environment_of(
+        environment = build_practice_environment(
             simulation.dial, simulation.line, simulation.archive, self._policy, self.assumptions
         )
         approver = None if simulation.run.approver == "person" else environment.approver
@@ -303,7 +303,7 @@ class PracticeCompany:
         received = await self._journal(stored)
         escalation = None
         if incident is not None and incident.status == "escalated" and incident.ended_at is not None:
-            escalation = Escalation(incident.ended_at, (await self.answer(run)).acceptable)
+            escalation = SimulatedEscalation(incident.ended_at, (await self.answer(run)).acceptable)
         asked = (run, len(received), escalation, tuple(prediction.reference() for prediction in predictions))
         known = self._outcomes.get(asked)
         if known is None:
@@ -324,11 +324,13 @@ class PracticeCompany:
             UnknownPracticeRun: there is no such run.
         """
         stored = await self._runs.get(run)
-        return courses(await self._derive(stored.scenario, stored.seed), await self.outcome(run, predictions, incident))
+        return build_impact_courses(
+            await self._derive(stored.scenario, stored.seed), await self.outcome(run, predictions, incident)
+        )
 
     def exposition(self) -> str:
         """Return the metrics, in Prometheus text format, of every run that advances with real time."""
-        return expose(
+        return export_practice_metrics(
             {run: simulation.archive for run, simulation in self._running.items() if simulation.dial.pace is not None}
         )
 
@@ -351,7 +353,7 @@ class PracticeCompany:
                 return simulation
             run = await self._runs.get(run_id)
             dial = self._dial(run)
-            episode = draw(self._company, scenario_named(run.scenario), run.seed)
+            episode = generate_episode(self._company, get_scenario(run.scenario), run.seed)
             world = World(self._company, episode, self.assumptions)
             for received in await self._journal(run):
                 world.replay(received)
@@ -361,13 +363,14 @@ class PracticeCompany:
                 world.advance(min(end, world.seconds + STRETCH_TICKS * TICK_SECONDS))
                 for row in range(alarms.scrapes, world.archive.count):
                     alarms.evaluate(world.archive, row)
-                    written(world.archive, row)
-                    sampled(world.archive, row)
-                await give_way()
-            line = Line()
+                    generate_scrape_logs(world.archive, row)
+                    generate_scrape_spans(world.archive, row)
+                await yield_to_event_loop()
+            line = SimulationQueue()
             role = run if self._leads else run.model_copy(update={"external_alerting": True})
             task = asyncio.create_task(
-                keep(role, world, alarms, line, dial, self._runs, self._post_alerts), name=f"practice world {run_id}"
+                serve_simulation(role, world, alarms, line, dial, self._runs, self._post_alerts),
+                name=f"practice world {run_id}",
             )
             task.add_done_callback(lambda _: line.close())
             simulation = self._running[run_id] = _Simulation(run, line, dial, world.archive, task)

@@ -12,19 +12,19 @@ import math
 from dataclasses import dataclass
 
 from . import volumes
-from .state import RESTING_LITTER, TICK_SECONDS, Influence, State
+from .state import RESTING_LITTER, TICK_SECONDS, Influence, SimulationState
 from .topology import Company, ServiceSpec
 
 _SIGMAS_TO_P99 = 2.3263
 _SQRT2 = math.sqrt(2.0)
 _SATURATION = 0.985
-_FULLEST = 9.0
+_MAX_UTILISATION = 9.0
 _POOL_TIMEOUT_MS = 2500.0
 _GC_STARTS_AT = 76.0
 _OUT_OF_MEMORY = 99.0
 _BOOT_SECONDS = 40.0
 _CONTENTION_STARTS_AT = 48.0
-_LONGEST_WAIT_OF_BACKLOG = 0.1
+_MAX_WAIT_PER_BACKLOG_ITEM = 0.1
 _RETRY_BUDGET = 0.2
 """The largest share of its calls that a service retries (a retry budget, as in Site Reliability Engineering, ch. 22).
 """
@@ -131,7 +131,7 @@ def _slowdown(memory: list[float]) -> float:
     return 1.0 + 2.2 * worst / len(memory)
 
 
-class Model:
+class SimulationModel:
     """The equations of the simulated company. This class has no state of its own."""
 
     def __init__(self, company: Company) -> None:
@@ -142,11 +142,11 @@ class Model:
         self._earning = company.index[company.company.earning_route]
         self._routes = [(company.index[r], share) for r, share in company.company.routes.items()]
 
-    def rest(self) -> State:
+    def rest(self) -> SimulationState:
         """Return the state of the company before its first request."""
         specs = self.company.services
         n = self.size
-        return State(
+        return SimulationState(
             instances=[s.instances for s in specs], away=[0.0] * n, offered=[0.0] * n,
             limit=[math.inf] * n, shed=[0.0] * n, rho=[0.0] * n,
             p50=[s.base_ms for s in specs], p99=[3 * s.base_ms for s in specs],
@@ -162,7 +162,7 @@ class Model:
             io=[1.0] * n, write_failing=[0.0] * n, bulk=[0.0] * n, identity_calls=[0.0] * n, denials=[0.0] * n,
         )  # fmt: skip
 
-    def step(self, s: State, f: Influence) -> None:
+    def step(self, s: SimulationState, f: Influence) -> None:
         """Advance the state `s` by one tick, under the external influences `f`."""
         self._intrude(s, f)
         self._carry_load(s, f)
@@ -170,7 +170,7 @@ class Model:
             self._serve(s, f, node)
         self._feel(s)
 
-    def _carry_load(self, s: State, f: Influence) -> None:
+    def _carry_load(self, s: SimulationState, f: Influence) -> None:
         """Compute the load that arrives at each service, in one pass down the call graph."""
         offered, bot_share = self._arrive(s, f)
         for node in self._nodes[1:]:
@@ -187,14 +187,16 @@ class Model:
                 self._load_dependencies(s, f, node, load, offered)
         s.offered = offered
 
-    def _limit_rate(self, s: State, i: int, load: float, bot_share: float) -> float:
+    def _limit_rate(self, s: SimulationState, i: int, load: float, bot_share: float) -> float:
         """Return the load that passes a service's rate limit. Bots are refused before people."""
         excess = load - s.limit[i]
         human = load * (1.0 - bot_share)
         s.shed[i] = max(0.0, excess - load * bot_share) / human if human > 0 else 1.0
         return s.limit[i]
 
-    def _load_dependencies(self, s: State, f: Influence, node: _Node, load: float, offered: list[float]) -> None:
+    def _load_dependencies(
+        self, s: SimulationState, f: Influence, node: _Node, load: float, offered: list[float]
+    ) -> None:
         """Add a service's calls to the load that is `offered` to its dependencies, and count its calls to stores."""
         i = node.position
         admitted = load * (1.0 - s.refused[i]) * (1.0 - s.pool_refused[i])
@@ -216,7 +218,7 @@ class Model:
             s.denials[i] += store_calls * f.denied[i]
             s.identity_calls[i] += store_calls
 
-    def _intrude(self, s: State, f: Influence) -> None:
+    def _intrude(self, s: SimulationState, f: Influence) -> None:
         """Simulate the activity of intruders, testers and employees."""
         n = self.size
         s.bulk = f.export_reads[:]
@@ -230,7 +232,7 @@ class Model:
                 s.exposed += f.intruder_reads[i] * self.company.company.bulk_read_records
             s.stolen += f.stolen_cpu[i] * s.instances[i]
 
-    def _arrive(self, s: State, f: Influence) -> tuple[list[float], list[float]]:
+    def _arrive(self, s: SimulationState, f: Influence) -> tuple[list[float], list[float]]:
         """Return the load that the edge service passes to each service, and the share of each load that is from bots.
 
         Bots are a small number of very busy sources.
@@ -291,7 +293,7 @@ class Model:
                 s.costly_share[route] = costly * many_through * passing / offered[route]
         return offered, bot_share
 
-    def _block(self, s: State, i: int, load: float, bot_share: list[float]) -> float:
+    def _block(self, s: SimulationState, i: int, load: float, bot_share: list[float]) -> float:
         """Return the load that remains after a service has blocked requests from hostile sources."""
         many, few = s.hostile_share[i], bot_share[i]
         kept = 1.0 - BLOCKED_OF_MANY * many - BLOCKED_OF_FEW * few
@@ -301,7 +303,7 @@ class Model:
         s.costly_share[i] *= (1.0 - BLOCKED_OF_MANY) / kept
         return load * kept
 
-    def _take_messages(self, s: State, f: Influence, node: _Node, arriving: float) -> float:
+    def _take_messages(self, s: SimulationState, f: Influence, node: _Node, arriving: float) -> float:
         """Return the rate at which a worker takes messages from its queue. The other messages stay in the queue."""
         i = node.position
         ready = max(0.0, s.instances[i] - s.away[i])
@@ -316,7 +318,7 @@ class Model:
         s.age[i] = s.depth[i] / max(able, 0.5)
         return taken
 
-    def _serve(self, s: State, f: Influence, node: _Node) -> None:
+    def _serve(self, s: SimulationState, f: Influence, node: _Node) -> None:
         """Compute one service's latency and errors from its load. Its dependencies must have been computed first."""
         i = node.position
         self._grow_memory(s, f, node)
@@ -327,7 +329,7 @@ class Model:
         load = min(s.offered[i] - s.turned_away[i], s.limit[i])
         stall = f.stall[i]
         if node.has_volume:
-            volumes.fill(s, f, i, node.disk_per_tick)
+            volumes.fill_volume(s, f, i, node.disk_per_tick)
             stall = s.io[i]
         work = f.work[i] * (1.0 + (COSTLY - 1.0) * s.costly_share[i])
         base = node.base * stall * (1.0 + (work - 1.0) * 0.8)
@@ -341,11 +343,11 @@ class Model:
             capacity /= 1.0 + 0.45 * (stall - 1.0)
         if f.stolen_cpu[i] > 0.0:
             capacity *= 1.0 - f.stolen_cpu[i]
-        rho = min(load / capacity, _FULLEST) if capacity > 1e-9 else _FULLEST
+        rho = min(load / capacity, _MAX_UTILISATION) if capacity > 1e-9 else _MAX_UTILISATION
         s.rho[i] = rho * thrash if rho > 1 else rho
         bounded = rho if rho < _SATURATION else _SATURATION
         wait = base * bounded * bounded / (1.0 - bounded) * (0.35 if instances > 1 else 0.7)
-        wait = min(wait, 4.0 * base + max(_LONGEST_WAIT_OF_BACKLOG * node.backlog, 300.0))
+        wait = min(wait, 4.0 * base + max(_MAX_WAIT_PER_BACKLOG_ITEM * node.backlog, 300.0))
         backlog = refused = pause = 0.0
         if rho > 0.93 and not node.is_worker:
             backlog = node.backlog * min(1.0, (rho - 0.93) / 0.35)
@@ -382,7 +384,7 @@ class Model:
         if node.hit_ratio > 0:
             s.hit_ratio[i] += (node.hit_ratio * (1.0 - f.hit_loss[i]) - s.hit_ratio[i]) * (TICK_SECONDS / 150.0)
 
-    def _call(self, s: State, node: _Node) -> tuple[float, float, float, dict[int, float]]:
+    def _call(self, s: SimulationState, node: _Node) -> tuple[float, float, float, dict[int, float]]:
         """Return the latency and errors that dependency calls add to a service's requests.
 
         The result is the median latency, the squared spread of the latency, the error share, and the latency of each
@@ -412,7 +414,7 @@ class Model:
                 below_error += (1.0 - below_error) * min(1.0, weight) * residual
         return below50, below_spread, below_error, latencies
 
-    def _accept_connections(self, s: State, f: Influence, node: _Node) -> float:
+    def _accept_connections(self, s: SimulationState, f: Influence, node: _Node) -> float:
         """Count a database's connections, and return the share of requests that never get a connection."""
         i = node.position
         size = s.pool_size[i] * f.pool_share[i]
@@ -426,7 +428,7 @@ class Model:
         return 1.0 - size / wanted if wanted > size else 0.0
 
     def _use_pool(
-        self, s: State, f: Influence, node: _Node, rate: float, latencies: dict[int, float]
+        self, s: SimulationState, f: Influence, node: _Node, rate: float, latencies: dict[int, float]
     ) -> tuple[float, float]:
         """Return the wait for a connection in ms, and the share of requests that never get a connection."""
         i = node.position
@@ -451,7 +453,7 @@ class Model:
         refused = 1.0 - 1.15 / rho if rho > 1.15 else 0.0
         return min(wait, _POOL_TIMEOUT_MS), refused
 
-    def _grow_memory(self, s: State, f: Influence, node: _Node) -> None:
+    def _grow_memory(self, s: SimulationState, f: Influence, node: _Node) -> None:
         """Update each instance's memory use from its idle use, load and leaks.
 
         An instance that runs out of memory restarts.
@@ -476,7 +478,7 @@ class Model:
                 kills += 1
         s.oom_kills[i] = kills
 
-    def _feel(self, s: State) -> None:
+    def _feel(self, s: SimulationState) -> None:
         """Compute the customer impact: failed requests, slow requests and late order events per second."""
         limits = self.company.company
         edge = 0

@@ -16,13 +16,13 @@ from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, S
 from incident_commander.core.traits import PRACTICE
 
 from .alarm_signals import PracticeRules
-from .archive import Archive
-from .assumptions import Assumptions, assumed
-from .clock import Dial, PracticeClock, give_way
-from .hindsight.answers import cost_of
-from .signals.logs import lines
-from .signals.traces import spans
-from .simulation_requests import Line
+from .archive import SampleArchive
+from .assumptions import Assumptions, build_assumed_provenance
+from .clock import Dial, PracticeClock, yield_to_event_loop
+from .hindsight.answers import compute_cost_per_minute
+from .signals.logs import generate_log_lines
+from .signals.traces import generate_spans
+from .simulation_requests import SimulationQueue
 
 T = TypeVar("T")
 
@@ -30,7 +30,9 @@ OPERATOR = "a simulated operator"
 _SCRAPES_AT_ONCE = 8
 
 
-def environment_of(dial: Dial, line: Line, archive: Archive, policy: Policy, assumptions: Assumptions) -> Environment:
+def build_practice_environment(
+    dial: Dial, line: SimulationQueue, archive: SampleArchive, policy: Policy, assumptions: Assumptions
+) -> Environment:
     """Return all ports of one run."""
     view = _View(dial, line, archive)
     return Environment(
@@ -53,7 +55,7 @@ def environment_of(dial: Dial, line: Line, archive: Archive, policy: Policy, ass
 class _View:
     """A view of the archive up to the current simulated time."""
 
-    def __init__(self, dial: Dial, line: Line, archive: Archive) -> None:
+    def __init__(self, dial: Dial, line: SimulationQueue, archive: SampleArchive) -> None:
         self._dial = dial
         self._line = line
         self.archive = archive
@@ -87,7 +89,7 @@ class PracticeLogs:
         self._view = view
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
-        return await _gathered(lines(self._view.archive, await self._view.until_now(window)))
+        return await _collect_chunks(generate_log_lines(self._view.archive, await self._view.until_now(window)))
 
 
 class PracticeTraces:
@@ -97,7 +99,7 @@ class PracticeTraces:
         self._view = view
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
-        return await _gathered(spans(self._view.archive, await self._view.until_now(window)))
+        return await _collect_chunks(generate_spans(self._view.archive, await self._view.until_now(window)))
 
 
 class PracticeChanges:
@@ -129,21 +131,23 @@ class PracticeImpact:
         self._assumptions = assumptions
 
     async def impact(self, window: Window) -> Impact:
-        return impact_of(self._view.archive, await self._view.until_now(window), self._assumptions)
+        return compute_simulated_impact(self._view.archive, await self._view.until_now(window), self._assumptions)
 
 
-def impact_of(archive: Archive, window: Window, assumptions: Assumptions) -> Impact:
+def compute_simulated_impact(archive: SampleArchive, window: Window, assumptions: Assumptions) -> Impact:
     """Return the customer impact in a window, and its cost per minute."""
     low, high = archive.span(window)
     felt = archive.customers[low:high]
-    provenance = assumed("Customer requests are simulated, and the cost of a failed or slow request is an assumption.")
+    provenance = build_assumed_provenance(
+        "Customer requests are simulated, and the cost of a failed or slow request is an assumption."
+    )
     if len(felt) == 0:
         return Impact(failed_share=0, requests_per_second=0, usd_per_minute=None, provenance=provenance)
     asked, failed, slow, late = (float(x) for x in felt.mean(axis=0))
     return Impact(
         failed_share=min(1.0, (failed + slow + late) / max(asked, 1e-9)),
         requests_per_second=asked,
-        usd_per_minute=cost_of(failed, slow + late, assumptions),
+        usd_per_minute=compute_cost_per_minute(failed, slow + late, assumptions),
         provenance=provenance,
     )
 
@@ -151,7 +155,7 @@ def impact_of(archive: Archive, window: Window, assumptions: Assumptions) -> Imp
 class PracticeExecutor:
     """Implements `Executor` for a practice run."""
 
-    def __init__(self, line: Line) -> None:
+    def __init__(self, line: SimulationQueue) -> None:
         self._line = line
 
     async def received(self, idempotency_key: str) -> Receipt | None:
@@ -186,11 +190,11 @@ class PracticeOperator:
         )
 
 
-async def _gathered(chunks: Iterable[list[T]]) -> tuple[T, ...]:
+async def _collect_chunks(chunks: Iterable[list[T]]) -> tuple[T, ...]:
     """Collect all chunks into one tuple, and let other tasks run between chunks."""
     found: list[T] = []
     for number, chunk in enumerate(chunks):
         found += chunk
         if number % _SCRAPES_AT_ONCE == 0:
-            await give_way()
+            await yield_to_event_loop()
     return tuple(found)

@@ -14,9 +14,9 @@ from incident_commander.core.telemetry import ServiceKind
 from . import volumes
 from .assumptions import Assumptions
 from .forces import Force
-from .state import State
+from .state import SimulationState
 from .topology import Company, ServiceSpec
-from .volumes import LARGEST_VOLUME
+from .volumes import MAX_VOLUME_FACTOR
 
 _RESTARTABLE: tuple[ServiceKind, ...] = ("edge", "api", "worker", "database", "cache", "queue", "storage")
 _SCALABLE: tuple[ServiceKind, ...] = ("edge", "api", "worker")
@@ -26,13 +26,13 @@ _AWAY_RESTART = 0.34
 _AWAY_ROLLBACK = 0.25
 _AWAY_REVOCATION = 0.35
 _WARM_REPLICA_HIT_SHARE = 0.55
-_SMALLEST_POOL = 1
+_MIN_POOL_SIZE = 1
 
 DEFAULT_FACTOR = 2.0
 DEFAULT_ADMIT = 0.7
 
 
-class Impossible(Exception):
+class ImpossibleInSimulation(Exception):
     """This action is not possible in this simulation; the message gives the reason and a remedy."""
 
 
@@ -48,7 +48,7 @@ class Received:
 def check_action(
     company: Company,
     assumptions: Assumptions,
-    state: State,
+    state: SimulationState,
     action: Action,
     at: float,
     deployed: Mapping[ServiceName, float],
@@ -64,19 +64,23 @@ def check_action(
     """
     target = action.target
     if target not in company.index:
-        raise Impossible(f"there is no service {target!r}; choose one of {', '.join(company.index)}")
+        raise ImpossibleInSimulation(f"there is no service {target!r}; choose one of {', '.join(company.index)}")
     if company.service(target).external:
-        raise Impossible(f"{target!r} is run by another company; no action is possible, contact its provider")
+        raise ImpossibleInSimulation(
+            f"{target!r} is run by another company; no action is possible, contact its provider"
+        )
     name = action.name
     if name not in _ARGUMENTS:
-        raise Impossible(f"{name} is not modelled in the practice company; choose one of {', '.join(_ARGUMENTS)}")
+        raise ImpossibleInSimulation(
+            f"{name} is not modelled in the practice company; choose one of {', '.join(_ARGUMENTS)}"
+        )
     _known_arguments(action)
     was_deployed = target in deployed and deployed[target] <= at
     _check_target(company, state, action, was_deployed=was_deployed)
     return Received(action, at, at + assumptions.action_seconds(name))
 
 
-def _check_target(company: Company, state: State, action: Action, *, was_deployed: bool) -> None:
+def _check_target(company: Company, state: SimulationState, action: Action, *, was_deployed: bool) -> None:
     """Raise Impossible if the action, with its arguments, does not apply to its target."""
     target = action.target
     spec = company.service(target)
@@ -85,11 +89,11 @@ def _check_target(company: Company, state: State, action: Action, *, was_deploye
         case "rollback":
             _check_rollback(action, was_deployed=was_deployed)
         case "restart" if spec.kind not in _RESTARTABLE:
-            raise Impossible(f"a {spec.kind} such as {target!r} cannot be restarted")
+            raise ImpossibleInSimulation(f"a {spec.kind} such as {target!r} cannot be restarted")
         case "scale_out":
             _check_scale_out(action, spec, state.instances[i])
         case "failover" if not spec.standby:
-            raise Impossible(f"{target!r} has no standby to fail over to; choose another action")
+            raise ImpossibleInSimulation(f"{target!r} has no standby to fail over to; choose another action")
         case "raise_pool":
             _check_raise_pool(action, spec, state.pool_size[i])
         case "rate_limit":
@@ -99,7 +103,7 @@ def _check_target(company: Company, state: State, action: Action, *, was_deploye
         case "free_storage" | "grow_storage":
             _check_storage(action, spec, state.volume[i])
         case "revoke_credentials" if not company.holds_credentials(target):
-            raise Impossible(
+            raise ImpossibleInSimulation(
                 f"{target!r} has no credentials of its own; choose one that uses a database, queue or store"
             )
 
@@ -107,52 +111,62 @@ def _check_target(company: Company, state: State, action: Action, *, was_deploye
 def _check_rollback(action: Action, *, was_deployed: bool) -> None:
     direction = action.arguments.get("direction", "back")
     if direction not in ("back", "forward"):
-        raise Impossible(f"argument direction={direction!r} of rollback must be 'back' or 'forward'")
+        raise ImpossibleInSimulation(f"argument direction={direction!r} of rollback must be 'back' or 'forward'")
     if not was_deployed:
-        raise Impossible(f"{action.target!r} has no recent deploy to roll back; choose another action")
+        raise ImpossibleInSimulation(f"{action.target!r} has no recent deploy to roll back; choose another action")
 
 
 def _check_scale_out(action: Action, spec: ServiceSpec, instances: int) -> None:
     target = action.target
     if spec.kind not in _SCALABLE:
-        raise Impossible(f"a {spec.kind} such as {target!r} cannot be scaled out; that is for {_words(_SCALABLE)}")
+        raise ImpossibleInSimulation(
+            f"a {spec.kind} such as {target!r} cannot be scaled out; that is for {_words(_SCALABLE)}"
+        )
     wanted = wanted_instances(action, instances)
     if not 1 <= wanted <= spec.max_instances:
-        raise Impossible(f"{target!r} can have 1 to {spec.max_instances} instances, not {wanted}")
+        raise ImpossibleInSimulation(f"{target!r} can have 1 to {spec.max_instances} instances, not {wanted}")
 
 
 def _check_raise_pool(action: Action, spec: ServiceSpec, pool_size: float) -> None:
     target = action.target
     if spec.pool is None:
-        raise Impossible(f"{target!r} has no connection pool; choose another action")
+        raise ImpossibleInSimulation(f"{target!r} has no connection pool; choose another action")
     size = wanted_pool(action, pool_size)
-    if not _SMALLEST_POOL <= size <= spec.pool.max_size:
-        raise Impossible(f"the pool of {target!r} can have 1 to {spec.pool.max_size} connections, not {size:g}")
+    if not _MIN_POOL_SIZE <= size <= spec.pool.max_size:
+        raise ImpossibleInSimulation(
+            f"the pool of {target!r} can have 1 to {spec.pool.max_size} connections, not {size:g}"
+        )
 
 
 def _check_rate_limit(action: Action, spec: ServiceSpec, rate: float) -> None:
     target = action.target
     if spec.kind not in _LIMITABLE:
-        raise Impossible(f"a {spec.kind} such as {target!r} takes no rate limit; that is for {_words(_LIMITABLE)}")
+        raise ImpossibleInSimulation(
+            f"a {spec.kind} such as {target!r} takes no rate limit; that is for {_words(_LIMITABLE)}"
+        )
     wanted_limit(action, rate)  # raises Impossible if an argument is invalid
 
 
 def _check_block_sources(action: Action, spec: ServiceSpec) -> None:
     mode = action.arguments.get("mode", "block")
     if mode not in ("block", "lift"):
-        raise Impossible(f"argument mode={mode!r} of block_sources must be 'block' or 'lift'")
+        raise ImpossibleInSimulation(f"argument mode={mode!r} of block_sources must be 'block' or 'lift'")
     if spec.kind not in _LIMITABLE:
-        raise Impossible(f"a {spec.kind} such as {action.target!r} blocks no sources; that is for {_words(_LIMITABLE)}")
+        raise ImpossibleInSimulation(
+            f"a {spec.kind} such as {action.target!r} blocks no sources; that is for {_words(_LIMITABLE)}"
+        )
 
 
 def _check_storage(action: Action, spec: ServiceSpec, volume: float) -> None:
     target = action.target
     if spec.disk_percent is None:
-        raise Impossible(f"{target!r} has no volume of its own; that is for {_words(_WITH_VOLUME)}")
+        raise ImpossibleInSimulation(f"{target!r} has no volume of its own; that is for {_words(_WITH_VOLUME)}")
     if action.name == "grow_storage":
         size = volume * wanted_growth(action)
-        if size > LARGEST_VOLUME:
-            raise Impossible(f"the volume of {target!r} can become {LARGEST_VOLUME:g} times as large, not {size:g}")
+        if size > MAX_VOLUME_FACTOR:
+            raise ImpossibleInSimulation(
+                f"the volume of {target!r} can become {MAX_VOLUME_FACTOR:g} times as large, not {size:g}"
+            )
 
 
 _ARGUMENTS: dict[str, frozenset[str]] = {
@@ -173,7 +187,7 @@ def _known_arguments(action: Action) -> None:
     unknown = set(action.arguments) - _ARGUMENTS[action.name]
     if unknown:
         known = ", ".join(sorted(_ARGUMENTS[action.name])) or "none"
-        raise Impossible(f"{action.name} takes no argument {sorted(unknown)[0]!r}; it takes {known}")
+        raise ImpossibleInSimulation(f"{action.name} takes no argument {sorted(unknown)[0]!r}; it takes {known}")
 
 
 def wanted_instances(action: Action, now: int) -> int:
@@ -208,13 +222,15 @@ def wanted_limit(action: Action, rate: float) -> float:
     if "requests_per_second" in action.arguments:
         limit = _number(action, "requests_per_second")
         if limit <= 0:
-            raise Impossible(f"requests_per_second={limit:g} of rate_limit must be above 0")
+            raise ImpossibleInSimulation(f"requests_per_second={limit:g} of rate_limit must be above 0")
         return limit
     admit = (
         _number(action, "percent") / 100 if "percent" in action.arguments else _number(action, "admit", DEFAULT_ADMIT)
     )
     if not 0 < admit <= 1:
-        raise Impossible(f"rate_limit can let through more than 0 and at most all requests, not a share of {admit:g}")
+        raise ImpossibleInSimulation(
+            f"rate_limit can let through more than 0 and at most all requests, not a share of {admit:g}"
+        )
     return math.inf if admit >= 1 else max(1.0, rate * admit)
 
 
@@ -222,14 +238,14 @@ def wanted_growth(action: Action) -> float:
     """Return the factor by which a `grow_storage` action enlarges a volume. A volume cannot shrink."""
     factor = _number(action, "factor", DEFAULT_FACTOR)
     if factor < 1:
-        raise Impossible(f"a volume cannot shrink: factor={factor:g} of grow_storage must be at least 1")
+        raise ImpossibleInSimulation(f"a volume cannot shrink: factor={factor:g} of grow_storage must be at least 1")
     return factor
 
 
 def _number(action: Action, name: str, default: float | None = None) -> float:
     value: Argument | None = action.arguments.get(name, default)
     if isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
-        raise Impossible(f"argument {name}={value!r} of {action.name} must be a finite number")
+        raise ImpossibleInSimulation(f"argument {name}={value!r} of {action.name} must be a finite number")
     return float(value)
 
 
@@ -237,7 +253,7 @@ def _words(kinds: tuple[ServiceKind, ...]) -> str:
     return ", ".join(kinds)
 
 
-def disturb(company: Company, state: State, running: list[Received]) -> None:
+def apply_action_disruption(company: Company, state: SimulationState, running: list[Received]) -> None:
     """Reduce the number of instances that serve requests while actions are running."""
     for i in range(len(state.away)):
         state.away[i] = 0.0
@@ -255,7 +271,9 @@ def disturb(company: Company, state: State, running: list[Received]) -> None:
             state.away[i] += state.instances[i] * _AWAY_REVOCATION
 
 
-def finish(company: Company, state: State, forces: tuple[Force, ...], cleared: set[int], received: Received) -> None:
+def apply_action_result(
+    company: Company, state: SimulationState, forces: tuple[Force, ...], cleared: set[int], received: Received
+) -> None:
     """Apply the result of a completed action to the model."""
     action = received.action
     i = company.index[action.target]
@@ -284,8 +302,8 @@ def finish(company: Company, state: State, forces: tuple[Force, ...], cleared: s
     elif name == "block_sources":
         state.blocking[i] = action.arguments.get("mode", "block") == "block"
     elif name == "free_storage":
-        volumes.free(state, i)
+        volumes.free_volume(state, i)
     elif name == "grow_storage":
-        volumes.grow(state, i, wanted_growth(action))
+        volumes.grow_volume(state, i, wanted_growth(action))
     if name == "failover":
         volumes.move_to_standby(state, i)

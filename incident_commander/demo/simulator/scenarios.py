@@ -16,7 +16,7 @@ from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.telemetry import ServiceKind
 
 from .forces import Force, Parameter
-from .load import daily_curve, stream
+from .load import compute_relative_demand, create_random_generator
 from .model import COSTLY, CUSTOMERS_TRY_AGAIN
 from .topology import Company, ServiceSpec
 
@@ -64,7 +64,7 @@ class GlitchSpec(Value):
     lasts_minutes: Range
 
 
-class Variant(Value):
+class ScenarioVariant(Value):
     """One variant of a scenario. `calm` is true if there is no fault, or no action fixes it."""
 
     name: str
@@ -92,7 +92,7 @@ class Scenario(Value):
     name: str
     title: str
     onset_minutes: Range
-    variants: tuple[Variant, ...]
+    variants: tuple[ScenarioVariant, ...]
 
     @model_validator(mode="after")
     def _has_both_kinds(self) -> Self:
@@ -143,7 +143,7 @@ class Glitch:
 
 
 @dataclass(frozen=True, slots=True)
-class Episode:
+class ScenarioEpisode:
     """A scenario together with all the random choices made from the seed. It must stay hidden from the agents.
 
     Attributes:
@@ -184,7 +184,7 @@ def load_scenarios(folder: Path = SCENARIO_FOLDER) -> tuple[Scenario, ...]:
     return tuple(load_toml(f, Scenario) for f in files)
 
 
-def scenario_named(name: str) -> Scenario:
+def get_scenario(name: str) -> Scenario:
     """Return the scenario with that name.
 
     Raises:
@@ -196,16 +196,16 @@ def scenario_named(name: str) -> Scenario:
     raise ValueError(f"no scenario is named {name!r}; there are {', '.join(s.name for s in load_scenarios())}")
 
 
-def draw(company: Company, scenario: Scenario, seed: int) -> Episode:
+def generate_episode(company: Company, scenario: Scenario, seed: int) -> ScenarioEpisode:
     """Generate the episode of a scenario, by making all random choices from the seed."""
-    rng = stream(seed, 10, *scenario.name.encode())
+    rng = create_random_generator(seed, 10, *scenario.name.encode())
     calm = is_calm(scenario.name, seed)
     variants = [v for v in scenario.variants if v.calm == calm]
     weights = np.array([v.weight for v in variants], dtype=np.float64)
     variant = variants[int(rng.choice(len(variants), p=weights / weights.sum()))]
     candidate = variant.candidates[int(rng.integers(len(variant.candidates)))]
     copies = [service.name for service in company.services if service.role == candidate]
-    candidate = copies[int(stream(seed, 12).integers(len(copies)))]
+    candidate = copies[int(create_random_generator(seed, 12).integers(len(copies)))]
     onset = 60.0 * _within(rng, scenario.onset_minutes)
     position = company.index[candidate]
     start_hour = float(rng.integers(9, 16))
@@ -217,7 +217,7 @@ def draw(company: Company, scenario: Scenario, seed: int) -> Episode:
         start = onset
         ramp = 60 * _within(rng, spec.ramp_minutes)
         lasts = 60 * _within(rng, spec.lasts_minutes) if spec.lasts_minutes is not None else None
-        size = _sized(company.service(candidate), spec, _within(rng, spec.size), usual)
+        size = _convert_force_size(company.service(candidate), spec, _within(rng, spec.size), usual)
         if spec.starts_full is not None:
             # It has grown since long before the epoch, and reaches the drawn percentage at the onset.
             start = 0.0
@@ -237,7 +237,7 @@ def draw(company: Company, scenario: Scenario, seed: int) -> Episode:
     if variant.change is not None:
         at = onset - float(rng.uniform(20, 150))
         changes.append(_change(rng, at, candidate, variant.change, variant.summary, variant.detail))
-    return Episode(
+    return ScenarioEpisode(
         scenario=scenario.name, seed=seed, variant=variant.name, calm=calm, fault=variant.fault,
         service=candidate if variant.fault is not None else None, start_hour=start_hour,
         day=int(rng.integers(0, 84)), onset=onset, forces=tuple(forces), glitches=glitches,
@@ -250,7 +250,7 @@ def draw(company: Company, scenario: Scenario, seed: int) -> Episode:
 def is_calm(scenario: str, seed: int) -> bool:
     """Return whether every action is wrong for this seed. This is true for one random seed in each block of five."""
     block, place = divmod(seed, CALM_ONE_IN)
-    return int(stream(block, 11, *scenario.encode()).integers(CALM_ONE_IN)) == place
+    return int(create_random_generator(block, 11, *scenario.encode()).integers(CALM_ONE_IN)) == place
 
 
 def _within(rng: np.random.Generator, bounds: Range) -> float:
@@ -271,7 +271,7 @@ class _Usual:
 
 
 def _usual_load(company: Company, service: ServiceName, hour: float) -> _Usual:
-    demand = company.company.demand_rps * daily_curve(hour, company.company.daily_swing)
+    demand = company.company.demand_rps * compute_relative_demand(hour, company.company.daily_swing)
     rates = {s.name: 0.0 for s in company.services}
     rates[company.services[0].name] = demand
     for s in company.services:
@@ -288,7 +288,7 @@ def _usual_load(company: Company, service: ServiceName, hour: float) -> _Usual:
     return _Usual(rate, demand * company.company.routes.get(service, 0.0), rate * hold_ms / 1000)
 
 
-def _sized(service: ServiceSpec, spec: ForceSpec, drawn: float, usual: _Usual) -> float:
+def _convert_force_size(service: ServiceSpec, spec: ForceSpec, drawn: float, usual: _Usual) -> float:
     """Convert the randomly drawn size of a force to the unit that the model uses.
 
     For units that end in `_to_capacity`, `drawn` is a share of the service's capacity, and the result is the size that

@@ -47,7 +47,7 @@ class EnvironmentClosed(Exception):
     """The simulation has been stopped. To continue, request the run's environment again."""
 
 
-class Line:
+class SimulationQueue:
     """A queue of messages to one simulation."""
 
     def __init__(self) -> None:

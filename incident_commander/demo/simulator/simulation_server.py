@@ -12,13 +12,13 @@ from incident_commander.core.ports import ActionFailed
 from incident_commander.core.practice import JournalEntry, PracticeRun
 from incident_commander.core.provenance import Provenance
 
-from .alarms import Alarms, Stamp, webhook_body
-from .clock import Dial, give_way
-from .remedies import Impossible
+from .alarms import Alarms, Stamp, build_alarm_webhook_body
+from .clock import Dial, yield_to_event_loop
+from .remedies import ImpossibleInSimulation
 from .runs import Runs
-from .signals.logs import written
-from .signals.traces import sampled
-from .simulation_requests import Advance, EnvironmentClosed, Execute, Line
+from .signals.logs import generate_scrape_logs
+from .signals.traces import generate_scrape_spans
+from .simulation_requests import Advance, EnvironmentClosed, Execute, SimulationQueue
 from .state import TICK_SECONDS
 from .world import World
 
@@ -30,12 +30,14 @@ STRETCH_TICKS = 40
 """The number of ticks to compute before other tasks may run. Computing this many takes a few milliseconds."""
 _POST_TRIES = 4
 _POST_PAUSE_SECONDS = 0.25
-_LONGEST_GLANCE_SECONDS = 1.0
+_MAX_POLL_SECONDS = 1.0
 
 log = logging.getLogger(__name__)
 
 
-async def keep(run: PracticeRun, world: World, alarms: Alarms, line: Line, dial: Dial, runs: Runs, post: Post) -> None:
+async def serve_simulation(
+    run: PracticeRun, world: World, alarms: Alarms, line: SimulationQueue, dial: Dial, runs: Runs, post: Post
+) -> None:
     """Process messages until cancelled.
 
     Args:
@@ -44,7 +46,7 @@ async def keep(run: PracticeRun, world: World, alarms: Alarms, line: Line, dial:
     """
     keeper = _Keeper(run, world, alarms, dial, runs, post)
     await keeper.post_again()
-    glance = None if dial.pace is None else min(_LONGEST_GLANCE_SECONDS, world.archive.interval / dial.pace)
+    glance = None if dial.pace is None else min(_MAX_POLL_SECONDS, world.archive.interval / dial.pace)
     while True:
         message = await line.next(glance)
         if message is None:
@@ -108,8 +110,8 @@ class _Keeper:
             world.advance(min(end, scrape, world.seconds + STRETCH_TICKS * TICK_SECONDS))
             if world.archive.count > self._alarms.scrapes:
                 # Logs and traces are generated here, as services write them while they run, not when they are read.
-                written(world.archive, self._alarms.scrapes)
-                sampled(world.archive, self._alarms.scrapes)
+                generate_scrape_logs(world.archive, self._alarms.scrapes)
+                generate_scrape_spans(world.archive, self._alarms.scrapes)
                 changed = self._alarms.evaluate(world.archive, self._alarms.scrapes)
                 if self._due(world.seconds, changed):
                     self._dial.set(world.moment(world.seconds))
@@ -118,7 +120,7 @@ class _Keeper:
                         end = world.seconds
             if world.tick - paused_at >= STRETCH_TICKS:
                 paused_at = world.tick
-                await give_way()
+                await yield_to_event_loop()
         reached = world.moment(max(end, world.seconds)) if self._posted_at != world.seconds else world.moment(end)
         if self._dial.pace is None:
             self._dial.set(reached)
@@ -138,7 +140,7 @@ class _Keeper:
         await self.advance(now, stop_at_alert=False)
         try:
             received = self._world.consider(action, self._world.seconds_at(now))
-        except Impossible as refusal:
+        except ImpossibleInSimulation as refusal:
             await self._runs.receive(self._run.id, key, action, now, applied=False, detail=str(refusal))
             raise ActionFailed(str(refusal)) from refusal
         seconds = received.completed_at - received.received_at
@@ -184,7 +186,7 @@ class _Keeper:
         if self._run.external_alerting:
             return
         since = None if everything else self._posted_at
-        body = webhook_body(self._alarms, self._run.id, self._stamp, ended_since=since)
+        body = build_alarm_webhook_body(self._alarms, self._run.id, self._stamp, ended_since=since)
         for attempt in range(1, _POST_TRIES + 1):
             try:
                 await self._post(body)

@@ -81,7 +81,7 @@ class Influence:
 
 
 @dataclass(slots=True)
-class State:
+class SimulationState:
     """The state of each service after a simulation step, by service index.
 
     Rates are per second, times are in milliseconds, and shares are between 0 and 1.
@@ -171,9 +171,9 @@ class State:
     hostile: float = 0.0
     converting: float = 0.0
 
-    def fork(self) -> "State":
+    def fork(self) -> "SimulationState":
         """Return an independent copy."""
-        return State(
+        return SimulationState(
             instances=self.instances[:], away=self.away[:], offered=self.offered[:],
             limit=self.limit[:], shed=self.shed[:], rho=self.rho[:], p50=self.p50[:], p99=self.p99[:],
             seen_error=self.seen_error[:],

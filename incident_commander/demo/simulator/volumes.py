@@ -1,15 +1,15 @@
 """Simulates volumes: how they fill, the effect on writes, and how they are freed and enlarged."""
 
-from .state import RESTING_LITTER, TICK_SECONDS, Influence, State
+from .state import RESTING_LITTER, TICK_SECONDS, Influence, SimulationState
 
 _SLOWER_FROM = 96.0
 _FAILING_FROM = 99.5
 _FREED_SHARE = 0.95
-LARGEST_VOLUME = 16.0
+MAX_VOLUME_FACTOR = 16.0
 """Largest size of a volume, as a multiple of its initial size."""
 
 
-def fill(state: State, influence: Influence, i: int, usual_per_tick: float) -> None:
+def fill_volume(state: SimulationState, influence: Influence, i: int, usual_per_tick: float) -> None:
     """Fill a volume for one tick. A nearly full volume is slower, and writes to a full volume fail."""
     minutes = TICK_SECONDS / 60.0
     litter = (influence.fill_logs[i] + influence.fill_spool[i]) * minutes / state.volume[i]
@@ -26,21 +26,21 @@ def fill(state: State, influence: Influence, i: int, usual_per_tick: float) -> N
         state.write_failing[i] = min(1.0, max(0.0, (disk - _FAILING_FROM) / (100.0 - _FAILING_FROM)))
 
 
-def free(state: State, i: int) -> None:
+def free_volume(state: SimulationState, i: int) -> None:
     """Delete everything on a volume except its data."""
     freed = _FREED_SHARE * state.litter[i]
     state.disk[i] = max(0.0, state.disk[i] - freed)
     state.litter[i] -= freed
 
 
-def grow(state: State, i: int, factor: float) -> None:
+def grow_volume(state: SimulationState, i: int, factor: float) -> None:
     """Multiply the size of a volume."""
     state.volume[i] *= factor
     state.disk[i] /= factor
     state.litter[i] /= factor
 
 
-def move_to_standby(state: State, i: int) -> None:
+def move_to_standby(state: SimulationState, i: int) -> None:
     """Switch to the standby's volume, which has the replicated data but no logs or temporary files."""
     if state.disk[i] > 0.0:
         state.disk[i] = max(0.0, state.disk[i] - max(0.0, state.litter[i] - RESTING_LITTER))

@@ -10,15 +10,15 @@ import numpy as np
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Change, FloatArray
 
-from .archive import COLUMN, Archive, metrics_of
+from .archive import COLUMN, SampleArchive, list_exported_metrics
 from .assumptions import Assumptions, load_assumptions
 from .forces import apply_forces
-from .load import Demand, stream
-from .model import Model
-from .remedies import Received, check_action, disturb, finish
-from .scenarios import Episode
+from .load import Demand, create_random_generator
+from .model import SimulationModel
+from .remedies import Received, apply_action_disruption, apply_action_result, check_action
+from .scenarios import ScenarioEpisode
 from .signals.meters import NOISES, Meters
-from .state import TICK_SECONDS, Influence, State
+from .state import TICK_SECONDS, Influence, SimulationState
 from .topology import Company
 
 CALENDAR_STARTS = datetime(2026, 3, 2, tzinfo=UTC)
@@ -35,13 +35,13 @@ _FELT = 6
 class World:
     """The simulation of the company in one episode. Time only moves forward, and `archive` holds the samples so far."""
 
-    def __init__(self, company: Company, episode: Episode, assumptions: Assumptions | None = None) -> None:
+    def __init__(self, company: Company, episode: ScenarioEpisode, assumptions: Assumptions | None = None) -> None:
         self.company = company
         self.assumptions = assumptions or load_assumptions()
         self.epoch = CALENDAR_STARTS + timedelta(days=episode.day, hours=episode.start_hour)
         self.tick = 0
         self._episode = episode
-        self._model = Model(company)
+        self._model = SimulationModel(company)
         self._meters = Meters(company)
         self._influence = Influence.calm(self._model.size)
         self.state = self._model.rest()
@@ -61,16 +61,16 @@ class World:
         edges = [
             (company.index[s.name], company.index[c], weight) for s in company.services for c, weight in s.calls.items()
         ]
-        self.archive = Archive(
+        self.archive = SampleArchive(
             epoch=self.epoch,
             interval=self.assumptions.scrape_interval_seconds.value,
             services=company.services,
             topology=company.topology(),
             exported=tuple(
-                metrics_of(s, holds_credentials=company.holds_credentials(s.name)) for s in company.services
+                list_exported_metrics(s, holds_credentials=company.holds_credentials(s.name)) for s in company.services
             ),
             edges=tuple(edges),
-            text_seed=int(stream(episode.seed, 20).integers(2**31)),
+            text_seed=int(create_random_generator(episode.seed, 20).integers(2**31)),
         )
         self._changes = [
             Change(
@@ -124,7 +124,7 @@ class World:
         while self.tick < last:
             self._step()
 
-    def goes_on_as(self, state: State, cleared: frozenset[int]) -> bool:
+    def goes_on_as(self, state: SimulationState, cleared: frozenset[int]) -> bool:
         """Return whether this simulation will continue exactly like one with the given state and cleared forces.
 
         This is the case if its state and cleared forces equal the given values, and no action is still running.
@@ -161,10 +161,10 @@ class World:
         influence.demand = self._demand.at(self.tick)
         while self._finished < len(self._received) and self._received[self._finished].completed_at <= at:
             received = self._received[self._finished]
-            finish(self.company, self.state, self._episode.forces, self._cleared, received)
+            apply_action_result(self.company, self.state, self._episode.forces, self._cleared, received)
             self._finished += 1
         running = [r for r in self._received if r.received_at <= at < r.completed_at]
-        disturb(self.company, self.state, running)
+        apply_action_disruption(self.company, self.state, running)
         apply_forces(self._episode.forces, self._cleared, at, influence)
         self._model.step(self.state, influence)
         self.tick += 1
@@ -204,8 +204,8 @@ class World:
         block, inside = divmod(number, _NOISE_BLOCK)
         if self._noise[0] != block:
             shape = (_NOISE_BLOCK, len(self.company.services))
-            old = stream(self._episode.seed, 3, block).normal(0, 0.025, (*shape, 8))
-            new = stream(self._episode.seed, 4, block).normal(0, 0.025, (*shape, NOISES - 8))
+            old = create_random_generator(self._episode.seed, 3, block).normal(0, 0.025, (*shape, 8))
+            new = create_random_generator(self._episode.seed, 4, block).normal(0, 0.025, (*shape, NOISES - 8))
             self._noise = (block, np.concatenate([old, new], axis=2))
         found: FloatArray = self._noise[1][inside]
         return found

@@ -49,7 +49,7 @@ class Departure:
     blip: float
 
 
-def departure_of(reference: FloatArray, window: FloatArray) -> Departure:
+def measure_departure(reference: FloatArray, window: FloatArray) -> Departure:
     """Return how improbable a window is, compared with a reference period.
 
     Args:

@@ -12,14 +12,14 @@ from functools import lru_cache
 import numpy as np
 
 from incident_commander.core.diagnosis.findings import Anomaly
-from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations, from_epoch
+from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations, convert_epoch_to_utc
 
-from ..meaning.lexicon import words_in
-from ..meaning.metric_kinds import Meaning, meaning_of
-from .excursions import Excursion, main_excursion
-from .materiality import materiality, noise_floor
+from ..meaning.lexicon import split_metric_name
+from ..meaning.metric_kinds import Meaning, infer_metric_meaning
+from .excursions import Excursion, find_main_excursion
+from .materiality import compute_materiality, compute_noise_floor
 from .medians import SMOOTHING_POINTS
-from .screening import MAX_VALUE, screen, smoothing_width
+from .screening import MAX_VALUE, choose_smoothing_width, screen_series
 
 MIN_SCORE = 0.15
 """Deviations with a lower score are ignored. A lower limit would let ordinary fluctuations in as evidence."""
@@ -95,26 +95,26 @@ class Deviation:
             unit=self.series.unit,
             score=min(1.0, self.score),
             direction=self.excursion.direction,
-            onset=from_epoch(self.onset),
+            onset=convert_epoch_to_utc(self.onset),
             baseline=self.excursion.baseline,
             observed=self.excursion.extreme,
             ongoing=self.excursion.ongoing,
         )
 
 
-def deviations_seen(telemetry: Observations, until: float | None = None) -> tuple[Deviation, ...]:
+def find_significant_deviations(telemetry: Observations, until: float | None = None) -> tuple[Deviation, ...]:
     """Return the significant deviations in the telemetry, most important first.
 
     Args:
         until: An end time to use instead of the window's end, in seconds since the epoch.
     """
     end = telemetry.window.end.timestamp() if until is None else until
-    deviations = deviations_in(telemetry.metrics, end, telemetry.onset_hint.timestamp())
+    deviations = find_deviations(telemetry.metrics, end, telemetry.onset_hint.timestamp())
     return tuple(deviation for deviation in deviations if deviation.score >= MIN_SCORE)
 
 
 @lru_cache(maxsize=2)
-def deviations_in(
+def find_deviations(
     metrics: tuple[MetricSeries, ...], until: float | None = None, alerted: float | None = None
 ) -> tuple[Deviation, ...]:
     """Return every deviation in the given series, ordered by importance, then by time and name.
@@ -137,7 +137,9 @@ def deviations_in(
     return tuple(deviations)
 
 
-def deviation_of_each(metrics: Sequence[MetricSeries], until: float | None = None) -> tuple[Deviation | None, ...]:
+def find_deviation_per_series(
+    metrics: Sequence[MetricSeries], until: float | None = None
+) -> tuple[Deviation | None, ...]:
     """Return the deviation of each series, or None for a series that is normal or has too few points.
 
     Args:
@@ -148,7 +150,7 @@ def deviation_of_each(metrics: Sequence[MetricSeries], until: float | None = Non
     return tuple(by_series.get(series) for series in metrics)
 
 
-def clean(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, FloatArray]:
+def clean_series(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, FloatArray]:
     """Return the finite points sorted by time, keeping only the last point for each timestamp.
 
     Points with a timestamp outside the years 1 to 9999 are dropped. Clean arrays are not copied.
@@ -188,7 +190,7 @@ class _CleanSeries:
     capacity: float | None
 
     def deviation(self, excursion: Excursion) -> Deviation:
-        effect = materiality(
+        effect = compute_materiality(
             self.meaning,
             capacity=self.capacity,
             baseline=excursion.baseline,
@@ -209,10 +211,10 @@ class _CleanSeries:
 
 def _detect(metrics: Iterable[MetricSeries], *, until: float | None, alerted: float | None) -> Iterator[Deviation]:
     for batch, width in _batches(metrics):
-        screening = screen(
+        screening = screen_series(
             timestamps=np.stack([each.times for each in batch]),
             values=np.stack([each.values for each in batch]),
-            floors=np.array([noise_floor(each.meaning, each.capacity) for each in batch]),
+            floors=np.array([compute_noise_floor(each.meaning, each.capacity) for each in batch]),
             gauges=np.array([each.meaning.kind not in ("traffic", "latency") for each in batch]),
             alerted=alerted,
             width=width,
@@ -220,7 +222,7 @@ def _detect(metrics: Iterable[MetricSeries], *, until: float | None, alerted: fl
         min_points = _MIN_EXCURSION_POINTS if width > 1 else _MIN_SPARSE_EXCURSION_POINTS
         for row in np.flatnonzero(screening.is_abnormal).tolist():
             series = batch[row]
-            excursion = main_excursion(
+            excursion = find_main_excursion(
                 series.times, series.values, screening, row=row, until=until, min_points=min_points
             )
             if excursion is not None:
@@ -231,12 +233,12 @@ def _batches(metrics: Iterable[MetricSeries]) -> Iterator[tuple[list[_CleanSerie
     """Group the series that can be screened as one matrix. Yield each batch with the width of its running median."""
     batches: defaultdict[tuple[int, int], list[_CleanSeries]] = defaultdict(list)
     for series in metrics:
-        times, values = clean(series.timestamps, series.values)
+        times, values = clean_series(series.timestamps, series.values)
         if values.size < _MIN_POINTS:
             continue
-        meaning = meaning_of(series.metric, series.unit)
+        meaning = infer_metric_meaning(series.metric, series.unit)
         capacity = meaning.capacity(series.unit, float(values.max()))
-        width = smoothing_width(float(times[-1] - times[0]) / (times.size - 1))
+        width = choose_smoothing_width(float(times[-1] - times[0]) / (times.size - 1))
         shape = (values.size, width)
         batches[shape].append(_CleanSeries(series, times, values, meaning, capacity))
         if len(batches[shape]) == _BATCH_SIZE:
@@ -263,10 +265,10 @@ def _weighted_by_pool_usage(deviation: Deviation, service_metrics: Sequence[Metr
 
 def _recent_pool_share(series: MetricSeries) -> float | None:
     """Return a pool's peak utilisation in the last quarter of a series, or None if the series does not measure one."""
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     if not (_is_pool_usage(meaning) and meaning.share):
         return None
-    _, values = clean(series.timestamps, series.values)
+    _, values = clean_series(series.timestamps, series.values)
     if not values.size:
         return None
     recent_peak = float(values[-max(SMOOTHING_POINTS, values.size // 4) :].max())
@@ -279,4 +281,4 @@ def _is_pool_usage(meaning: Meaning) -> bool:
 
 def _stems(metric: str) -> frozenset[str]:
     """Return the longer words of a metric's name, with any plural `s` removed."""
-    return frozenset(word.rstrip("s") for word in words_in(metric) if len(word) >= _MIN_STEM_LETTERS)
+    return frozenset(word.rstrip("s") for word in split_metric_name(metric) if len(word) >= _MIN_STEM_LETTERS)

@@ -13,7 +13,7 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .medians import median
+from .medians import compute_median
 from .references import BoolArray
 from .screening import THRESHOLD, Screening
 
@@ -96,7 +96,7 @@ class _Run:
     onset: int
 
 
-def main_excursion(
+def find_main_excursion(
     timestamps: FloatArray, values: FloatArray, screening: Screening, *, row: int, until: float | None, min_points: int
 ) -> Excursion | None:
     """Return the ongoing or else the largest excursion in one row of a screening, or None if it has none.
@@ -111,7 +111,7 @@ def main_excursion(
     if not runs:
         return None
 
-    step_seconds = median(np.diff(timestamps))
+    step_seconds = compute_median(np.diff(timestamps))
     n_recent = _count_recent_points(values.size, step_seconds, min_points)
     max_silence_seconds = max(_MAX_MISSED_SAMPLES * step_seconds, _RECENT_SECONDS)
     is_reporting = until is None or until - timestamps[-1] <= max_silence_seconds
@@ -128,12 +128,12 @@ def main_excursion(
         baseline=float(screening.baseline[row]),
         spread=float(screening.spread[row]),
         extreme=float(levels.max() if run.direction == "up" else levels.min()),
-        latest=median(values[-n_recent:]),
+        latest=compute_median(values[-n_recent:]),
         ongoing=bool(ongoing_runs),
     )
 
 
-def true_ranges(mask: BoolArray) -> list[tuple[int, int]]:
+def find_true_ranges(mask: BoolArray) -> list[tuple[int, int]]:
     """Return the half-open ranges of indices in which a mask is true."""
     edges = np.flatnonzero(np.diff(np.concatenate(([False], mask, [False]))))
     return list(zip(edges[::2].tolist(), edges[1::2].tolist(), strict=True))
@@ -143,11 +143,11 @@ def _runs(distance: FloatArray, direction: Direction, min_points: int) -> Iterat
     """Yield the runs of abnormal points, given distances that are positive in `direction`."""
     max_gap = max(2 * min_points - 3, distance.size // _POINTS_PER_GAP_POINT)
     previous_end = 0
-    for first, end in _merge_ranges(true_ranges(distance >= THRESHOLD), max_gap):
+    for first, end in _merge_ranges(find_true_ranges(distance >= THRESHOLD), max_gap):
         if end - first < min_points:
             continue
         # An earlier run after which the series recovered was another problem, so the onset must be later.
-        has_recovered = previous_end > 0 and median(distance[previous_end:first]) < _MAX_RECOVERED_DISTANCE
+        has_recovered = previous_end > 0 and compute_median(distance[previous_end:first]) < _MAX_RECOVERED_DISTANCE
         earliest = previous_end if has_recovered else 0
         peak = float(distance[first:end].max())
         onset = first - _points_since_onset(distance[earliest : first + 1], peak)

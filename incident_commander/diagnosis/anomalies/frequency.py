@@ -29,7 +29,7 @@ class Increase:
     after: float
 
 
-def increase(happened: npt.NDArray[np.bool_], earliest: int) -> Increase:
+def find_frequency_increase(happened: npt.NDArray[np.bool_], earliest: int) -> Increase:
     """Find the trial at which an event became more frequent.
 
     Args:

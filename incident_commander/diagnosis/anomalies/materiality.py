@@ -3,7 +3,7 @@
 import numpy as np
 
 from ..meaning.lexicon import MetricKind
-from ..meaning.metric_kinds import Meaning, milliseconds
+from ..meaning.metric_kinds import Meaning, convert_to_milliseconds
 
 _FULL_CHANGE_OF_RATIO: dict[MetricKind, float] = {
     "errors": 0.05,
@@ -33,7 +33,9 @@ _RATIO_NOISE = 0.01
 """The minimum spread of other ratios, such as utilisations, in which a few percentage points mean nothing."""
 
 
-def materiality(meaning: Meaning, *, capacity: float | None, baseline: float, observed: float, unit: str) -> float:
+def compute_materiality(
+    meaning: Meaning, *, capacity: float | None, baseline: float, observed: float, unit: str
+) -> float:
     """Return how much a change from `baseline` to `observed` matters, in [0, 1]. A typical concern scores 0.5."""
     change = abs(observed - baseline)
     if meaning.kind in _FULL_CHANGE_OF_RATIO and capacity is not None:
@@ -41,14 +43,14 @@ def materiality(meaning: Meaning, *, capacity: float | None, baseline: float, ob
     if meaning.kind == "denials":
         return _score_noisy_rise(baseline, observed, floor=_MIN_DENIALS_PER_SECOND)
     if meaning.kind == "io":
-        return _score_noisy_rise(baseline, observed, floor=_MIN_IO_MS / (milliseconds(1.0, unit) or 1.0))
+        return _score_noisy_rise(baseline, observed, floor=_MIN_IO_MS / (convert_to_milliseconds(1.0, unit) or 1.0))
     if meaning.kind == "saturation" and capacity is not None:
         headroom = capacity - baseline if observed > baseline else baseline
         return min(1.0, change / (_FULL_SHARE_OF_HEADROOM * max(headroom, _MIN_HEADROOM_SHARE * capacity)))
     return _score_factor(baseline, observed, negligible=meaning.least)
 
 
-def noise_floor(meaning: Meaning, capacity: float | None) -> float:
+def compute_noise_floor(meaning: Meaning, capacity: float | None) -> float:
     """Return the minimum spread to assume for a metric, in its unit. It is 0 unless the metric is a ratio."""
     if capacity is None:
         return 0.0

@@ -10,17 +10,17 @@ SMOOTHING_POINTS = 5
 """The usual number of points in the running median that removes isolated outliers."""
 
 
-def median(values: FloatArray) -> float:
+def compute_median(values: FloatArray) -> float:
     """Return the median of a non-empty array."""
-    return median_of_sorted(np.sort(values))
+    return compute_median_of_sorted(np.sort(values))
 
 
-def median_of_sorted(ordered: FloatArray) -> float:
+def compute_median_of_sorted(ordered: FloatArray) -> float:
     """Return the median of a non-empty array that is already sorted."""
     return float(ordered[(ordered.size - 1) // 2] + ordered[ordered.size // 2]) / 2
 
 
-def row_medians(matrix: FloatArray) -> FloatArray:
+def compute_row_medians(matrix: FloatArray) -> FloatArray:
     """Return the median of each row, as float64[k]."""
     n_columns = matrix.shape[1]
     ordered = np.sort(matrix, axis=1)  # Sorting is vectorised, and so faster than a partition at two places.
@@ -30,7 +30,7 @@ def row_medians(matrix: FloatArray) -> FloatArray:
     return (ordered[:, n_columns // 2 - 1] + middle) / 2
 
 
-def running_median(values: FloatArray, width: int = SMOOTHING_POINTS) -> FloatArray:
+def compute_running_median(values: FloatArray, width: int = SMOOTHING_POINTS) -> FloatArray:
     """Return the running median over an odd `width` along the last axis, padding the ends with the edge values."""
     if width == 1:
         return values

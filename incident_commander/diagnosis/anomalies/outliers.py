@@ -11,12 +11,12 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.core.texts.wording import metric_of
+from incident_commander.core.texts.wording import format_service_metric
 
 from ..clues import Clue
-from ..meaning.metric_kinds import Meaning, meaning_of
-from ..words import amount
-from .deviations import clean
+from ..meaning.metric_kinds import Meaning, infer_metric_meaning
+from ..words import format_rounded_amount
+from .deviations import clean_series
 
 _LATEST_SECONDS = 120.0
 """The period at the end of a series that is tested. It holds one or two samples of most sources."""
@@ -40,7 +40,7 @@ _MAX_SERVICES = 3
 """An outlier is weak evidence, so only the clearest few are worth a reader's time."""
 
 
-def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName, Clue]:
+def find_service_outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName, Clue]:
     """For each of the three most abnormal services, return its strongest outlier in the two minutes before `until`."""
     strongest: dict[ServiceName, Clue] = {}
     for series in sorted(metrics, key=lambda series: (series.service, series.metric)):
@@ -54,7 +54,7 @@ def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName,
 
 
 def _outlier(series: MetricSeries, until: float) -> Clue | None:
-    times, values = clean(series.timestamps[-_MAX_SAMPLES:], series.values[-_MAX_SAMPLES:])
+    times, values = clean_series(series.timestamps[-_MAX_SAMPLES:], series.values[-_MAX_SAMPLES:])
     n_earlier = int(np.searchsorted(times, until - _LATEST_SECONDS, side="right"))
     if not _MIN_EARLIER_SAMPLES <= n_earlier < values.size:
         return None
@@ -62,7 +62,7 @@ def _outlier(series: MetricSeries, until: float) -> Clue | None:
     usual = float(reference.mean())
     latest = float(np.median(values[n_earlier:]))
 
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     direction = "up" if latest > usual else "down"
     if meaning.harm not in ("either", direction):
         return None
@@ -78,8 +78,8 @@ def _outlier(series: MetricSeries, until: float) -> Clue | None:
     size = min(1.0, abs(math.log(factor)) / math.log(_FULL_FACTOR))
     weight = _DEMAND_WEIGHT if _may_follow_demand(meaning, fell=latest < usual) else 1.0
     strength = weight * size * (1 - math.sqrt(_MIN_SIGMAS / sigmas))
-    subject = metric_of(series.metric, series.service)
-    sentence = f"{subject} is {amount(latest, series.unit)}, compared with the usual {amount(usual, series.unit)}."
+    subject = format_service_metric(series.metric, series.service)
+    sentence = f"{subject} is {format_rounded_amount(latest, series.unit)}, compared with the usual {format_rounded_amount(usual, series.unit)}."
     return Clue("metrics", sentence, strength, float(times[n_earlier]))
 
 

@@ -8,7 +8,7 @@ import numpy.typing as npt
 
 from incident_commander.core.telemetry import FloatArray
 
-from .medians import MAD_TO_SIGMA, row_medians
+from .medians import MAD_TO_SIGMA, compute_row_medians
 
 BoolArray = npt.NDArray[np.bool_]
 LengthArray = npt.NDArray[np.intp]
@@ -34,7 +34,7 @@ _MIN_STEP_FACTOR = 4.0
 """If a series steps up to this many times its earlier maximum and stays there, its reference ends at the step."""
 
 
-def reference_lengths(
+def choose_reference_lengths(
     timestamps: FloatArray, values: FloatArray, smooth: FloatArray, *, gauges: BoolArray, alerted: float | None
 ) -> LengthArray:
     """Return the number of points in each series' reference period. See `screening.screen` for the arguments."""
@@ -61,14 +61,14 @@ def _lengths_without_drift(values: FloatArray, smooth: FloatArray, lengths: Leng
         return lengths
     min_length = max(MIN_REFERENCE_POINTS, int(_MIN_SHARE_OF_WINDOW * values.shape[1]))
     # The difference of two samples has twice the variance of one sample.
-    jitter = row_medians(np.abs(np.diff(values, axis=1))) * MAD_TO_SIGMA / np.sqrt(2)
+    jitter = compute_row_medians(np.abs(np.diff(values, axis=1))) * MAD_TO_SIGMA / np.sqrt(2)
     max_drift = np.maximum(_MAX_DRIFT_IN_JITTERS * jitter, _MIN_TOLERATED_DRIFT)
     is_drifting = lengths > min_length
     while is_drifting.any():
         for length in np.unique(lengths[is_drifting]).tolist():
             rows = np.flatnonzero(is_drifting & (lengths == length))
             half = length // 2
-            drift = np.abs(row_medians(smooth[rows, half:length]) - row_medians(smooth[rows, :half]))
+            drift = np.abs(compute_row_medians(smooth[rows, half:length]) - compute_row_medians(smooth[rows, :half]))
             is_stable = drift <= max_drift[rows]
             is_drifting[rows[is_stable]] = False
             lengths[rows[~is_stable]] = max(min_length, int(length * _SHORTENING_FACTOR))

@@ -11,8 +11,8 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .medians import MAD_TO_SIGMA, SMOOTHING_POINTS, row_medians, running_median
-from .references import MIN_REFERENCE_POINTS, BoolArray, LengthArray, reference_lengths
+from .medians import MAD_TO_SIGMA, SMOOTHING_POINTS, compute_row_medians, compute_running_median
+from .references import MIN_REFERENCE_POINTS, BoolArray, LengthArray, choose_reference_lengths
 
 THRESHOLD = 4.0
 """A smoothed point is abnormal if it is at least this many robust deviations from the baseline."""
@@ -90,7 +90,7 @@ class _Normal(NamedTuple):
     high: FloatArray
 
 
-def smoothing_width(step_seconds: float) -> int:
+def choose_smoothing_width(step_seconds: float) -> int:
     """Return the number of points in the running median, which is smaller if the samples are far apart."""
     for width in (SMOOTHING_POINTS, 3):
         if width * step_seconds <= _MAX_SMOOTHED_SECONDS:
@@ -98,7 +98,7 @@ def smoothing_width(step_seconds: float) -> int:
     return 1
 
 
-def screen(
+def screen_series(
     timestamps: FloatArray,
     values: FloatArray,
     floors: FloatArray,
@@ -119,19 +119,19 @@ def screen(
             the baseline.
         width: The number of points in the running median.
     """
-    smooth = running_median(values, width)
-    return compare(
+    smooth = compute_running_median(values, width)
+    return compare_with_references(
         timestamps,
         values,
         smooth=smooth,
-        lengths=reference_lengths(timestamps, values, smooth, gauges=gauges, alerted=alerted),
+        lengths=choose_reference_lengths(timestamps, values, smooth, gauges=gauges, alerted=alerted),
         extremes=(smooth.min(axis=1, keepdims=True), smooth.max(axis=1, keepdims=True)),
         floors=floors[:, None],
         width=width,
     )
 
 
-def compare(
+def compare_with_references(
     timestamps: FloatArray,
     values: FloatArray,
     *,
@@ -203,7 +203,7 @@ def _normal_of_each(values: FloatArray, smooth: FloatArray, lengths: LengthArray
 def _normal(values: FloatArray, smooth: FloatArray) -> _Normal:
     """Describe k references of the same length."""
     n_points = values.shape[1]
-    baseline = row_medians(values)[:, None]
+    baseline = compute_row_medians(values)[:, None]
     distances = np.sort(np.abs(values - baseline), axis=1)
     scaled_mad = MAD_TO_SIGMA * distances[:, n_points // 2]
     tail_spread = distances[:, int(_TAIL_QUANTILE * (n_points - 1))] / _TAIL_SIGMAS
@@ -222,12 +222,12 @@ def _level_reached_twice(smooth: FloatArray) -> FloatArray:
 
 def _jitter_around_trend(values: FloatArray) -> FloatArray:
     """Return the noise of each series from its second differences, which have six times the variance of a sample."""
-    return np.asarray(row_medians(np.abs(np.diff(values, n=2, axis=1))) * MAD_TO_SIGMA / np.sqrt(6))
+    return np.asarray(compute_row_medians(np.abs(np.diff(values, n=2, axis=1))) * MAD_TO_SIGMA / np.sqrt(6))
 
 
 def _is_abnormal_from_start(values: FloatArray, jitter: FloatArray) -> BoolArray:
     """Return which series move steadily away from their first value during the reference period."""
-    change = row_medians(values[:, MIN_REFERENCE_POINTS:]) - values[:, 0]
+    change = compute_row_medians(values[:, MIN_REFERENCE_POINTS:]) - values[:, 0]
     progress = (values - values[:, :1]) * np.sign(change)[:, None]
     is_steady = (np.diff(progress[:, :_STEADY_POINTS], axis=1) >= 0).all(axis=1)
     is_gradual = progress[:, 1] < _MAX_FIRST_STEP_SHARE * np.abs(change)
@@ -273,7 +273,7 @@ def _sustained_level(level: FloatArray, baseline: float) -> FloatArray:
     Each median is clipped to lie between the baseline and the current level, so that a recovery shows immediately.
     """
     delay = _SUSTAINED_POINTS // 2
-    centred = running_median(level, _SUSTAINED_POINTS)
+    centred = compute_running_median(level, _SUSTAINED_POINTS)
     trailing = np.concatenate((np.full(delay, np.nan), centred[:-delay]))
     return np.asarray(np.clip(trailing, np.minimum(level, baseline), np.maximum(level, baseline)), dtype=np.float64)
 

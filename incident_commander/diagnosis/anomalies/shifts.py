@@ -12,16 +12,16 @@ from statistics import median
 import numpy as np
 
 from incident_commander.core.diagnosis.findings import ChangedMetric
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.core.texts.wording import metric_of
+from incident_commander.core.texts.wording import format_service_metric
 
-from ..meaning.metric_kinds import Meaning, meaning_of
-from ..words import amount
-from .deviations import Deviation, clean
+from ..meaning.metric_kinds import Meaning, infer_metric_meaning
+from ..words import format_rounded_amount
+from .deviations import Deviation, clean_series
 from .excursions import Excursion
-from .materiality import materiality
-from .medians import median_of_sorted
+from .materiality import compute_materiality
+from .medians import compute_median_of_sorted
 
 SLACK_SECONDS = 60.0
 """The uncertainty of the onset time. Samples this close to the onset are used only if there are no others."""
@@ -46,7 +46,7 @@ _MIN_STANDOUT_FACTOR = 3.0
 
 
 @dataclass(frozen=True, slots=True)
-class Shift:
+class MedianShift:
     """The medians of a series before and after the onset, and their distance in interquartile ranges."""
 
     series: MetricSeries
@@ -57,7 +57,7 @@ class Shift:
     @property
     def meaning(self) -> Meaning:
         """The meaning of the metric, based on its name without labels."""
-        return meaning_of(self.series.metric.partition("{")[0], self.series.unit)
+        return infer_metric_meaning(self.series.metric.partition("{")[0], self.series.unit)
 
     @property
     def factor(self) -> float:
@@ -75,13 +75,13 @@ class Shift:
         series = self.series
         # An exporter's own name is kept as it is, so that it can be looked up.
         if series.help or "{" in series.metric:
-            subject = f"The metric {redact(series.metric)} of {series.service}"
+            subject = f"The metric {redact_text(series.metric)} of {series.service}"
         else:
-            subject = metric_of(series.metric, series.service)
+            subject = format_service_metric(series.metric, series.service)
         if series.instance:
-            subject += f" on {redact(series.instance)}"
+            subject += f" on {redact_text(series.instance)}"
         verb = "rose" if self.after > self.before else "fell"
-        return f"{subject} {verb} from {amount(self.before, series.unit)} to {amount(self.after, series.unit)}."
+        return f"{subject} {verb} from {format_rounded_amount(self.before, series.unit)} to {format_rounded_amount(self.after, series.unit)}."
 
     def deviation(self, onset: float) -> Deviation:
         """Convert the shift to an ongoing deviation that began at `onset`.
@@ -107,7 +107,9 @@ class Shift:
             series=series,
             meaning=meaning,
             excursion=excursion,
-            effect=materiality(meaning, capacity=capacity, baseline=self.before, observed=self.after, unit=series.unit),
+            effect=compute_materiality(
+                meaning, capacity=capacity, baseline=self.before, observed=self.after, unit=series.unit
+            ),
             harmful=meaning.harm == excursion.direction,
             capacity=capacity,
             onset=onset,
@@ -119,9 +121,9 @@ class Shift:
         series = self.series
         return ChangedMetric(
             service=series.service,
-            metric=redact(series.metric),
-            instance=redact(series.instance),
-            help=redact(series.help),
+            metric=redact_text(series.metric),
+            instance=redact_text(series.instance),
+            help=redact_text(series.help),
             unit=series.unit,
             before=self.before,
             after=self.after,
@@ -129,19 +131,19 @@ class Shift:
         )
 
 
-def shifts_at(metrics: Iterable[MetricSeries], onset: float) -> tuple[Shift, ...]:
+def find_shifts_at_onset(metrics: Iterable[MetricSeries], onset: float) -> tuple[MedianShift, ...]:
     """Return the series that shifted clearly, largest shift first, excluding shifts that most services share."""
-    shifts: list[Shift] = []
+    shifts: list[MedianShift] = []
     services_by_metric: defaultdict[str, set[str]] = defaultdict(set)
     changes_by_metric: defaultdict[str, dict[str, float]] = defaultdict(dict)
     for series in metrics:
         services_by_metric[series.metric].add(series.service)
-        shift = shift_of(series, onset)
+        shift = measure_shift(series, onset)
         if shift is not None and shift.score >= CLEAR:
             shifts.append(shift)
             changes_by_metric[series.metric][series.service] = shift.after - shift.before
 
-    def stands_out(shift: Shift) -> bool:
+    def stands_out(shift: MedianShift) -> bool:
         all_changes = changes_by_metric[shift.series.metric].values()
         return not is_background(shift.after - shift.before, all_changes, len(services_by_metric[shift.series.metric]))
 
@@ -160,12 +162,12 @@ def is_background(moved: float, all_moved: Iterable[float], measured: int) -> bo
     return is_common and abs(moved) < _MIN_STANDOUT_FACTOR * median(same_direction)
 
 
-def shift_of(series: MetricSeries, onset: float) -> Shift | None:
+def measure_shift(series: MetricSeries, onset: float) -> MedianShift | None:
     """Compare a series before and after `onset` (seconds since the epoch).
 
     Return None if either side has too few samples.
     """
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     early, at, late = np.searchsorted(times, (onset - SLACK_SECONDS, onset, onset + SLACK_SECONDS)).tolist()
     end_of_before = early if early >= _MIN_SAMPLES_BEFORE else at
     start_of_after = max(at, min(late, values.size - _MIN_SAMPLES_AFTER))
@@ -173,10 +175,10 @@ def shift_of(series: MetricSeries, onset: float) -> Shift | None:
     after = np.sort(values[start_of_after:])
     if before.size < _MIN_SAMPLES_BEFORE or not after.size:
         return None
-    usual = median_of_sorted(before)
-    current = median_of_sorted(after)
+    usual = compute_median_of_sorted(before)
+    current = compute_median_of_sorted(after)
     spread = _spread(before, usual=usual, current=current)
-    return Shift(series, before=usual, after=current, score=abs(current - usual) / spread if spread else 0.0)
+    return MedianShift(series, before=usual, after=current, score=abs(current - usual) / spread if spread else 0.0)
 
 
 def _spread(before: FloatArray, *, usual: float, current: float) -> float:

@@ -98,7 +98,7 @@ class Amount(NamedTuple):
     size: float
 
 
-def amount_of(text: str) -> Amount | None:
+def parse_amount(text: str) -> Amount | None:
     """Return the amount that a literal stands for, or None if it is not an amount."""
     literal = text.strip().strip("\"'`").strip()
     for read in (_cron_interval, _keyword, _duration_in_code, _quantity):
@@ -108,7 +108,7 @@ def amount_of(text: str) -> Amount | None:
     return None
 
 
-def change_factor(old: str | None, new: str | None, words: frozenset[str]) -> float | None:
+def compute_change_factor(old: str | None, new: str | None, words: frozenset[str]) -> float | None:
     """Return the new value divided by the old one, or None unless both are amounts of the same kind.
 
     Args:
@@ -116,8 +116,8 @@ def change_factor(old: str | None, new: str | None, words: frozenset[str]) -> fl
     """
     if old is None or new is None:
         return None
-    before = amount_of(old)
-    after = amount_of(new)
+    before = parse_amount(old)
+    after = parse_amount(new)
     if before is None or after is None:
         return None
     # The suffix `m` means minutes, unless the setting is about CPUs or the other value is an amount of memory.
@@ -130,9 +130,9 @@ def change_factor(old: str | None, new: str | None, words: frozenset[str]) -> fl
     return _ratio(_with_suffix_m(old, unit) or before, _with_suffix_m(new, unit) or after)
 
 
-def value_text(value: str) -> str:
+def format_literal_value(value: str) -> str:
     """Format a value for display, for example `15 * time.Minute` as `15 min`."""
-    amount = amount_of(value)
+    amount = parse_amount(value)
     if amount is None or amount.kind != "time" or _CRON.match(value.strip("\"' ")):
         return value
     for unit in _DISPLAY_UNITS:

@@ -4,7 +4,7 @@ import re
 
 from .diffs import DEPENDENCIES, Hunk
 from .effect_kinds import Effect
-from .settings import words_of
+from .settings import extract_identifier_words
 
 _PINNED_VERSION = re.compile(r"^\s*\"?[\w.@/\[\]-]+\"?\s*(==|~=|>=|\s+v|:\s*\"[\^~]?)\s*\d+\.\d+[\w.-]*\"?,?\s*$")
 _VERSION = re.compile(r"v?(\d+)\.(\d+)(?:\.(\d+))?")
@@ -24,7 +24,7 @@ def changes_dependencies(hunk: Hunk) -> bool:
     return bool(changed) and all(_PINNED_VERSION.match(line) for line in changed if line.strip())
 
 
-def dependency_effects(hunk: Hunk) -> list[Effect]:
+def find_dependency_effects(hunk: Hunk) -> list[Effect]:
     """Return the effect of a hunk that changes dependencies. The result is empty if the hunk contains no version."""
     new_text = "\n".join(hunk.added)
     old_versions = _VERSION.findall("\n".join(hunk.removed))
@@ -37,7 +37,7 @@ def dependency_effects(hunk: Hunk) -> list[Effect]:
     name = _PACKAGE_NAME.search(new_text)
     package = name.group() if name else "a dependency"
     description = f"changes {package} to another {size} version"
-    return [Effect("dependency", _UPGRADE_WEIGHTS[size], description, names=words_of(new_text))]
+    return [Effect("dependency", _UPGRADE_WEIGHTS[size], description, names=extract_identifier_words(new_text))]
 
 
 def _largest_upgrade(old_versions: list[tuple[str, ...]], new_versions: list[tuple[str, ...]]) -> str:

@@ -88,7 +88,7 @@ def is_quiet(path: str) -> bool:
     return bool(_NON_RUNTIME_FILES.search(path)) and not DEPENDENCIES.search(path)
 
 
-def normalised(line: str) -> str:
+def normalise_code_line(line: str) -> str:
     """Return a line without whitespace and trailing comment, or an empty string if it has no effect at run time."""
     if _COMMENT.match(line) or _IMPORT.match(line):
         return ""
@@ -101,18 +101,20 @@ def emits_telemetry(line: str) -> bool:
     return bool(_TELEMETRY_CALL.search(line))
 
 
-def changed_lines(hunk: Hunk) -> tuple[list[str], list[str]]:
+def list_changed_lines(hunk: Hunk) -> tuple[list[str], list[str]]:
     """Return a hunk's removed and added lines of logic, excluding lines that appear on both sides."""
-    return unmatched(_logic_lines(hunk.removed), _logic_lines(hunk.added), key=normalised)
+    return remove_matching_lines(_logic_lines(hunk.removed), _logic_lines(hunk.added), key=normalise_code_line)
 
 
-def unmatched(removed: list[str], added: list[str], key: Callable[[str], str]) -> tuple[list[str], list[str]]:
+def remove_matching_lines(
+    removed: list[str], added: list[str], key: Callable[[str], str]
+) -> tuple[list[str], list[str]]:
     """Return the removed and added lines, after cancelling out pairs of lines that have the same `key`."""
     on_both_sides = Counter(map(key, removed)) & Counter(map(key, added))
     return _without(removed, on_both_sides, key), _without(added, on_both_sides, key)
 
 
-def quoted_line(line: str, max_length: int = 70) -> str:
+def quote_code_line(line: str, max_length: int = 70) -> str:
     """Return the beginning of a line of code, in quotation marks."""
     return repr(line.strip()[:max_length])
 
@@ -167,6 +169,6 @@ def _logic_lines(lines: tuple[str, ...]) -> list[str]:
             opened = sum(map(line.count, "({["))
             closed = sum(map(line.count, ")}]"))
             open_brackets = max(0, open_brackets + opened - closed)
-        elif normalised(line):
+        elif normalise_code_line(line):
             logic.append(line)
     return logic

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from .settings import Setting
+from .settings import ChangedSetting
 
 EffectKind = Literal[
     "setting",
@@ -60,5 +60,5 @@ class Effect:
     kind: EffectKind
     weight: float
     description: str
-    setting: Setting | None = None
+    setting: ChangedSetting | None = None
     names: frozenset[str] = frozenset()

@@ -12,13 +12,13 @@ from incident_commander.core.aws.account import ApiCall
 from incident_commander.core.aws.api_calls import UNKNOWN_CALL
 from incident_commander.core.telemetry import Change
 
-from .code.contracts import string_literals
-from .code.effects import code_effects
-from .dependencies import changes_dependencies, dependency_effects
+from .code.contracts import find_string_literals
+from .code.effects import find_code_effects
+from .dependencies import changes_dependencies, find_dependency_effects
 from .diffs import Hunk, is_quiet, read_diff
 from .effect_kinds import Effect
-from .migrations import is_migration, migration_effects
-from .setting_effects import setting_effects
+from .migrations import find_migration_effects, is_migration
+from .setting_effects import find_setting_effects
 
 _FLAG_CHECK = re.compile(r"(?i)\b\w*(flag|feature|toggle|experiment|variant)\w*[.(\[]")
 _HARMLESS_PREFIX = re.compile(
@@ -43,7 +43,7 @@ _HARMLESS_MESSAGE_CERTAINTY = 0.9
 
 
 @lru_cache(maxsize=512)
-def effects_of(change: Change) -> tuple[Effect, ...]:
+def find_change_effects(change: Change) -> tuple[Effect, ...]:
     """Return the runtime effects of a change, most important first.
 
     There is always at least one effect. Its kind is `inert` if the change does nothing, or `unseen` if there is no
@@ -73,10 +73,10 @@ def is_rollout(change: Change) -> bool:
     return re.match(r"(Deployment|StatefulSet|DaemonSet) \S+ revision \d+: ", change.summary) is not None
 
 
-def flags_read(change: Change) -> frozenset[str]:
+def find_checked_flags(change: Change) -> frozenset[str]:
     """Return the names of the feature flags that the added lines check."""
     added = (line for hunk in read_diff(change.detail, change.files) for line in hunk.added)
-    return frozenset(text for line in added if _FLAG_CHECK.search(line) for text in string_literals(line))
+    return frozenset(text for line in added if _FLAG_CHECK.search(line) for text in find_string_literals(line))
 
 
 def _api_call_effect(change: Change, call: ApiCall) -> Effect:
@@ -111,11 +111,11 @@ def _diff_effects(change: Change) -> list[Effect]:
     code_hunks: list[Hunk] = []
     for hunk in _runtime_hunks(change):
         if changes_dependencies(hunk):
-            effects += dependency_effects(hunk)
+            effects += find_dependency_effects(hunk)
             continue
         code_hunks.append(hunk)
-        effects += migration_effects(hunk) if is_migration(hunk) else setting_effects(hunk)
-    return effects + code_effects(code_hunks, change.summary)
+        effects += find_migration_effects(hunk) if is_migration(hunk) else find_setting_effects(hunk)
+    return effects + find_code_effects(code_hunks, change.summary)
 
 
 def _runtime_hunks(change: Change) -> list[Hunk]:

@@ -1,15 +1,15 @@
 """Writes the sentences that explain when a change took effect, and why its timing rules it out."""
 
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
 from ..observations import Observation
 from .in_effect import ChangeInEffect
-from .problem import PROMPT_SECONDS, SLACK_SECONDS, Problem
+from .problem import PROMPT_SECONDS, SLACK_SECONDS, AssessedProblem
 
 TOO_LITTLE_EVIDENCE = "There is too little evidence that it is the cause."
 
 
-def took_effect(applied: ChangeInEffect) -> str:
+def describe_taking_effect(applied: ChangeInEffect) -> str:
     """Say where, when and how a change took effect."""
     time = _clock_time(applied.at)
     if applied.activated_by is None:
@@ -21,7 +21,7 @@ def took_effect(applied: ChangeInEffect) -> str:
     return f"It may have been deployed to {applied.service} at {time}."
 
 
-def came_later(applied: ChangeInEffect, onset: float, symptoms: tuple[Observation, ...]) -> str:
+def explain_late_change(applied: ChangeInEffect, onset: float, symptoms: tuple[Observation, ...]) -> str:
     """Explain that a change was made after the problem began, and describe the first symptom."""
     delay = f"{(applied.at - onset) / 60:.0f} min after the problem began at {_clock_time(onset)}"
     if applied.activated_by is None:
@@ -35,7 +35,7 @@ def came_later(applied: ChangeInEffect, onset: float, symptoms: tuple[Observatio
     return f"{sentence} {first_symptom.sentence}"
 
 
-def why_unseen_change_is_not_blamed(applied: ChangeInEffect, problem: Problem) -> str:
+def explain_unblamed_unseen_change(applied: ChangeInEffect, problem: AssessedProblem) -> str:
     """Explain why a change with unknown content is not blamed. Only its service or its timing can rule it out."""
     if applied.service != problem.service:
         return f"It took effect in {applied.service}, but the problem starts in {problem.service}."
@@ -46,4 +46,4 @@ def why_unseen_change_is_not_blamed(applied: ChangeInEffect, problem: Problem) -
 
 
 def _clock_time(at: float) -> str:
-    return f"{from_epoch(at):%H:%M} UTC"
+    return f"{convert_epoch_to_utc(at):%H:%M} UTC"

@@ -13,7 +13,7 @@ _MAX_START_SECONDS = 360.0
 """The time that new instances may take to start and fail. A later problem may have another cause."""
 
 
-def failed_at_start(change: Change, onset: float) -> bool:
+def has_failed_at_start(change: Change, onset: float) -> bool:
     """Return whether a rollout is failing and the problem began when the rollout started.
 
     A release that ran well at first may be failing for another reason.
@@ -22,7 +22,7 @@ def failed_at_start(change: Change, onset: float) -> bool:
     return bool(change.failure) and -_SLACK_SECONDS <= delay <= _MAX_START_SECONDS
 
 
-def with_failed_rollouts(leads: Iterable[Lead], changes: Iterable[Change]) -> tuple[Lead, ...]:
+def apply_failed_rollouts(leads: Iterable[Lead], changes: Iterable[Change]) -> tuple[Lead, ...]:
     """Return a copy of the leads (suspected causes) that takes failed rollouts into account.
 
     If a service has been down since a failed rollout, the fault of its lead is changed to `bad_deploy`.
@@ -33,6 +33,6 @@ def with_failed_rollouts(leads: Iterable[Lead], changes: Iterable[Change]) -> tu
 
 def _with_rollout(lead: Lead, rollout: Change | None) -> Lead:
     is_unexplained_outage = lead.fault == "service_down" and not lead.defect
-    if is_unexplained_outage and rollout is not None and failed_at_start(rollout, lead.onset):
+    if is_unexplained_outage and rollout is not None and has_failed_at_start(rollout, lead.onset):
         return replace(lead, fault="bad_deploy")
     return lead

@@ -12,12 +12,12 @@ from functools import lru_cache
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
 
-from ..call_graph import mentioned
-from ..vocabulary import word_set
-from .effects import flags_read
+from ..call_graph import find_service_names_in_text
+from ..vocabulary import build_word_set
+from .effects import find_checked_flags
 
 _SERVICE_SUFFIX = re.compile(r"(service|svc|server|srv)$")
-_GENERIC_FOLDERS = word_set(
+_GENERIC_FOLDERS = build_word_set(
     "services service apps app pkg internal lib libs common shared src cmd config configs conf deploy deployments "
     "main java com test tests k8s helm charts infra api db migrations workers worker platform core util utils proto "
     "values prod production staging base overlays resources python go node web server client kubernetes manifests "
@@ -61,7 +61,7 @@ class ChangeInEffect:
 
 
 @lru_cache(maxsize=4)
-def changes_in_effect(changes: tuple[Change, ...], names: frozenset[ServiceName]) -> tuple[ChangeInEffect, ...]:
+def find_changes_in_effect(changes: tuple[Change, ...], names: frozenset[ServiceName]) -> tuple[ChangeInEffect, ...]:
     """Return each change with every service in which it may have taken effect, in time order.
 
     The result is cached, because it is needed for every candidate cause.
@@ -77,11 +77,11 @@ def changes_in_effect(changes: tuple[Change, ...], names: frozenset[ServiceName]
     return tuple(sorted(in_effect, key=lambda applied: (applied.at, applied.service, applied.change.reference)))
 
 
-def services_of(change: Change, names: frozenset[ServiceName]) -> tuple[ServiceName, ...]:
+def find_changed_services(change: Change, names: frozenset[ServiceName]) -> tuple[ServiceName, ...]:
     """Return the service of a change or, if it has none, the services that its summary mentions."""
     if change.service is not None:
         return (change.service,)
-    return mentioned(change.summary, names)
+    return find_service_names_in_text(change.summary, names)
 
 
 def named_in_path(path: str, names: frozenset[ServiceName]) -> frozenset[ServiceName]:
@@ -121,7 +121,7 @@ def _reported_changes(
         commit = _commit_of(change, commits) if change.kind == "deploy" else None
         activated_by = change if commit is not None else None
         at = change.at.timestamp()
-        for service in services_of(change, names):
+        for service in find_changed_services(change, names):
             yield ChangeInEffect(commit or change, service, at, is_certain=True, activated_by=activated_by)
 
 
@@ -167,7 +167,7 @@ def _next_deploys(commit: Change, deploys: list[Change]) -> dict[ServiceName, Ch
 
 def _enabled_by_flags(commit: Change, changes: tuple[Change, ...]) -> Iterator[ChangeInEffect]:
     """Yield an entry for each later switch of a feature flag that the commit checks."""
-    checked_flags = flags_read(commit)
+    checked_flags = find_checked_flags(commit)
     switches = [change for change in changes if change.kind == "flag" and change.reference in checked_flags]
     for flag in switches:
         if flag.service is not None and flag.at >= commit.at:

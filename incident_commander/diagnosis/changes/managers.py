@@ -18,18 +18,18 @@ _WHERE_TO_CHANGE = {
 }
 
 
-def drift_warning(manager: ManagedBy, service: str) -> str:
+def format_drift_warning(manager: ManagedBy, service: str) -> str:
     """Return two sentences that say which tool may undo a fix, and how to keep the fix."""
-    return f"{managed_text(manager, service)} Make the same change {_WHERE_TO_CHANGE.get(manager.tool, 'there')}."
+    return f"{describe_manager(manager, service)} Make the same change {_WHERE_TO_CHANGE.get(manager.tool, 'there')}."
 
 
-def managed_text(manager: ManagedBy, service: str) -> str:
+def describe_manager(manager: ManagedBy, service: str) -> str:
     """Return a sentence that says which tool manages a service."""
     through = f" through {manager.through}" if manager.through else ""
     return f"{manager.tool} manages {service}{through} and may undo a manual fix."
 
 
-def manager_of_resource(resource: Resource, changes: Iterable[Change]) -> ManagedBy | None:
+def find_resource_manager(resource: Resource, changes: Iterable[Change]) -> ManagedBy | None:
     """Return the tool that a resource's stack, its tags or the calls that changed it show, or None."""
     if resource.managed_by:
         return resource.managed_by
@@ -40,10 +40,10 @@ def manager_of_resource(resource: Resource, changes: Iterable[Change]) -> Manage
     return None
 
 
-def manager_of_workload(workload: Workload) -> ManagedBy | None:
+def find_workload_manager(workload: Workload) -> ManagedBy | None:
     """Return the tool that manages a workload, or None. A GitOps tool comes before the chart that it applies."""
-    if gitops := gitops_of(workload):
-        return manager_in(gitops)
+    if gitops := find_gitops_owner(workload):
+        return convert_gitops_to_manager(gitops)
     metadata = workload.metadata
     managed_by_label = metadata.labels.get("app.kubernetes.io/managed-by", "").lower()
     helm_release = metadata.annotations.get("meta.helm.sh/release-name", "")
@@ -55,12 +55,12 @@ def manager_of_workload(workload: Workload) -> ManagedBy | None:
     return None
 
 
-def manager_in(gitops: GitOps) -> ManagedBy:
+def convert_gitops_to_manager(gitops: GitOps) -> ManagedBy:
     """Return a GitOps tool and its object as a manager."""
     return ManagedBy(tool=gitops.tool, through=f"{gitops.kind} {gitops.name}")
 
 
-def gitops_of(workload: Workload) -> GitOps | None:
+def find_gitops_owner(workload: Workload) -> GitOps | None:
     """Return the GitOps tool and object that manage a workload, or None if no label or annotation names them."""
     if application := _argo_application(workload):
         return GitOps(tool="Argo CD", kind="Application", name=application.replace("_", "/", 1))

@@ -7,13 +7,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
 
 from ..anomalies.deviations import Deviation
-from ..meaning.metric_kinds import meaning_of
-from ..meaning.topics import TopicName, specificity
+from ..meaning.metric_kinds import infer_metric_meaning
+from ..meaning.topics import TopicName, get_topic_specificity
 from ..observations import Observation
 from .effect_kinds import Effect, EffectKind
 from .in_effect import ChangeInEffect
-from .mechanisms import Mechanism, mechanisms_of
-from .problem import PROMPT_SECONDS, Problem
+from .mechanisms import Mechanism, find_effect_mechanisms
+from .problem import PROMPT_SECONDS, AssessedProblem
 
 MAX_MENTIONS = 2
 """The number of mentions that count as evidence. Further names usually come from the same error message."""
@@ -66,9 +66,9 @@ class Mentions(NamedTuple):
     sentence: str = ""
 
 
-def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Problem) -> SymptomMatch:
+def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: AssessedProblem) -> SymptomMatch:
     """Return how well an effect in one service explains the symptoms."""
-    match = _best_match(mechanisms_of(effect), problem, applied.service)
+    match = _best_match(find_effect_mechanisms(effect), problem, applied.service)
     is_prompt_and_local = applied.service == problem.service and problem.onset - applied.at <= PROMPT_SECONDS
     # Without any symptoms, only the alert shows the failure.
     may_be_failing = not problem.symptoms or _service_is_failing(problem)
@@ -78,7 +78,7 @@ def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Problem) ->
     return match
 
 
-def onset_of(match: SymptomMatch, effect: Effect, problem: Problem) -> float:
+def find_symptom_onset(match: SymptomMatch, effect: Effect, problem: AssessedProblem) -> float:
     """Return the onset of the symptoms that an effect could have caused, or of any symptom if none matches.
 
     If the effect can cause almost any symptom, the result is never later than the start of the whole problem.
@@ -91,16 +91,16 @@ def onset_of(match: SymptomMatch, effect: Effect, problem: Problem) -> float:
     return min(earliest, problem.onset) if effect.kind in _VAGUE_EFFECTS else earliest
 
 
-def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Observation, ...]:
+def build_symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Observation, ...]:
     """Return the clearest symptom of each topic, in time order. Topics that say little about the cause are omitted."""
 
     def clearest_first(symptom: Observation) -> tuple[bool, bool, float, float]:
         return symptom.signal != "metrics", symptom.source != changed_service, -symptom.size, symptom.since
 
     def most_informative_first(symptom: Observation) -> tuple[float, float, str]:
-        return -specificity(symptom.topic) * symptom.size, symptom.since, symptom.sentence
+        return -get_topic_specificity(symptom.topic) * symptom.size, symptom.since, symptom.sentence
 
-    specific = [symptom for symptom in match.symptoms if specificity(symptom.topic) >= _MIN_CHAIN_SPECIFICITY]
+    specific = [symptom for symptom in match.symptoms if get_topic_specificity(symptom.topic) >= _MIN_CHAIN_SPECIFICITY]
     specific.sort(key=clearest_first)
     # In reverse order, the clearest symptom of a topic replaces the others.
     by_topic = {symptom.topic: symptom for symptom in reversed(specific)}
@@ -108,7 +108,7 @@ def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Ob
     return tuple(sorted(chain, key=lambda symptom: (symptom.since, symptom.signal != "metrics", symptom.sentence)))
 
 
-def mentions_in_errors(change: Change, effect: Effect, problem: Problem) -> Mentions:
+def find_mentions_in_errors(change: Change, effect: Effect, problem: AssessedProblem) -> Mentions:
     """Find the names from a change in error messages. A changed file in a stack trace is the strongest evidence."""
     for path in change.files:
         folder_and_file = "/".join(path.lower().split("/")[-2:])
@@ -122,7 +122,7 @@ def mentions_in_errors(change: Change, effect: Effect, problem: Problem) -> Ment
     return Mentions(min(len(names), MAX_MENTIONS), f"The errors mention {best!r}.")
 
 
-def metric_follows_setting(effect: Effect, problem: Problem) -> bool:
+def has_metric_followed_setting(effect: Effect, problem: AssessedProblem) -> bool:
     """Return whether a metric moved from the setting's old value to its new value."""
     setting = effect.setting
     if setting is None or setting.old is None or setting.new is None:
@@ -139,10 +139,12 @@ def is_failure(symptom: Observation) -> bool:
     """Return whether a symptom is a metric that shows errors or lost availability."""
     if symptom.signal != "metrics" or symptom.series is None:
         return False
-    return meaning_of(symptom.series.metric, symptom.series.unit).kind in ("errors", "availability")
+    return infer_metric_meaning(symptom.series.metric, symptom.series.unit).kind in ("errors", "availability")
 
 
-def _best_match(mechanisms: tuple[Mechanism, ...], problem: Problem, changed_service: ServiceName) -> SymptomMatch:
+def _best_match(
+    mechanisms: tuple[Mechanism, ...], problem: AssessedProblem, changed_service: ServiceName
+) -> SymptomMatch:
     weights = _symptom_weights(problem, changed_service)
     total_weight = sum(weights.values())
     if not total_weight:
@@ -162,11 +164,11 @@ def _best_match(mechanisms: tuple[Mechanism, ...], problem: Problem, changed_ser
     return best
 
 
-def _symptom_weights(problem: Problem, changed_service: ServiceName) -> dict[TopicName | None, float]:
+def _symptom_weights(problem: AssessedProblem, changed_service: ServiceName) -> dict[TopicName | None, float]:
     """Return the weight of each topic. Clear, specific symptoms near the problem's origin weigh most."""
     weights: dict[TopicName | None, float] = {}
     for symptom in problem.symptoms:
-        weight = symptom.size * specificity(symptom.topic)
+        weight = symptom.size * get_topic_specificity(symptom.topic)
         if symptom.source not in (problem.service, changed_service):
             weight *= _OTHER_SERVICE_FACTOR
         weights[symptom.topic] = max(weight, weights.get(symptom.topic, 0.0))
@@ -183,7 +185,7 @@ def _without_noise(symptoms: list[Observation]) -> tuple[Observation, ...]:
     return tuple(symptom for symptom in symptoms if symptom.size >= _MIN_SYMPTOM_SIZE)
 
 
-def _service_is_failing(problem: Problem) -> bool:
+def _service_is_failing(problem: AssessedProblem) -> bool:
     local_symptoms = (symptom for symptom in problem.symptoms if symptom.source == problem.service)
     return any(symptom.topic == "errors" or is_failure(symptom) for symptom in local_symptoms)
 

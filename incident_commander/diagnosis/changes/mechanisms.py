@@ -9,9 +9,9 @@ from pydantic import Field, model_validator
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 
-from ..meaning.topics import TopicName, topics
+from ..meaning.topics import TopicName, load_topics
 from .effect_kinds import Effect, EffectKind
-from .settings import Setting
+from .settings import ChangedSetting
 
 _UNKNOWN_DIRECTION_FACTOR = 0.7
 """The share of a match that counts if a setting was added or removed, because its default value is unknown."""
@@ -51,7 +51,7 @@ class _Table(Value):
     @model_validator(mode="after")
     def _check_kinds(self) -> Self:
         used = {topic for row in (*self.setting, *self.code) for topic in row.causes | row.needs}
-        unknown = sorted(used - topics().keys())
+        unknown = sorted(used - load_topics().keys())
         if unknown:
             raise ValueError(f"{unknown[0]!r} is not a topic in topics.toml")
         covered = {kind for row in self.code for kind in row.effects} | {"setting", "inert"}
@@ -61,7 +61,7 @@ class _Table(Value):
         return self
 
 
-def mechanisms_of(effect: Effect) -> tuple[Mechanism, ...]:
+def find_effect_mechanisms(effect: Effect) -> tuple[Mechanism, ...]:
     """Return every mechanism by which an effect can cause symptoms. The result is empty if no table row matches."""
     if effect.setting is not None:
         mechanisms = _setting_mechanisms(effect.setting)
@@ -76,7 +76,7 @@ def _table() -> _Table:
     return load_toml(path, _Table)
 
 
-def _setting_mechanisms(setting: Setting) -> tuple[Mechanism, ...]:
+def _setting_mechanisms(setting: ChangedSetting) -> tuple[Mechanism, ...]:
     return tuple(
         row.updated({"match_quality": _match_quality(row, setting)})
         for row in _table().setting
@@ -84,7 +84,7 @@ def _setting_mechanisms(setting: Setting) -> tuple[Mechanism, ...]:
     )
 
 
-def _matches_name(row: _SettingRow, setting: Setting) -> bool:
+def _matches_name(row: _SettingRow, setting: ChangedSetting) -> bool:
     """Return whether the setting has a word from each of the row's groups, and at least one of them is in its name."""
     if setting.words & row.lacks:
         return False
@@ -94,7 +94,7 @@ def _matches_name(row: _SettingRow, setting: Setting) -> bool:
     return all(all_words & group for group in row.has)
 
 
-def _matches_direction(row: _SettingRow, setting: Setting) -> bool:
+def _matches_direction(row: _SettingRow, setting: ChangedSetting) -> bool:
     if row.becomes == "any" or setting.is_added_or_removed:
         return True
     if setting.factor is None:
@@ -102,7 +102,7 @@ def _matches_direction(row: _SettingRow, setting: Setting) -> bool:
     return row.becomes == ("more" if setting.factor > 1 else "less")
 
 
-def _match_quality(row: _SettingRow, setting: Setting) -> float:
+def _match_quality(row: _SettingRow, setting: ChangedSetting) -> float:
     name_suffices = all(setting.words & group for group in row.has)
     quality = 1.0 if name_suffices else _CONTEXT_MATCH_FACTOR
     if setting.is_added_or_removed:

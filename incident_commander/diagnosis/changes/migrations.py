@@ -4,7 +4,7 @@ import re
 
 from .diffs import Hunk
 from .effect_kinds import Effect
-from .settings import words_of
+from .settings import extract_identifier_words
 
 _SCHEMA_STATEMENT = re.compile(
     r"(?i)\b(create|drop|alter|update|delete|lock|truncate|vacuum|reindex)\s+(unique\s+)?(table|index|column|view)\b"
@@ -30,10 +30,10 @@ def is_migration(hunk: Hunk) -> bool:
     return _SCHEMA_STATEMENT.search(_added_sql(hunk)) is not None
 
 
-def migration_effects(hunk: Hunk) -> list[Effect]:
+def find_migration_effects(hunk: Hunk) -> list[Effect]:
     """Return the effects of a migration."""
     sql = _added_sql(hunk)
-    names = words_of(sql) | frozenset(re.findall(r"\w+", sql))
+    names = extract_identifier_words(sql) | frozenset(re.findall(r"\w+", sql))
     effects: list[Effect] = []
     if _CONCURRENT_INDEX.search(sql):
         effects.append(Effect("inert", _CONCURRENT_INDEX_WEIGHT, "builds an index without locking its table"))

@@ -6,8 +6,8 @@ from typing import Literal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
 
-from ..call_graph import mentioned
-from ..vocabulary import word_set
+from ..call_graph import find_service_names_in_text
+from ..vocabulary import build_word_set
 
 Activity = Literal["volume_work", "bulk_read", "probing", "rotation"]
 
@@ -18,14 +18,14 @@ _MAX_NOTICE_SECONDS = 5400.0
 _SLACK_SECONDS = 120.0
 """How long after an activity began it may still be announced."""
 _KEYWORDS: dict[Activity, frozenset[str]] = {
-    "volume_work": word_set("snapshot snapshots backup backups vacuum reindex compaction"),
-    "bulk_read": word_set("export exports backup backups dump migration copy archive restore replication"),
-    "probing": word_set("penetration pentest pentesters probing probe"),
-    "rotation": word_set("rotate rotated rotates rotation rotating credential credentials secret secrets"),
+    "volume_work": build_word_set("snapshot snapshots backup backups vacuum reindex compaction"),
+    "bulk_read": build_word_set("export exports backup backups dump migration copy archive restore replication"),
+    "probing": build_word_set("penetration pentest pentesters probing probe"),
+    "rotation": build_word_set("rotate rotated rotates rotation rotating credential credentials secret secrets"),
 }
 
 
-def announcement(
+def find_work_announcement(
     changes: tuple[Change, ...], activity: Activity, service: ServiceName | None, began: float
 ) -> Change | None:
     """Return the latest change that announces an activity and was made shortly before or just after `began`.
@@ -51,4 +51,4 @@ def _mentions_activity(change: Change, activity: Activity) -> bool:
 def _concerns(change: Change, service: ServiceName | None) -> bool:
     if service is None or change.service == service:
         return True
-    return bool(mentioned(f"{change.summary} {change.detail}", (service,)))
+    return bool(find_service_names_in_text(f"{change.summary} {change.detail}", (service,)))

@@ -24,7 +24,7 @@ _MAX_ROUTINE_ERROR_GROWTH = 2
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class AssessedProblem:
     """The problem against which changes are assessed.
 
     Attributes:
@@ -57,7 +57,7 @@ class Problem:
         return text in self.error_text and text not in self.normal_text
 
 
-def error_and_normal_text(telemetry: Observations, since: float) -> tuple[str, str]:
+def collect_error_and_normal_text(telemetry: Observations, since: float) -> tuple[str, str]:
     """Return the text of error logs and failed spans since a given time, and the text of all other logs and spans."""
     error_lines: list[str] = []
     normal_lines: list[str] = []

@@ -7,7 +7,7 @@ from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.kubernetes import Workload
 from incident_commander.core.telemetry import Change, GitOps, Observations
 
-from .managers import gitops_of, managed_text, manager_in
+from .managers import convert_gitops_to_manager, describe_manager, find_gitops_owner
 
 COMMIT = re.compile(r"[0-9a-f]{7,40}")
 SHORT_HASH_LENGTH = 12
@@ -18,7 +18,7 @@ _UID_PREFIX_LENGTH = 7
 """The number of characters of a workload's UID with which the reference of its rollout ends."""
 
 
-def revert_step(cause: Hypothesis, telemetry: Observations) -> str:
+def describe_revert_step(cause: Hypothesis, telemetry: Observations) -> str:
     """Explain how to revert the change behind a cause in Git.
 
     Return an empty string if there is no such change or Git does not manage it.
@@ -31,12 +31,12 @@ def revert_step(cause: Hypothesis, telemetry: Observations) -> str:
     if gitops is None:
         return ""
     reported_commit = next((report.reference for report in reports if COMMIT.fullmatch(report.reference)), "")
-    return revert_text(gitops.updated({"built_from": gitops.built_from or reported_commit}), cause.service)
+    return describe_gitops_revert(gitops.updated({"built_from": gitops.built_from or reported_commit}), cause.service)
 
 
-def revert_text(gitops: GitOps, service: str) -> str:
+def describe_gitops_revert(gitops: GitOps, service: str) -> str:
     """Return two sentences that say which tool manages a service and what to revert."""
-    managed = managed_text(manager_in(gitops), service)
+    managed = describe_manager(convert_gitops_to_manager(gitops), service)
     commit = gitops.commit[:SHORT_HASH_LENGTH]
     place = f" in {gitops.repository}" if gitops.repository else ""
     if commit and gitops.tool == "Argo CD":
@@ -68,5 +68,5 @@ def _gitops_in_cluster(rollout: str, telemetry: Observations) -> GitOps | None:
     for cluster in telemetry.clusters:
         for each in chain.from_iterable(cluster.objects.values()):
             if isinstance(each, Workload) and each.metadata.uid[:_UID_PREFIX_LENGTH] == uid_prefix:
-                return gitops_of(each)
+                return find_gitops_owner(each)
     return None

@@ -13,15 +13,15 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Change, Observations
 
 from ..observations import Observation
-from ..vocabulary import word_set
+from ..vocabulary import build_word_set
 from .effects import is_rollout
 from .explanations import TOO_LITTLE_EVIDENCE
-from .failed_rollouts import failed_at_start
-from .in_effect import services_of
-from .problem import Problem
-from .reverting import SHORT_HASH_LENGTH, revert_text
-from .scoring import MIN_BLAMED_SCORE, Suspicion
-from .suspicion import blamed_by_elimination, suspicions
+from .failed_rollouts import has_failed_at_start
+from .in_effect import find_changed_services
+from .problem import AssessedProblem
+from .reverting import SHORT_HASH_LENGTH, describe_gitops_revert
+from .scoring import MIN_BLAMED_SCORE, ChangeSuspicion
+from .suspicion import find_change_by_elimination, rank_suspected_changes
 
 _MAX_AGE_SECONDS = 1800.0
 """A change that is older than this at the onset of the problem is not suspected."""
@@ -34,33 +34,33 @@ _MIN_STRENGTH = 0.3
 _STRENGTH_PER_LOG_ODDS = 0.2
 """The strength that each further unit of a blamed change's score adds."""
 _MAX_QUOTED_KEYWORDS = 3
-_HARMLESS_WORDS = word_set(
+_HARMLESS_WORDS = build_word_set(
     "docs doc readme typo comment comments copy copyright test tests lint format formatting css "
     "colour color style logo translation translations changelog ci rename imports docstring wording shutdown "
     "banner text label labels"
 )
 _FAULT_KEYWORDS: dict[FaultKind, frozenset[str]] = {
-    "connection_pool_exhaustion": word_set(
+    "connection_pool_exhaustion": build_word_set(
         "pool connection connections conn conns getconn session sessions transaction transactions max_size maxconns"
         " timeout idle lease acquire release cursor"
     ),
-    "memory_leak": word_set(
+    "memory_leak": build_word_set(
         "cache cached memo memoize buffer retain keep dict map list append global static history pool unbounded reuse"
         " collect accumulate queue session"
     ),
-    "overload": word_set(
+    "overload": build_word_set(
         "retry retries loop batch concurrency workers threads limit rate timeout ttl cache query queries index poll"
         " interval parallel replicas budget throttle backoff sample sampling level debug"
     ),
-    "disk_full": word_set("log logging level debug verbose retention archive dump temp tmp rotate sample write"),
-    "certificate_expiry": word_set("certificate cert tls ssl ca truststore"),
-    "credential_compromise": word_set("secret token key credential password iam role policy auth"),
-    "dependency_failure": word_set("endpoint url host provider client timeout upstream"),
+    "disk_full": build_word_set("log logging level debug verbose retention archive dump temp tmp rotate sample write"),
+    "certificate_expiry": build_word_set("certificate cert tls ssl ca truststore"),
+    "credential_compromise": build_word_set("secret token key credential password iam role policy auth"),
+    "dependency_failure": build_word_set("endpoint url host provider client timeout upstream"),
 }
 
 
 @dataclass(frozen=True, slots=True)
-class Review:
+class ChangeReview:
     """The assessment of one change as the cause of one service's problem.
 
     Attributes:
@@ -83,13 +83,15 @@ class Review:
     does: str = ""
 
 
-def review_changes(telemetry: Observations, problem: Problem, names: frozenset[ServiceName]) -> tuple[Review, ...]:
+def review_changes(
+    telemetry: Observations, problem: AssessedProblem, names: frozenset[ServiceName]
+) -> tuple[ChangeReview, ...]:
     """Assess whether each change caused the main suspect's problem. Return the most suspicious change first.
 
     Only the most likely change is blamed, and only if it is likely enough.
     """
-    ranked = sorted(suspicions(telemetry, problem, names), key=_rank)
-    if only_candidate := blamed_by_elimination(ranked, problem):
+    ranked = sorted(rank_suspected_changes(telemetry, problem, names), key=_rank)
+    if only_candidate := find_change_by_elimination(ranked, problem):
         cause = only_candidate
         reason = cause.reason.removesuffix(f" {TOO_LITTLE_EVIDENCE}")
         reason += " No other recent change has any effect at run time."
@@ -101,12 +103,12 @@ def review_changes(telemetry: Observations, problem: Problem, names: frozenset[S
     return (_blamed_review(cause, problem, reason), *_other_reviews(ranked, cause, problem))
 
 
-def review_by_words(
+def review_changes_by_words(
     changes: tuple[Change, ...],
     began: dict[ServiceName, float],
     names: frozenset[ServiceName],
     faults: Mapping[ServiceName, FaultKind],
-) -> tuple[Review, ...]:
+) -> tuple[ChangeReview, ...]:
     """Return the blamed changes that belong to or mention an affected service, latest first.
 
     Args:
@@ -115,15 +117,15 @@ def review_by_words(
     """
     reviews = []
     for change in sorted(changes, key=lambda change: change.at, reverse=True):
-        affected = [service for service in services_of(change, names) if service in began]
+        affected = [service for service in find_changed_services(change, names) if service in began]
         for service in affected:
             reason = _why_blamed(change, service, fault=faults.get(service, "unknown"), onset=began[service])
             if reason:
-                reviews.append(Review(change, service, blamed=True, reason=reason))
+                reviews.append(ChangeReview(change, service, blamed=True, reason=reason))
     return tuple(reviews)
 
 
-def _rank(suspicion: Suspicion) -> tuple[int, float]:
+def _rank(suspicion: ChangeSuspicion) -> tuple[int, float]:
     """Return a sort key that puts blamed changes first, highest score first.
 
     Among the remaining changes, those whose service is known come before flags and those whose service was inferred.
@@ -135,12 +137,12 @@ def _rank(suspicion: Suspicion) -> tuple[int, float]:
     return 2, 0.0
 
 
-def _blamed_review(cause: Suspicion, problem: Problem, reason: str) -> Review:
+def _blamed_review(cause: ChangeSuspicion, problem: AssessedProblem, reason: str) -> ChangeReview:
     applied = cause.applied
     if applied.trigger.gitops:
-        reason += f" {revert_text(applied.trigger.gitops, applied.service)}"
+        reason += f" {describe_gitops_revert(applied.trigger.gitops, applied.service)}"
     margin = max(0.0, cause.score - MIN_BLAMED_SCORE)
-    return Review(
+    return ChangeReview(
         change=applied.change,
         service=problem.service,
         blamed=True,
@@ -152,7 +154,9 @@ def _blamed_review(cause: Suspicion, problem: Problem, reason: str) -> Review:
     )
 
 
-def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Problem) -> Iterator[Review]:
+def _other_reviews(
+    ranked: list[ChangeSuspicion], cause: ChangeSuspicion, problem: AssessedProblem
+) -> Iterator[ChangeReview]:
     """Yield the reviews of all changes except the cause."""
     for suspicion in ranked:
         if suspicion is cause:
@@ -163,10 +167,10 @@ def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Problem) 
         yield _unblamed_review(suspicion, problem, reason)
 
 
-def _unblamed_review(suspicion: Suspicion, problem: Problem, reason: str) -> Review:
+def _unblamed_review(suspicion: ChangeSuspicion, problem: AssessedProblem, reason: str) -> ChangeReview:
     applied = suspicion.applied
     is_deployed_there = applied.is_certain and applied.service == problem.service
-    return Review(
+    return ChangeReview(
         change=applied.change,
         service=problem.service,
         blamed=False,
@@ -185,7 +189,7 @@ def _why_blamed(change: Change, service: ServiceName, fault: FaultKind, onset: f
     age = onset - change.at.timestamp()
     if change.kind == "scaling" or not -_SLACK_SECONDS <= age <= _MAX_AGE_SECONDS:
         return ""
-    if failed_at_start(change, onset):
+    if has_failed_at_start(change, onset):
         return change.failure
     # The words in the name of an object or an image, such as `test/docs:ci-7`, do not describe the change.
     has_generated_summary = is_rollout(change) or change.call is not None

@@ -8,26 +8,26 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.texts.wording import as_sentence, full_stop
+from incident_commander.core.texts.wording import add_full_stop, format_clause_as_sentence
 
-from ..meaning.topics import specificity
+from ..meaning.topics import get_topic_specificity
 from ..observations import Observation
 from . import explanations
 from .effect_kinds import Effect
-from .failed_rollouts import failed_at_start
+from .failed_rollouts import has_failed_at_start
 from .in_effect import ChangeInEffect
 from .matching import (
     MIN_CLEAR_SIZE,
     Mentions,
     SymptomMatch,
+    build_symptom_chain,
+    find_mentions_in_errors,
+    find_symptom_onset,
+    has_metric_followed_setting,
     is_failure,
     match_symptoms,
-    mentions_in_errors,
-    metric_follows_setting,
-    onset_of,
-    symptom_chain,
 )
-from .problem import LATE_SECONDS, PROMPT_SECONDS, SLACK_SECONDS, SOON_SECONDS, Problem
+from .problem import LATE_SECONDS, PROMPT_SECONDS, SLACK_SECONDS, SOON_SECONDS, AssessedProblem
 from .releases.judging import JudgedRelease
 
 MIN_BLAMED_SCORE = 1.0
@@ -105,7 +105,7 @@ _MIN_RELEASE_SUPPORT = 0.25
 
 
 @dataclass(frozen=True, slots=True)
-class Suspicion:
+class ChangeSuspicion:
     """The score of one change as the cause of a problem.
 
     Attributes:
@@ -154,7 +154,7 @@ class _Evidence:
     location_weight: float
 
 
-def score_effect(applied: ChangeInEffect, effect: Effect, problem: Problem) -> Suspicion:
+def score_effect(applied: ChangeInEffect, effect: Effect, problem: AssessedProblem) -> ChangeSuspicion:
     """Score one effect of a change in one service. What was reported or measured overrides what the diff suggests."""
     location_weight = _location_weight(applied.service, problem)
     verdict = (
@@ -163,7 +163,7 @@ def score_effect(applied: ChangeInEffect, effect: Effect, problem: Problem) -> S
         or _inert_verdict(effect)
         or _content_verdict(applied, effect, problem, location_weight)
     )
-    return Suspicion(
+    return ChangeSuspicion(
         applied=applied,
         score=verdict.score,
         reason=verdict.reason,
@@ -174,22 +174,24 @@ def score_effect(applied: ChangeInEffect, effect: Effect, problem: Problem) -> S
     )
 
 
-def _failed_rollout_verdict(applied: ChangeInEffect, problem: Problem) -> _Verdict | None:
+def _failed_rollout_verdict(applied: ChangeInEffect, problem: AssessedProblem) -> _Verdict | None:
     change = applied.change
-    if applied.service != problem.service or not failed_at_start(change, problem.onset):
+    if applied.service != problem.service or not has_failed_at_start(change, problem.onset):
         return None
     if _has_failing_dependency(problem):
         return None  # a failing dependency can stop a good release from starting
-    return _Verdict(_FAILED_ROLLOUT_SCORE, f"{full_stop(change.summary)} {as_sentence(change.failure)}")
+    return _Verdict(
+        _FAILED_ROLLOUT_SCORE, f"{add_full_stop(change.summary)} {format_clause_as_sentence(change.failure)}"
+    )
 
 
-def _has_failing_dependency(problem: Problem) -> bool:
+def _has_failing_dependency(problem: AssessedProblem) -> bool:
     dependencies = problem.graph.dependencies(problem.service)
     clear_symptoms = (symptom for symptom in problem.symptoms if symptom.size >= MIN_CLEAR_SIZE)
     return any(symptom.source in dependencies and is_failure(symptom) for symptom in clear_symptoms)
 
 
-def _measured_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem) -> _Verdict | None:
+def _measured_verdict(applied: ChangeInEffect, effect: Effect, problem: AssessedProblem) -> _Verdict | None:
     """Return a verdict if the measurements of the change's release are decisive."""
     release = next((release for release in problem.releases if release.change == applied.trigger), None)
     if release is None or not applied.is_certain:
@@ -210,7 +212,7 @@ def _suspected_release_verdict(release: JudgedRelease, applied: ChangeInEffect, 
     else:
         return None  # the diff is better evidence than the timing alone
     score = MIN_BLAMED_SCORE + _MEASUREMENT_WEIGHT * release.certainty
-    return _Verdict(score, f"It {effect.description}. {explanations.took_effect(applied)} {finding}")
+    return _Verdict(score, f"It {effect.description}. {explanations.describe_taking_effect(applied)} {finding}")
 
 
 def _why_release_is_ruled_out(release: JudgedRelease, likeliest: JudgedRelease, service: ServiceName) -> str:
@@ -231,14 +233,18 @@ def _inert_verdict(effect: Effect) -> _Verdict | None:
     return _Verdict(_INERT_SCORE, f"It {effect.description}, so it is unlikely to be the cause.")
 
 
-def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem, location_weight: float) -> _Verdict:
+def _content_verdict(
+    applied: ChangeInEffect, effect: Effect, problem: AssessedProblem, location_weight: float
+) -> _Verdict:
     """Compare what the change does with the symptoms and the errors."""
     match = match_symptoms(applied, effect, problem)
-    onset = onset_of(match, effect, problem)
+    onset = find_symptom_onset(match, effect, problem)
     if applied.at > onset + SLACK_SECONDS:
-        return _Verdict(CAME_LATER_SCORE, explanations.came_later(applied, onset, match.symptoms or problem.symptoms))
+        return _Verdict(
+            CAME_LATER_SCORE, explanations.explain_late_change(applied, onset, match.symptoms or problem.symptoms)
+        )
 
-    mentions = mentions_in_errors(applied.change, effect, problem)
+    mentions = find_mentions_in_errors(applied.change, effect, problem)
     if mentions.number:
         # An error that names the change shows a connection, even if no call was traced.
         evidence = _Evidence(match, mentions, onset, location_weight=max(location_weight, 0.0))
@@ -249,7 +255,7 @@ def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem, 
     is_unseen_release = effect.kind == "unseen" and applied.change.kind in ("deploy", "config")
     if is_unseen_release and applied.service != problem.service:
         # A release without a readable diff is suspected only of problems that begin at its own service.
-        reason = explanations.why_unseen_change_is_not_blamed(applied, problem)
+        reason = explanations.explain_unblamed_unseen_change(applied, problem)
         return _Verdict(_PRIOR_SCORE, f"It {effect.description}. {reason}")
 
     evidence = _Evidence(match, mentions, onset, location_weight)
@@ -259,7 +265,7 @@ def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem, 
     return _plausible_verdict(applied, effect, evidence, score)
 
 
-def _total_score(applied: ChangeInEffect, effect: Effect, problem: Problem, evidence: _Evidence) -> float:
+def _total_score(applied: ChangeInEffect, effect: Effect, problem: AssessedProblem, evidence: _Evidence) -> float:
     match = evidence.match
     mentions = evidence.mentions.number
     effect_weight = effect.weight
@@ -269,7 +275,9 @@ def _total_score(applied: ChangeInEffect, effect: Effect, problem: Problem, evid
     score = _PRIOR_SCORE + _FIT_WEIGHT * effect_weight * match.fit
     score += _MENTION_WEIGHT * mentions
     score += evidence.location_weight
-    if match.fit > _GOOD_FIT and any(specificity(symptom.topic) >= _MIN_SPECIFICITY for symptom in match.symptoms):
+    if match.fit > _GOOD_FIT and any(
+        get_topic_specificity(symptom.topic) >= _MIN_SPECIFICITY for symptom in match.symptoms
+    ):
         score += _SPECIFIC_SYMPTOM_WEIGHT * effect.weight
     if not applied.is_certain:
         score += _INFERRED_SERVICE_WEIGHT
@@ -278,14 +286,14 @@ def _total_score(applied: ChangeInEffect, effect: Effect, problem: Problem, evid
         age_seconds=problem.now - applied.at,
         is_gradual=match.mechanism is not None and match.mechanism.is_gradual,
     )
-    if metric_follows_setting(effect, problem):
+    if has_metric_followed_setting(effect, problem):
         score += _SAME_VALUES_WEIGHT
     elif not mentions:
         score += _OTHER_CAUSE_WEIGHT * problem.other_cause_strength
     return score
 
 
-def _location_weight(service: ServiceName, problem: Problem) -> float:
+def _location_weight(service: ServiceName, problem: AssessedProblem) -> float:
     graph = problem.graph
     if service == problem.service:
         return _SAME_SERVICE_WEIGHT
@@ -307,14 +315,14 @@ def _delay_weight(*, delay_seconds: float, age_seconds: float, is_gradual: bool)
     return _STALE_WEIGHT
 
 
-def _objection(applied: ChangeInEffect, effect: Effect, problem: Problem, evidence: _Evidence) -> str:
+def _objection(applied: ChangeInEffect, effect: Effect, problem: AssessedProblem, evidence: _Evidence) -> str:
     """Explain why a change that no error mentions is implausible. Return an empty string if it is plausible."""
     if evidence.location_weight <= _UNRELATED_SERVICE_WEIGHT:
         return f"It {effect.description}, but {applied.service} is not involved in the incident."
     fits_poorly = evidence.match.fit < _MIN_FIT
     is_small = effect.weight < _MIN_EFFECT_WEIGHT
     if effect.kind == "unseen" and (fits_poorly or is_small):
-        return f"It {effect.description}. {explanations.why_unseen_change_is_not_blamed(applied, problem)}"
+        return f"It {effect.description}. {explanations.explain_unblamed_unseen_change(applied, problem)}"
     if fits_poorly:
         return f"It {effect.description}. That cannot cause these symptoms."
     if is_small:
@@ -323,8 +331,8 @@ def _objection(applied: ChangeInEffect, effect: Effect, problem: Problem, eviden
 
 
 def _plausible_verdict(applied: ChangeInEffect, effect: Effect, evidence: _Evidence, score: float) -> _Verdict:
-    chain = symptom_chain(evidence.match, applied.service)
-    sentences = [f"It {effect.description}.", explanations.took_effect(applied)]
+    chain = build_symptom_chain(evidence.match, applied.service)
+    sentences = [f"It {effect.description}.", explanations.describe_taking_effect(applied)]
     if chain:
         sentences.append(chain[0].sentence)
     if evidence.mentions.number:

@@ -3,12 +3,12 @@
 import math
 import re
 
-from .amounts import value_text
+from .amounts import format_literal_value
 from .code.contracts import BROKEN_CONTRACT_WEIGHT, is_name
-from .code.features import features
+from .code.features import load_code_features
 from .diffs import Hunk, emits_telemetry
 from .effect_kinds import Effect
-from .settings import Setting, option_changed, settings_in, words_of
+from .settings import ChangedSetting, extract_identifier_words, find_changed_option, find_changed_settings
 
 _ADDED_OR_REMOVED_WEIGHT = 0.5
 """The weight of a setting that was added or removed. Its default value, and so the size of the change, is unknown."""
@@ -30,13 +30,13 @@ _QUOTES = "\"'`"
 _PLACEHOLDER = re.compile(r"%[a-z]|\{\w*\}|\$\{")
 
 
-def setting_effects(hunk: Hunk) -> list[Effect]:
+def find_setting_effects(hunk: Hunk) -> list[Effect]:
     """Return the effects of the settings that a hunk changes."""
-    effects = map(_effect_of, settings_in(hunk).settings)
+    effects = map(_effect_of, find_changed_settings(hunk).settings)
     return [effect for effect in effects if effect is not None]
 
 
-def _effect_of(setting: Setting) -> Effect | None:
+def _effect_of(setting: ChangedSetting) -> Effect | None:
     """Return the effect of a changed setting, or None if it only changes the text of a log message or a metric."""
     names = _distinctive_values(setting)
     if setting.is_added_or_removed:
@@ -48,27 +48,33 @@ def _effect_of(setting: Setting) -> Effect | None:
         return Effect("setting", _weight_of_factor(setting.factor), _describe(setting), setting, names)
     if emits_telemetry(setting.line):
         return None
-    if option := option_changed(setting):
+    if option := find_changed_option(setting):
         return _effect_of(option)
     return _text_effect(setting, names)
 
 
-def _text_effect(setting: Setting, names: frozenset[str]) -> Effect:
+def _text_effect(setting: ChangedSetting, names: frozenset[str]) -> Effect:
     """Return the effect of a changed value that is not an amount."""
-    old = _unquoted(setting.old)
-    new = _unquoted(setting.new)
-    if features()["pattern"].matching_lines([setting.line]):
+    old = _strip_quotes(setting.old)
+    new = _strip_quotes(setting.new)
+    if load_code_features()["pattern"].matching_lines([setting.line]):
         description = f"changes a pattern from {old[:_MAX_QUOTED_LENGTH]!r} to {new[:_MAX_QUOTED_LENGTH]!r}"
         return Effect("condition", _PATTERN_WEIGHT, description, setting, names)
     if _is_prose(setting):
         return Effect("logic", _PROSE_WEIGHT, f"changes the text {old[:_MAX_QUOTED_LENGTH]!r}", setting, names)
-    return Effect("contract", BROKEN_CONTRACT_WEIGHT, _describe(setting), setting, names | words_of(f"{old} {new}"))
+    return Effect(
+        "contract",
+        BROKEN_CONTRACT_WEIGHT,
+        _describe(setting),
+        setting,
+        names | extract_identifier_words(f"{old} {new}"),
+    )
 
 
-def _is_prose(setting: Setting) -> bool:
+def _is_prose(setting: ChangedSetting) -> bool:
     """Return whether the value is a string that is neither a name nor the format of a key."""
-    old = _unquoted(setting.old)
-    new = _unquoted(setting.new)
+    old = _strip_quotes(setting.old)
+    new = _strip_quotes(setting.new)
     is_string = (setting.old or "")[:1] in _QUOTES
     if not is_string or (is_name(old) and is_name(new)):
         return False
@@ -77,7 +83,7 @@ def _is_prose(setting: Setting) -> bool:
     return not (is_format and is_key)
 
 
-def _describe(setting: Setting) -> str:
+def _describe(setting: ChangedSetting) -> str:
     if setting.old is None:
         return f"sets {setting.name} ({setting.new})"
     if setting.new is None:
@@ -87,15 +93,15 @@ def _describe(setting: Setting) -> str:
     verb = "changes"
     if setting.factor is not None:
         verb = "raises" if setting.factor > 1 else "lowers"
-    return f"{verb} {setting.name} from {value_text(setting.old)} to {value_text(setting.new)}"
+    return f"{verb} {setting.name} from {format_literal_value(setting.old)} to {format_literal_value(setting.new)}"
 
 
-def _distinctive_values(setting: Setting) -> frozenset[str]:
-    values = (_unquoted(setting.old), _unquoted(setting.new))
+def _distinctive_values(setting: ChangedSetting) -> frozenset[str]:
+    values = (_strip_quotes(setting.old), _strip_quotes(setting.new))
     return frozenset(value for value in values if len(value) >= _MIN_NAME_LENGTH)
 
 
-def _unquoted(value: str | None) -> str:
+def _strip_quotes(value: str | None) -> str:
     return (value or "").strip(_QUOTES)
 
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from itertools import product, takewhile
 from typing import NamedTuple
 
-from ..vocabulary import word_set
-from .amounts import LITERAL, amount_of, change_factor
-from .diffs import Hunk, normalised
+from ..vocabulary import build_word_set
+from .amounts import LITERAL, compute_change_factor, parse_amount
+from .diffs import Hunk, normalise_code_line
 
 SETTINGS_FILE = re.compile(r"\.(ya?ml|toml|ini|conf|cfg|properties|env|json|tfvars|cnf)$")
 _ASSIGNMENT = re.compile(r"^\s*-?\s*(?P<key>\"?[\w.$/-]+\"?)\s*(?::=|=>|:|=)\s*(?P<value>[^{}\[\](),]+?),?\s*$")
@@ -20,7 +20,7 @@ _SWITCH = re.compile(r"(?<![\w-])-{1,2}[A-Za-z][^\s\"'`]+")
 _NAME_LINE = re.compile(r"\s*-?\s*\"?(?:name|key|parameter_name|ParameterName)\"?\s*[:=]\s*[\"']?([\w.-]+)")
 _GENERIC_KEYS = frozenset(("value", "default", "values"))
 _SPACED_ASSIGNMENT = re.compile(r"^\s*(?P<key>[A-Za-z][\w.-]*)\s+(?P<value>[^\s{}=;]+);?\s*$")
-_STOP_WORDS = word_set(
+_STOP_WORDS = build_word_set(
     "cfg config conf self this return var const let final static private public int int64 float64 string time new def "
     "func options opts default defaults app type true false nil null if else for in is and or not val value"
 )
@@ -33,7 +33,7 @@ _MIN_PLURAL_LENGTH = 4
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class ChangedSetting:
     """A setting whose value changed.
 
     Attributes:
@@ -61,7 +61,7 @@ class Setting:
 class ChangedSettings(NamedTuple):
     """The settings that a hunk changes, and the lines that contain them."""
 
-    settings: tuple[Setting, ...]
+    settings: tuple[ChangedSetting, ...]
     removed_lines: frozenset[str]
     added_lines: frozenset[str]
 
@@ -82,10 +82,10 @@ class _Assignment(NamedTuple):
 _UNASSIGNED = _Assignment(value=None, line="")
 
 
-def settings_in(hunk: Hunk) -> ChangedSettings:
+def find_changed_settings(hunk: Hunk) -> ChangedSettings:
     """Return the settings that a hunk changes, and the lines that contain them."""
     removed, added = _distinct_changed_lines(hunk)
-    settings: list[Setting] = []
+    settings: list[ChangedSetting] = []
     removed_lines: set[str] = set()
     added_lines: set[str] = set()
     for old_line, new_line in _pairs_with_changed_literals(removed, added):
@@ -104,7 +104,7 @@ def settings_in(hunk: Hunk) -> ChangedSettings:
     return ChangedSettings(tuple(settings), frozenset(removed_lines), frozenset(added_lines))
 
 
-def option_changed(setting: Setting) -> Setting | None:
+def find_changed_option(setting: ChangedSetting) -> ChangedSetting | None:
     """If both values are lists of command-line options, return the option that changed. Otherwise, return None.
 
     The result is the first option whose value changed. If no value changed, it is the removed and added options, or
@@ -113,7 +113,7 @@ def option_changed(setting: Setting) -> Setting | None:
     return _option_with_new_value(setting) or _replaced_switches(setting)
 
 
-def words_of(text: str) -> frozenset[str]:
+def extract_identifier_words(text: str) -> frozenset[str]:
     """Split CamelCase and snake_case identifiers into lower-case words, adding the singular form of each plural."""
     spaced = re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", " ", text)
     words = {word.lower() for word in re.findall(r"[A-Za-z]+", spaced)}
@@ -123,8 +123,8 @@ def words_of(text: str) -> frozenset[str]:
 
 def _distinct_changed_lines(hunk: Hunk) -> tuple[list[str], list[str]]:
     """Return the distinct removed and added lines, except those that have no effect or are on both sides."""
-    removed = {line: normalised(line) for line in hunk.removed}
-    added = {line: normalised(line) for line in hunk.added}
+    removed = {line: normalise_code_line(line) for line in hunk.removed}
+    added = {line: normalise_code_line(line) for line in hunk.added}
     ignored = {""} | (set(removed.values()) & set(added.values()))
     return (
         [line for line, code in removed.items() if code not in ignored],
@@ -172,24 +172,24 @@ def _assignments(lines: list[str], path: str) -> dict[str, _Assignment]:
 
 
 def _is_amount(value: str | None) -> bool:
-    return value is not None and amount_of(value) is not None
+    return value is not None and parse_amount(value) is not None
 
 
-def _setting(hunk: Hunk, line: str, old: str | None, new: str | None) -> Setting:
+def _setting(hunk: Hunk, line: str, old: str | None, new: str | None) -> ChangedSetting:
     lines_above = list(takewhile(lambda text: text != line, (text for _, text in hunk.lines)))
     name, identifiers = _name_and_identifiers(line, new or old or line, lines_above)
-    words = words_of(" ".join(identifiers)) - _STOP_WORDS
+    words = extract_identifier_words(" ".join(identifiers)) - _STOP_WORDS
     file_name = hunk.path.rpartition("/")[2]
-    context_words = words_of(" ".join((*_enclosing_lines(lines_above, line), hunk.section, file_name)))
+    context_words = extract_identifier_words(" ".join((*_enclosing_lines(lines_above, line), hunk.section, file_name)))
     old = old and old.strip()
     new = new and new.strip()
-    return Setting(
-        words=words or words_of(line) - _STOP_WORDS,
+    return ChangedSetting(
+        words=words or extract_identifier_words(line) - _STOP_WORDS,
         context_words=context_words - _STOP_WORDS,
         name=name[:_MAX_NAME_LENGTH].strip(".:="),
         old=old,
         new=new,
-        factor=change_factor(old, new, words | context_words),
+        factor=compute_change_factor(old, new, words | context_words),
         line=line.strip(),
     )
 
@@ -214,24 +214,24 @@ def _enclosing_lines(lines_above: list[str], line: str) -> list[str]:
     depth = len(line) - len(line.lstrip())
     for text in reversed(lines_above):
         indent = len(text) - len(text.lstrip())
-        if indent < depth and normalised(text):
+        if indent < depth and normalise_code_line(text):
             enclosing.append(text)
             depth = indent
     return enclosing
 
 
-def _option_with_new_value(setting: Setting) -> Setting | None:
+def _option_with_new_value(setting: ChangedSetting) -> ChangedSetting | None:
     old_values = dict(_OPTION.findall(setting.old or ""))
     for name, new in _OPTION.findall(setting.new or ""):
         old = old_values.get(name, new)
         if old != new:
-            words = words_of(name)
-            factor = change_factor(old, new, words)
+            words = extract_identifier_words(name)
+            factor = compute_change_factor(old, new, words)
             return replace(setting, words=words | setting.words, name=f"-{name}", old=old, new=new, factor=factor)
     return None
 
 
-def _replaced_switches(setting: Setting) -> Setting | None:
+def _replaced_switches(setting: ChangedSetting) -> ChangedSetting | None:
     old_switches = _SWITCH.findall(setting.old or "")
     new_switches = _SWITCH.findall(setting.new or "")
     removed = " ".join(switch for switch in old_switches if switch not in new_switches)
@@ -242,4 +242,4 @@ def _replaced_switches(setting: Setting) -> Setting | None:
     new = added or None
     if (old, new) == (setting.old, setting.new):
         return None  # the values consist of nothing but these switches
-    return replace(setting, words=words_of(f"{removed} {added}") | setting.words, old=old, new=new)
+    return replace(setting, words=extract_identifier_words(f"{removed} {added}") | setting.words, old=old, new=new)

@@ -10,10 +10,10 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change, Observations
 
 from . import explanations
-from .effects import effects_of
-from .in_effect import ChangeInEffect, changes_in_effect
-from .problem import LATE_SECONDS, SLACK_SECONDS, SOON_SECONDS, Problem
-from .scoring import CAME_LATER_SCORE, MIN_BLAMED_SCORE, UNDEPLOYED_SCORE, Suspicion, score_effect
+from .effects import find_change_effects
+from .in_effect import ChangeInEffect, find_changes_in_effect
+from .problem import LATE_SECONDS, SLACK_SECONDS, SOON_SECONDS, AssessedProblem
+from .scoring import CAME_LATER_SCORE, MIN_BLAMED_SCORE, UNDEPLOYED_SCORE, ChangeSuspicion, score_effect
 
 _MIN_PLAUSIBLE_SCORE = MIN_BLAMED_SCORE - 1.6
 """The score, in natural log-odds, from which a change is close enough to be blamed if nothing else fits."""
@@ -25,12 +25,14 @@ _MIN_NEIGHBOUR_EFFECT_WEIGHT = 0.6
 """The weight that an effect in a related service needs. It is higher, because the location is weaker evidence."""
 
 
-def suspicions(telemetry: Observations, problem: Problem, names: frozenset[ServiceName]) -> tuple[Suspicion, ...]:
+def rank_suspected_changes(
+    telemetry: Observations, problem: AssessedProblem, names: frozenset[ServiceName]
+) -> tuple[ChangeSuspicion, ...]:
     """Score every change in the service where it most likely caused the problem. The most suspicious comes first."""
-    strongest: dict[str, Suspicion] = {}
-    for applied in changes_in_effect(telemetry.changes, names):
+    strongest: dict[str, ChangeSuspicion] = {}
+    for applied in find_changes_in_effect(telemetry.changes, names):
         reference = applied.change.reference
-        for effect in effects_of(applied.change):
+        for effect in find_change_effects(applied.change):
             suspicion = _rule_out_response(score_effect(applied, effect, problem), problem)
             if reference not in strongest or suspicion.score > strongest[reference].score:
                 strongest[reference] = suspicion
@@ -41,7 +43,7 @@ def suspicions(telemetry: Observations, problem: Problem, names: frozenset[Servi
     return tuple(ranked)
 
 
-def blamed_by_elimination(suspects: Sequence[Suspicion], problem: Problem) -> Suspicion | None:
+def find_change_by_elimination(suspects: Sequence[ChangeSuspicion], problem: AssessedProblem) -> ChangeSuspicion | None:
     """If nothing else explains the problem and exactly one recent change has a runtime effect, return that change.
 
     This is weaker evidence than a known mechanism.
@@ -57,7 +59,7 @@ def blamed_by_elimination(suspects: Sequence[Suspicion], problem: Problem) -> Su
     return candidate
 
 
-def _rule_out_response(suspicion: Suspicion, problem: Problem) -> Suspicion:
+def _rule_out_response(suspicion: ChangeSuspicion, problem: AssessedProblem) -> ChangeSuspicion:
     """Rule out a suspect that came after the symptoms behind the alerts, however well it fits later symptoms."""
     if suspicion.score < _MIN_PLAUSIBLE_SCORE:
         return suspicion
@@ -67,23 +69,23 @@ def _rule_out_response(suspicion: Suspicion, problem: Problem) -> Suspicion:
     earlier_onset = problem.first_symptoms.before(first_active, (applied.service, problem.service))
     if earlier_onset is None:
         return suspicion
-    reason = explanations.came_later(applied, earlier_onset, problem.symptoms)
+    reason = explanations.explain_late_change(applied, earlier_onset, problem.symptoms)
     return replace(suspicion, score=CAME_LATER_SCORE, reason=reason, chain=())
 
 
-def _undeployed_commit(commit: Change) -> Suspicion:
-    effect = effects_of(commit)[0]
+def _undeployed_commit(commit: Change) -> ChangeSuspicion:
+    effect = find_change_effects(commit)[0]
     nowhere = ChangeInEffect(commit, ServiceName(""), commit.at.timestamp(), is_certain=False)
     reason = f"It {effect.description}, but it was not deployed to any affected service."
-    return Suspicion(applied=nowhere, score=UNDEPLOYED_SCORE, reason=reason, effect=effect)
+    return ChangeSuspicion(applied=nowhere, score=UNDEPLOYED_SCORE, reason=reason, effect=effect)
 
 
-def _is_recent_and_nearby(suspect: Suspicion) -> bool:
+def _is_recent_and_nearby(suspect: ChangeSuspicion) -> bool:
     is_recent = -SLACK_SECONDS <= suspect.delay_seconds <= LATE_SECONDS
     return is_recent and suspect.applied.is_certain and suspect.is_nearby
 
 
-def _has_effect(suspect: Suspicion, problem: Problem) -> bool:
+def _has_effect(suspect: ChangeSuspicion, problem: AssessedProblem) -> bool:
     """Return whether a change is known to do something that is significant enough to cause the problem."""
     if suspect.applied.change.kind == "flag" or suspect.effect.kind in ("inert", "unseen", "dependency"):
         return False

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Literal
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind
-from incident_commander.core.kubernetes import Object, Template
+from incident_commander.core.kubernetes import Object, PodTemplate
 from incident_commander.core.telemetry import Change
 
 from ..clues import Clue
@@ -50,11 +50,11 @@ PodValue = Literal[
 ]
 """A value in which a pod may differ from its template, for example because a webhook has changed it."""
 
-Aspect = Callable[[Template], object]
+Aspect = Callable[[PodTemplate], object]
 """A function that extracts the part of a pod template that a defect depends on."""
 
 
-def anything(template: Template) -> object:
+def select_whole_template(template: PodTemplate) -> object:
     """Return the whole template.
 
     Use this `Aspect` if a change to any field of the template could cause the defect, including fields that are not
@@ -193,7 +193,7 @@ class DetectedDefect:
         )
 
 
-def side_note_on_response(defect: DetectedDefect, inspection: str) -> DetectedDefect:
+def demote_to_side_note(defect: DetectedDefect, inspection: str) -> DetectedDefect:
     """Return a defect as a side note that nothing offers to undo, because it came after the first symptoms.
 
     Args:
@@ -210,7 +210,7 @@ def side_note_on_response(defect: DetectedDefect, inspection: str) -> DetectedDe
     )
 
 
-def of_pods(
+def build_pod_defect(
     failing: FailingPods,
     *,
     fault: FaultKind,

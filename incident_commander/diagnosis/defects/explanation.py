@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 
-class Explanation(NamedTuple):
+class DefectExplanation(NamedTuple):
     """Why something fails, and what to do about it.
 
     Attributes:

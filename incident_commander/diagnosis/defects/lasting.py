@@ -13,7 +13,7 @@ _MIN_DURATION_IF_POSSIBLE = timedelta(minutes=30)
 """How long a state that may be temporary or intended must have lasted to be a risk."""
 
 
-def lasting(defects: Iterable[DetectedDefect], now: datetime) -> tuple[Defect, ...]:
+def select_lasting_defects(defects: Iterable[DetectedDefect], now: datetime) -> tuple[Defect, ...]:
     """Return the defects that deserve attention without an alert, because they have an impact and have lasted.
 
     A state that may be intended counts only if its start is known. Side notes never count.

@@ -15,9 +15,9 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from ..anomalies.deviations import clean
-from ..anomalies.medians import running_median
-from .crossing import Forecast, first_passages, forecast_of
+from ..anomalies.deviations import clean_series
+from ..anomalies.medians import compute_running_median
+from .crossing import Forecast, build_crossing_forecast, find_first_passages
 
 _MINUTE = 60.0
 _HOUR = 3600.0
@@ -127,7 +127,7 @@ class BurnRate:
         return next((pair for pair in self.pairs if pair.burning), None)
 
 
-def burn_rate(
+def compute_burn_rate(
     timestamps: FloatArray, errors: FloatArray, objective: Objective, *, until: float | None = None
 ) -> BurnRate | None:
     """Return the burn rates as of the last sample up to `until`, or as of `until` if samples stopped arriving.
@@ -141,7 +141,7 @@ def burn_rate(
     Returns:
         The burn rates, or None if there are fewer than two samples at different times.
     """
-    times, ratios = clean(timestamps, errors)
+    times, ratios = clean_series(timestamps, errors)
     if until is not None:
         times, ratios = times[times <= until], ratios[times <= until]
     if times.size < 2:
@@ -185,14 +185,14 @@ def _exhaustion(
     ahead = np.linspace(0.0, period, _STEPS_AHEAD + 1)[1:]
     expired = np.interp(times[-1] + ahead - period, times, spent, left=0.0)
     paths = spent_now + np.outer(rate * _DRIFTS, ahead / period) - expired
-    seconds = np.maximum(0.0, first_passages(paths, spent_now, 1.0) * ahead[0] - (end - times[-1]))
-    return forecast_of(seconds, np.ones(_DRIFTS.size), pace, spent_now)
+    seconds = np.maximum(0.0, find_first_passages(paths, spent_now, 1.0) * ahead[0] - (end - times[-1]))
+    return build_crossing_forecast(seconds, np.ones(_DRIFTS.size), pace, spent_now)
 
 
 def _last_change(log_rates: FloatArray) -> int:
     """Return the index at which the rate reached its current level. Earlier rates are not used for the forecast."""
     level = float(np.median(log_rates[-_PRESENT_POINTS:]))
-    differing = np.flatnonzero(np.abs(running_median(log_rates, _PRESENT_POINTS) - level) > _MIN_RATE_CHANGE)
+    differing = np.flatnonzero(np.abs(compute_running_median(log_rates, _PRESENT_POINTS) - level) > _MIN_RATE_CHANGE)
     if not differing.size:
         return 0
     start_of_present = max(0, log_rates.size - _PRESENT_POINTS)

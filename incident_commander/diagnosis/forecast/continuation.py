@@ -52,7 +52,7 @@ _MIN_LINEAR_RATIO = 0.98
 """A series counts as linear if its second half grows by at least this share of the first half's growth."""
 
 
-def continuations(values: FloatArray, ahead: FloatArray, origins: IndexArray, day: float) -> FloatArray:
+def extrapolate_series(values: FloatArray, ahead: FloatArray, origins: IndexArray, day: float) -> FloatArray:
     """Return each method's forecast from each origin, using only earlier values. Too few values result in NaN.
 
     Args:
@@ -168,11 +168,13 @@ def _seasons(values: FloatArray, ahead: FloatArray, origins: IndexArray, period:
     rows = origins[usable]
     cycles = np.floor((ahead - _ROUNDING_STEPS) / period) + 1.0
     before = rows[:, None] + ahead - cycles * period
-    past = _interpolated(values, before, rows)
+    past = _interpolate_values(values, before, rows)
     drifting[usable] = past
 
     recent = rows[:, None] - np.arange(float(_OFFSET_VALUES))
-    offset = np.median(_interpolated(values, recent, rows) - _interpolated(values, recent - period, rows), axis=1)
+    offset = np.median(
+        _interpolate_values(values, recent, rows) - _interpolate_values(values, recent - period, rows), axis=1
+    )
     shifted[usable] = past + offset[:, None]
 
     # Two seasons show the drift, which is the difference between their means. Averaging them also reduces the noise.
@@ -182,7 +184,7 @@ def _seasons(values: FloatArray, ahead: FloatArray, origins: IndexArray, period:
     drift = ((summed[ends] - 2.0 * summed[ends - period_steps] + summed[ends - 2 * period_steps]) / period_steps)[
         :, None
     ]
-    earlier = _interpolated(values, before[has_two_seasons] - period, rows[has_two_seasons])
+    earlier = _interpolate_values(values, before[has_two_seasons] - period, rows[has_two_seasons])
     drifting[usable[has_two_seasons]] = (past[has_two_seasons] + earlier + drift) / 2 + drift * cycles
     return [drifting, shifted]
 
@@ -206,12 +208,12 @@ def _analogue(values: FloatArray, ahead: FloatArray, origins: IndexArray) -> Flo
     distance[moments[None] > (rows - reach[usable])[:, None]] = np.inf
     neighbours = np.argsort(distance, axis=1, kind="stable")[:, :_NEIGHBOURS]
     at = moments[neighbours][:, :, None] + ahead
-    future = _interpolated(values, at.reshape(usable.size, -1), rows).reshape(at.shape)
+    future = _interpolate_values(values, at.reshape(usable.size, -1), rows).reshape(at.shape)
     forecasts[usable] = np.median(future - shapes[neighbours, 0][:, :, None], axis=1) + values[rows][:, None]
     return forecasts
 
 
-def _interpolated(values: FloatArray, at: FloatArray, last: IndexArray) -> FloatArray:
+def _interpolate_values(values: FloatArray, at: FloatArray, last: IndexArray) -> FloatArray:
     """Interpolate the values at the fractional indices in `at`.
 
     The indices in each row are capped at that row's entry in `last`. The result is float64[n_rows, n_at].

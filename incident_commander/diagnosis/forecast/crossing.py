@@ -51,15 +51,17 @@ class Forecast:
         return cls(probability=1.0, seconds=0.0, earliest=0.0, latest=0.0, slope=slope, level=level)
 
 
-def forecast_of(seconds: FloatArray, chances: FloatArray, slope: float, level: float, slack: float = 0.0) -> Forecast:
+def build_crossing_forecast(
+    seconds: FloatArray, chances: FloatArray, slope: float, level: float, slack: float = 0.0
+) -> Forecast:
     """Build a forecast from the crossing time and the weight of each path.
 
     An infinite time means that the path never crosses the limit. `slack` is the number of seconds that is added to each
     end of the interval.
     """
-    earliest = weighted_quantile(seconds, chances, OUTER_SHARE)
-    median = weighted_quantile(seconds, chances, MEDIAN)
-    latest = weighted_quantile(seconds, chances, 1.0 - OUTER_SHARE)
+    earliest = compute_weighted_quantile(seconds, chances, OUTER_SHARE)
+    median = compute_weighted_quantile(seconds, chances, MEDIAN)
+    latest = compute_weighted_quantile(seconds, chances, 1.0 - OUTER_SHARE)
     return Forecast(
         probability=float(chances[np.isfinite(seconds)].sum() / chances.sum()),
         seconds=median if np.isfinite(median) else None,
@@ -70,7 +72,7 @@ def forecast_of(seconds: FloatArray, chances: FloatArray, slope: float, level: f
     )
 
 
-def first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
+def find_first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
     """Return the number of steps until each path first rises to a limit, or infinity if it never does.
 
     Args:
@@ -88,7 +90,7 @@ def first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
     return np.asarray(np.where(reached.any(axis=1), first_step + share_of_step, np.inf))
 
 
-def weighted_quantile(values: FloatArray, weights: FloatArray, share: float) -> float:
+def compute_weighted_quantile(values: FloatArray, weights: FloatArray, share: float) -> float:
     """Return the smallest value at which the cumulative weight reaches `share` of the total."""
     order = np.argsort(values, kind="stable")
     cumulative = np.cumsum(weights[order])

@@ -17,13 +17,21 @@ import numpy.typing as npt
 
 from incident_commander.core.telemetry import FloatArray
 
-from ..anomalies.deviations import clean
-from ..anomalies.medians import running_median
-from .continuation import IndexArray, continuations
-from .crossing import TINY, Forecast, first_passages, forecast_of
-from .trend_line import line_to_limit
+from ..anomalies.deviations import clean_series
+from ..anomalies.medians import compute_running_median
+from .continuation import IndexArray, extrapolate_series
+from .crossing import TINY, Forecast, build_crossing_forecast, find_first_passages
+from .trend_line import extrapolate_line_to_limit
 
-__all__ = ["FEWEST_VALUES", "MIN_VALUES", "N_AHEAD", "Forecast", "futures", "on_grid", "time_to_limit"]
+__all__ = [
+    "FEWEST_VALUES",
+    "MIN_VALUES",
+    "N_AHEAD",
+    "Forecast",
+    "forecast_time_to_limit",
+    "resample_to_grid",
+    "simulate_future_paths",
+]
 
 BoolArray = npt.NDArray[np.bool_]
 
@@ -73,7 +81,7 @@ _MIN_PATHS = 2
 """The number of paths that a method needs. One path says nothing about the spread of its errors."""
 
 
-def time_to_limit(
+def forecast_time_to_limit(
     timestamps: FloatArray,
     values: FloatArray,
     limit: float,
@@ -88,15 +96,15 @@ def time_to_limit(
     Returns:
         The forecast, or None if there are fewer than five points at different times.
     """
-    times, points = clean(timestamps, values)
+    times, points = clean_series(timestamps, values)
     if times.size < _MIN_POINTS or times[-1] <= times[0]:
         return None
     # A lower limit becomes an upper one when the signs are reversed.
     sign = 1.0 if direction == "above" else -1.0
     points = sign * points
     limit = sign * limit
-    line = line_to_limit(times, points, limit, horizon_seconds)
-    gridded, step_seconds = on_grid(times, points)
+    line = extrapolate_line_to_limit(times, points, limit, horizon_seconds)
+    gridded, step_seconds = resample_to_grid(times, points)
     forecast = line
     if gridded.size >= MIN_VALUES:
         scatter = _lost_scatter(times, points, gridded, step_seconds)
@@ -114,8 +122,8 @@ def _lost_scatter(
     if times.size <= _MAX_VALUES + 1:
         return 0.0, 0.0
     grid = times[-1] - step_seconds * np.arange(gridded.size)[::-1]
-    residuals = running_median(points, _SMOOTHING_VALUES) - np.interp(
-        times, grid, running_median(gridded, _SMOOTHING_VALUES)
+    residuals = compute_running_median(points, _SMOOTHING_VALUES) - np.interp(
+        times, grid, compute_running_median(gridded, _SMOOTHING_VALUES)
     )
     low, high = np.quantile(residuals, _SCATTER_QUANTILES)
     return min(0.0, float(low)), max(0.0, float(high))
@@ -133,15 +141,15 @@ def _by_paths(
     """Forecast the crossing of an upper limit from evenly spaced values, float64[n_values]."""
     if float(np.median(gridded[-_SMOOTHING_VALUES:])) >= limit:
         return Forecast.already_crossed(line.slope, line.level)
-    paths, chances = futures(gridded, step_seconds, horizon_seconds)
+    paths, chances = simulate_future_paths(gridded, step_seconds, horizon_seconds)
     if not chances.size:
         return line
-    begin = float(running_median(gridded, _SMOOTHING_VALUES)[-1])
+    begin = float(compute_running_median(gridded, _SMOOTHING_VALUES)[-1])
 
     def crossing(offset: float) -> Forecast:
-        seconds = first_passages(paths, begin, limit - offset) * (horizon_seconds / N_AHEAD)
+        seconds = find_first_passages(paths, begin, limit - offset) * (horizon_seconds / N_AHEAD)
         # A crossing is only observed at a sample.
-        return forecast_of(seconds, chances, line.slope, line.level, slack=step_seconds)
+        return build_crossing_forecast(seconds, chances, line.slope, line.level, slack=step_seconds)
 
     low, high = scatter
     if low == high:
@@ -149,21 +157,23 @@ def _by_paths(
     return replace(crossing(0.0), earliest=crossing(high).earliest, latest=crossing(low).latest)
 
 
-def futures(values: FloatArray, step_seconds: float, horizon_seconds: float) -> tuple[FloatArray, FloatArray]:
+def simulate_future_paths(
+    values: FloatArray, step_seconds: float, horizon_seconds: float
+) -> tuple[FloatArray, FloatArray]:
     """Return possible future paths of a series up to the horizon, and their weights.
 
     Args:
-        values: At least `MIN_VALUES` evenly spaced values without gaps, as returned by `on_grid`, float64[n_values].
+        values: At least `MIN_VALUES` evenly spaced values without gaps, as returned by `resample_to_grid`, float64[n_values].
 
     Returns:
         The paths, float64[n_paths, n_ahead], and their weights, float64[n_paths], which need not sum to 1. Both arrays
             are empty if no path can be built from the history.
     """
-    smooth = running_median(values, _SMOOTHING_VALUES)
+    smooth = compute_running_median(values, _SMOOTHING_VALUES)
     horizon = horizon_seconds / step_seconds
     ahead = np.linspace(0.0, horizon, N_AHEAD + 1)[1:]
     origins = _origins(values.size, horizon)
-    forecasts = continuations(smooth, ahead, np.append(origins, values.size - 1), _DAY_SECONDS / step_seconds)
+    forecasts = extrapolate_series(smooth, ahead, np.append(origins, values.size - 1), _DAY_SECONDS / step_seconds)
     applies_now = np.isfinite(forecasts[:, -1]).all(axis=1)
     test_forecasts = forecasts[applies_now, :-1]
     current_forecasts = forecasts[applies_now, -1]
@@ -174,7 +184,7 @@ def futures(values: FloatArray, step_seconds: float, horizon_seconds: float) -> 
     return _paths(current_forecasts, errors, known, _weights(errors, known, values))
 
 
-def on_grid(times: FloatArray, points: FloatArray) -> tuple[FloatArray, float]:
+def resample_to_grid(times: FloatArray, points: FloatArray) -> tuple[FloatArray, float]:
     """Resample a series to evenly spaced steps, and return the values and the step in seconds.
 
     Each value is a median, gaps are interpolated, and the grid ends at the last point.

@@ -8,7 +8,7 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .crossing import MEDIAN, TINY, Forecast, weighted_quantile
+from .crossing import MEDIAN, TINY, Forecast, compute_weighted_quantile
 
 _BINS = 24
 """The number of bins. The work grows with its square, because every pair of bins gives a slope."""
@@ -28,11 +28,11 @@ _NEVER_SECONDS = 1e12
 """Crossings later than this (about 30,000 years) are ignored, which avoids dividing by a slope close to zero."""
 
 
-def line_to_limit(times: FloatArray, points: FloatArray, limit: float, horizon_seconds: float) -> Forecast:
+def extrapolate_line_to_limit(times: FloatArray, points: FloatArray, limit: float, horizon_seconds: float) -> Forecast:
     """Forecast the crossing of an upper limit from at least five cleaned points, sorted by time in seconds."""
     centres, medians = _bin_medians(times, points)
     slopes, gaps = _pairwise_slopes(centres, medians)
-    slope = weighted_quantile(slopes, gaps, MEDIAN)
+    slope = compute_weighted_quantile(slopes, gaps, MEDIAN)
     intercepts = medians - slope * centres
     level = float(np.median(intercepts) + slope * times[-1])
     distance = limit - level
@@ -57,7 +57,9 @@ def _slope_deviation(intercepts: FloatArray, slopes: FloatArray, gaps: FloatArra
     noise = float(_MAD_TO_DEVIATION * np.median(np.abs(intercepts - np.median(intercepts))))
     from_scatter = noise * np.sqrt(_UNIFORM_PRECISION / n_bins) / span_seconds
 
-    spread = weighted_quantile(slopes, gaps, _HIGH_QUANTILE) - weighted_quantile(slopes, gaps, _LOW_QUANTILE)
+    spread = compute_weighted_quantile(slopes, gaps, _HIGH_QUANTILE) - compute_weighted_quantile(
+        slopes, gaps, _LOW_QUANTILE
+    )
     independent_pairs = n_bins / 2
     from_slopes = max(spread, TINY) / (2 * _Z80) / np.sqrt(independent_pairs)
     return float(max(from_scatter, from_slopes))

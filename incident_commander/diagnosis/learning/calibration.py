@@ -25,7 +25,7 @@ class Band(Value):
     true: int = Field(ge=0)
 
 
-class Reliability(Value):
+class ProbabilityReliability(Value):
     """How well a set of predicted probabilities matched the outcomes.
 
     Attributes:
@@ -64,7 +64,7 @@ class LogOdds(Value):
         return math.exp(log_odds) / (1.0 + math.exp(log_odds))
 
 
-def wilson_interval(hits: float, scored: int) -> tuple[float, float]:
+def compute_wilson_interval(hits: float, scored: int) -> tuple[float, float]:
     """Return the 95% Wilson score interval (Wilson 1927) for `hits` out of `scored`, which must be at least 1."""
     share = hits / scored
     z2 = Z95**2

@@ -6,7 +6,7 @@ from pydantic import ValidationError
 
 from incident_commander.core.base import UtcDatetime, Value
 
-from .calibration import Band, LogOdds, Reliability
+from .calibration import Band, LogOdds, ProbabilityReliability
 
 REPORT = Path(__file__).with_name("calibration.json")
 COMMAND = "incident-commander bench calibration --write"
@@ -32,8 +32,8 @@ class SourceReport(Value):
     reported_on: str
     fitted: int
     map: LogOdds
-    raw: Reliability
-    calibrated: Reliability
+    raw: ProbabilityReliability
+    calibrated: ProbabilityReliability
 
 
 class CalibrationReport(Value):

@@ -13,7 +13,7 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 
-from ..root_cause.evidence import Row
+from ..root_cause.evidence import EvidenceTableRow
 from ..weights import Weights
 
 PULL = 0.02
@@ -34,7 +34,7 @@ _MOMENTUM = 0.9
 
 
 @dataclass(frozen=True, slots=True)
-class Example:
+class TrainingExample:
     """A training example, consisting of the candidate causes of one diagnosis and the true cause.
 
     Attributes:
@@ -44,7 +44,7 @@ class Example:
         also_right: Other services that count as correct.
     """
 
-    rows: Sequence[Row]
+    rows: Sequence[EvidenceTableRow]
     service: ServiceName | None
     kinds: Collection[FaultKind] = ()
     weight: float = 1.0
@@ -71,7 +71,7 @@ class Example:
 
 
 def fit_weights(
-    examples: Sequence[Example],
+    examples: Sequence[TrainingExample],
     start: Weights,
     pull: float = PULL,
     rules: Collection[str] | None = None,
@@ -110,7 +110,7 @@ def fit_weights(
 class _LogLoss:
     """The mean log loss of the correct service and of the correct cause. All examples' rows are in one table."""
 
-    def __init__(self, examples: Sequence[Example], rules: Sequence[str]) -> None:
+    def __init__(self, examples: Sequence[TrainingExample], rules: Sequence[str]) -> None:
         rows = [row for example in examples for row in example.rows]
         self._strengths = np.array([[row.strengths.get(rule, 0.0) for rule in rules] for row in rows])
         self._fixed_scores = np.array([row.fixed for row in rows])

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from ..root_cause.evidence import Row
+from ..root_cause.evidence import EvidenceTableRow
 from ..weights import Weights
-from .fitting import Example, fit_weights
+from .fitting import TrainingExample, fit_weights
 
 MAX_RULES = 10
 """The maximum number of weights that may change. A team has too few incidents to fit all of them."""
@@ -23,7 +23,7 @@ _NOTICEABLE = 0.01
 """The threshold below which weight changes and per-example gradients are ignored."""
 
 
-def learn_weights(examples: Sequence[Example], start: Weights) -> dict[str, float]:
+def learn_weights(examples: Sequence[TrainingExample], start: Weights) -> dict[str, float]:
     """Fit the weights to the examples, and return the changed weights. Rules that are not in `start` are ignored."""
     rules = _most_influential_rules(examples, start)
     if not rules:
@@ -33,18 +33,18 @@ def learn_weights(examples: Sequence[Example], start: Weights) -> dict[str, floa
     return {rule: fitted[rule] for rule in rules if abs(fitted[rule] - start[rule]) >= _NOTICEABLE}
 
 
-def taught_rules(example: Example, start: Weights, learned: Weights) -> list[str]:
+def find_taught_rules(example: TrainingExample, start: Weights, learned: Weights) -> list[str]:
     """Return the rules whose learned weight moved in the direction that this example favours."""
     gradient = _gradient(example, start)
     return [rule for rule in learned if gradient[rule] * np.sign(learned[rule] - start[rule]) >= _NOTICEABLE]
 
 
-def likeliest_rows(rows: Sequence[Row], weights: Weights) -> list[Row]:
+def select_likeliest_rows(rows: Sequence[EvidenceTableRow], weights: Weights) -> list[EvidenceTableRow]:
     """Return the rows worth storing, which are the "no cause" rows and the most likely other rows."""
     return sorted(rows, key=lambda row: (row.service is not None, -_score(row, weights)))[:MAX_ROWS]
 
 
-def _most_influential_rules(examples: Sequence[Example], weights: Weights) -> list[str]:
+def _most_influential_rules(examples: Sequence[TrainingExample], weights: Weights) -> list[str]:
     """Return the rules for which a relative change of the weight would improve the fit most."""
     gradients = [_gradient(example, weights) for example in examples]
     influence = {rule: abs(sum(gradient[rule] for gradient in gradients) * weight) for rule, weight in weights.items()}
@@ -57,11 +57,11 @@ def _bounds(weight: float) -> tuple[float, float]:
     return min(ends), max(ends)  # a weight may be negative
 
 
-def _score(row: Row, weights: Weights) -> float:
+def _score(row: EvidenceTableRow, weights: Weights) -> float:
     return row.fixed + sum(weights.get(rule, 0.0) * strength for rule, strength in row.strengths.items())
 
 
-def _gradient(example: Example, weights: Weights) -> dict[str, float]:
+def _gradient(example: TrainingExample, weights: Weights) -> dict[str, float]:
     """Return the gradient of the correct answer's log probability with respect to each rule's weight."""
     scores = np.array([_score(row, weights) for row in example.rows])
     targets = [_softmax(np.where(is_right, scores, -np.inf)) for is_right in example.right_rows()]

@@ -13,11 +13,11 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.diagnosis.findings import Anomaly, Evidence
 from incident_commander.core.diagnosis.memory import Cause, Experience, Memory, Recalled, Similar, Tried, Witness
 from incident_commander.core.provenance import Provenance, ProvenanceKind
-from incident_commander.core.texts.wording import words
+from incident_commander.core.texts.wording import format_identifier
 
-LIMIT = 5
+MAX_SIMILAR_INCIDENTS = 5
 """The maximum number of similar incidents to return."""
-CAP = 1.0
+MAX_LOG_ODDS = 1.0
 """The maximum log-odds that past incidents can add for or against a cause.
 
 Past incidents therefore change the odds of a cause by at most a factor of e.
@@ -32,7 +32,7 @@ _MIN_ANOMALY_SCORE = 0.5
 """The minimum score for an anomaly to be stored as a symptom."""
 
 
-def symptoms_of(anomalies: Iterable[Anomaly], alerts: Iterable[Alert]) -> tuple[str, ...]:
+def list_incident_symptoms(anomalies: Iterable[Anomaly], alerts: Iterable[Alert]) -> tuple[str, ...]:
     """Return an incident's symptoms: its alerts, and the name, service and direction of each abnormal metric."""
     symptoms = {
         f"{each.metric} {each.direction} at {each.service}" for each in anomalies if each.score >= _MIN_ANOMALY_SCORE
@@ -42,7 +42,9 @@ def symptoms_of(anomalies: Iterable[Anomaly], alerts: Iterable[Alert]) -> tuple[
     return tuple(sorted(symptoms))
 
 
-def similar(symptoms: Sequence[str], memories: Sequence[Memory], limit: int = LIMIT) -> tuple[Similar, ...]:
+def find_similar_incidents(
+    symptoms: Sequence[str], memories: Sequence[Memory], limit: int = MAX_SIMILAR_INCIDENTS
+) -> tuple[Similar, ...]:
     """Return the most similar past incidents, best match first. In a tie, the newer incident comes first.
 
     `memories` must be sorted from oldest to newest.
@@ -65,7 +67,7 @@ def similar(symptoms: Sequence[str], memories: Sequence[Memory], limit: int = LI
     return tuple(Similar(memory=memory, likeness=likeness) for likeness, memory in matches[:limit])
 
 
-def recall(incidents: Sequence[Similar], kind: ProvenanceKind) -> Recalled:
+def recall_past_evidence(incidents: Sequence[Similar], kind: ProvenanceKind) -> Recalled:
     """Return the evidence that similar incidents provide about causes and actions.
 
     A cause that has not occurred in any stored incident gets no evidence for or against it, so that new causes are not
@@ -103,7 +105,7 @@ def _witness(
     same_cause = [each for each in known if each.memory.cause == cause]
     other_cause = [each for each in known if each.memory.cause != cause]
     log_odds = math.log((1.0 + _support(same_cause)) / (1.0 + _support(other_cause) + _support(refutations)))
-    weight = round(max(-CAP, min(CAP, log_odds)), 4)
+    weight = round(max(-MAX_LOG_ODDS, min(MAX_LOG_ODDS, log_odds)), 4)
     if weight == 0.0:
         return None
     if known:
@@ -125,16 +127,14 @@ def _experience(incidents: Sequence[Similar], kind: ProvenanceKind) -> Iterable[
     for tried, cases in by_action.items():
         failed = [each for each in cases if each.memory.remembered.proof == "refuted"]
         proven = len(cases) - len(failed)
-        what = (
-            f"The action {words(tried.action)} on {tried.target} worked in {proven} of {len(cases)} similar incidents"
-        )
+        what = f"The action {format_identifier(tried.action)} on {tried.target} worked in {proven} of {len(cases)} similar incidents"
         cause = Cause(service=tried.target, fault="unknown")
         yield Experience(
             tried=tried,
             proven=proven,
             refuted=len(failed),
             incidents=tuple(each.memory.remembered.id for each in failed),
-            evidence=_evidence(what, CAP * (proven - len(failed)) / len(cases), cases, cause, kind),
+            evidence=_evidence(what, MAX_LOG_ODDS * (proven - len(failed)) / len(cases), cases, cause, kind),
         )
 
 

@@ -10,7 +10,7 @@ from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.diagnosis.memory import Cause, Memory, Tried
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 
-from .calibration import wilson_interval
+from .calibration import compute_wilson_interval
 
 WINDOW = 20
 """The number of incidents with a known outcome that each point in the calibration history represents."""
@@ -75,7 +75,7 @@ class Calibration(Value):
     base_brier: float
 
 
-def patterns(memories: Sequence[Memory]) -> tuple[Pattern, ...]:
+def summarise_fix_patterns(memories: Sequence[Memory]) -> tuple[Pattern, ...]:
     """Return every combination of cause and action, the most frequent first."""
     grouped: dict[tuple[Cause | None, Tried | None], list[Memory]] = {}
     for each in memories:
@@ -102,7 +102,7 @@ def _pattern(cause: Cause | None, tried: Tried | None, group: Sequence[Memory]) 
     )
 
 
-def reliabilities(memories: Sequence[Memory]) -> tuple[Reliability, ...]:
+def compute_agent_reliabilities(memories: Sequence[Memory]) -> tuple[Reliability, ...]:
     """Return the voting track record of each agent."""
     return tuple(_reliability(voter, memories) for voter in VOTERS)
 
@@ -115,12 +115,12 @@ def _reliability(voter: Voter, memories: Sequence[Memory]) -> Reliability:
         if proof != "open" and vote is not None:
             judged.append((vote.was_for == (proof == "proven"), vote.confidence))
     held = sum(right for right, _ in judged)
-    low, high = wilson_interval(held, len(judged)) if judged else (0.0, 1.0)
+    low, high = compute_wilson_interval(held, len(judged)) if judged else (0.0, 1.0)
     brier = math.fsum((confidence - right) ** 2 for right, confidence in judged) / len(judged) if judged else None
     return Reliability(voter=voter, judged=len(judged), held=held, low=low, high=high, brier=brier)
 
 
-def calibration(memories: Sequence[Memory], window: int = WINDOW) -> tuple[Calibration, ...]:
+def compute_calibration_history(memories: Sequence[Memory], window: int = WINDOW) -> tuple[Calibration, ...]:
     """Return the calibration for consecutive windows of incidents, oldest first. The last window may be shorter.
 
     A diagnosed cause is correct if a person confirmed it or its fix worked. It is wrong if a person identified another

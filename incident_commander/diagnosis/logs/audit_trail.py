@@ -12,14 +12,16 @@ from dataclasses import dataclass
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord, Observations
 
-from ..vocabulary import word_set
+from ..vocabulary import build_word_set
 
-_IDENTITY = word_set("identity arn principal principalid username user actor subject role assumedrole serviceaccount")
-_SOURCE = word_set(
+_IDENTITY = build_word_set(
+    "identity arn principal principalid username user actor subject role assumedrole serviceaccount"
+)
+_SOURCE = build_word_set(
     "source sourceip sourceipaddress sourceips src srcip clientip client_ip ip remote_addr remoteaddr host"
 )
-_CALL = word_set("call eventname action operation op verb api method command statement")
-_OUTCOME = word_set("errorcode outcome result decision status")
+_CALL = build_word_set("call eventname action operation op verb api method command statement")
+_OUTCOME = build_word_set("errorcode outcome result decision status")
 _DENIED = ("denied", "unauthorized", "unauthorised", "forbidden", "not authorized")
 _PAIR = re.compile(r"""(?:"([A-Za-z_][\w.]*)"\s*:|\b([A-Za-z_][\w.]*)=)\s*[\["']*([^\s"',{}\]]+)""")
 _END_OF_QUOTED_KEY = re.compile(r'"\s*:')
@@ -75,7 +77,7 @@ class AuditLine:
         return not any(address in network for network in _PRIVATE_NETWORKS)
 
 
-def strange_calls(telemetry: Observations) -> tuple[AuditLine, ...]:
+def find_unusual_audit_calls(telemetry: Observations) -> tuple[AuditLine, ...]:
     """Return external calls from networks that the same identity did not use in the first half of the window."""
     outside = [line for line in audit_lines(telemetry.logs) if line.outside]
     midpoint = telemetry.window.start.timestamp() + telemetry.window.seconds / 2
@@ -103,7 +105,7 @@ def audit_lines(logs: tuple[LogRecord, ...]) -> Iterator[AuditLine]:
         )
 
 
-def bare_names(identity: str) -> frozenset[str]:
+def split_identity_names(identity: str) -> frozenset[str]:
     """Split an identity into its parts, and remove affixes such as `-role`.
 
     For example, the result for `assumed-role/orders-role/i-0a1` includes `orders`.

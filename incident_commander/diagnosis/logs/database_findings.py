@@ -6,13 +6,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord, Observations
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.texts.wording import add_full_stop
 
 _MAX_FINDINGS = 8
 """The number of findings that are added to one hypothesis. More would bury the evidence that has weight."""
 
 
-def with_database_findings(
+def add_database_findings(
     hypotheses: Sequence[Hypothesis], telemetry: Observations, alerting: Collection[ServiceName]
 ) -> tuple[Hypothesis, ...]:
     """Attach the databases' self-reported findings to the hypotheses as evidence with zero weight.
@@ -24,10 +24,10 @@ def with_database_findings(
     return tuple(_with_findings(hypothesis, findings, telemetry, alerting) for hypothesis in hypotheses)
 
 
-def text_of(record: LogRecord) -> str:
+def describe_database_finding(record: LogRecord) -> str:
     """Format a database finding and its details as a sentence."""
     detail = dict(record.attributes).get("detail")
-    return full_stop(f"{record.message}: {detail}" if detail else record.message)
+    return add_full_stop(f"{record.message}: {detail}" if detail else record.message)
 
 
 def _is_finding(record: LogRecord) -> bool:
@@ -48,7 +48,9 @@ def _with_findings(
     added = []
     for finding in findings:
         is_relevant = finding.service in suspects or (finding.service in dependencies and finding.level == "WARN")
-        if is_relevant and not any(text_of(finding) in evidence.what for evidence in hypothesis.evidence):
+        if is_relevant and not any(
+            describe_database_finding(finding) in evidence.what for evidence in hypothesis.evidence
+        ):
             added.append(_as_evidence(finding, telemetry.provenance))
     return hypothesis.model_copy(update={"evidence": (*hypothesis.evidence, *added[:_MAX_FINDINGS])})
 
@@ -56,7 +58,7 @@ def _with_findings(
 def _as_evidence(finding: LogRecord, provenance: Provenance) -> Evidence:
     return Evidence(
         signal="logs",
-        what=text_of(finding),
+        what=describe_database_finding(finding),
         when=finding.at,
         service=finding.service,
         weight=0.0,

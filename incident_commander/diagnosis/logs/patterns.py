@@ -12,11 +12,11 @@ from typing import Literal
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
-from ..call_graph import mentioned
-from ..words import quoted
-from .templates import Template, mine_templates
+from ..call_graph import find_service_names_in_text
+from ..words import quote_log_message
+from .templates import LogTemplate, mine_templates
 
 _MAX_CHARACTERS = 400
 """The length at which a template and its example are cut, so that a payload does not fill a page."""
@@ -43,7 +43,7 @@ _SMOOTHING_LINES = 0.5
 
 
 @dataclass(frozen=True, slots=True)
-class Pattern:
+class TemplatePattern:
     """One service's log template, with its counts before and after a split time.
 
     Attributes:
@@ -71,20 +71,22 @@ class Pattern:
     @property
     def sentence(self) -> str:
         """A summary such as `orders logged 57 lines like "pool exhausted after 3000 ms" (0 before the problem).`"""
-        lines = counted(self.after, "line")
-        return f"{self.service} logged {lines} like {quoted(self.example)} ({self.before} before the problem)."
+        lines = format_count(self.after, "line")
+        return (
+            f"{self.service} logged {lines} like {quote_log_message(self.example)} ({self.before} before the problem)."
+        )
 
 
 def compared_patterns(
     records: tuple[LogRecord, ...], start: datetime, split: datetime, end: datetime
-) -> tuple[Pattern, ...]:
+) -> tuple[TemplatePattern, ...]:
     """Return every template that occurs in [split, end), compared with [start, split), largest increase first."""
-    return _compared(_RecordsKey(records), start, split, end)
+    return _compare_log_periods(_RecordsKey(records), start, split, end)
 
 
-def rising_patterns(
+def find_rising_patterns(
     records: tuple[LogRecord, ...], start: datetime, split: datetime, end: datetime
-) -> tuple[Pattern, ...]:
+) -> tuple[TemplatePattern, ...]:
     """Return the templates that are new or more frequent in [split, end) than in [start, split).
 
     The most relevant templates come first. Relevance depends on the size of the increase, the log level, how many other
@@ -100,7 +102,7 @@ def rising_patterns(
             for name in _others_named(pattern, services):
                 complaining.setdefault(name, set()).add(pattern.service)
 
-    def relevance(pattern: Pattern) -> float:
+    def relevance(pattern: TemplatePattern) -> float:
         score = min(pattern.evidence, _MAX_EVIDENCE) + _SEVERITY[pattern.level]
         score += _SCORE_PER_COMPLAINT * min(len(complaining.get(pattern.service, ())), _MAX_COMPLAINTS)
         if _others_named(pattern, services):
@@ -112,13 +114,13 @@ def rising_patterns(
     return tuple(sorted(rising, key=lambda p: (-relevance(p), p.first_seen, p.service, p.template)))
 
 
-def templates_of(records: tuple[LogRecord, ...]) -> tuple[Template, ...]:
+def mine_record_templates(records: tuple[LogRecord, ...]) -> tuple[LogTemplate, ...]:
     """Return the template of each record. The result is cached for the same tuple object."""
-    return _mined(_RecordsKey(records))
+    return _mine_templates_cached(_RecordsKey(records))
 
 
-def _others_named(pattern: Pattern, services: set[ServiceName]) -> tuple[ServiceName, ...]:
-    return tuple(name for name in mentioned(pattern.example, services) if name != pattern.service)
+def _others_named(pattern: TemplatePattern, services: set[ServiceName]) -> tuple[ServiceName, ...]:
+    return tuple(name for name in find_service_names_in_text(pattern.example, services) if name != pattern.service)
 
 
 class _RecordsKey:
@@ -135,28 +137,30 @@ class _RecordsKey:
 
 
 @lru_cache(maxsize=2)
-def _mined(key: _RecordsKey) -> tuple[Template, ...]:
+def _mine_templates_cached(key: _RecordsKey) -> tuple[LogTemplate, ...]:
     services = frozenset[str](record.service for record in key.records)
     return mine_templates((record.message for record in key.records), constants=services)
 
 
 @lru_cache(maxsize=4)
-def _compared(key: _RecordsKey, start: datetime, split: datetime, end: datetime) -> tuple[Pattern, ...]:
+def _compare_log_periods(
+    key: _RecordsKey, start: datetime, split: datetime, end: datetime
+) -> tuple[TemplatePattern, ...]:
     before_seconds = max((split - start).total_seconds(), 1.0)
     after_seconds = max((end - split).total_seconds(), 1.0)
-    before: dict[tuple[ServiceName, Template], int] = {}
-    after: dict[tuple[ServiceName, Template], list[LogRecord]] = {}
-    for record, template in zip(key.records, _mined(key), strict=True):
+    before: dict[tuple[ServiceName, LogTemplate], int] = {}
+    after: dict[tuple[ServiceName, LogTemplate], list[LogRecord]] = {}
+    for record, template in zip(key.records, _mine_templates_cached(key), strict=True):
         if record.at < split:
             before[record.service, template] = before.get((record.service, template), 0) + 1
         else:
             after.setdefault((record.service, template), []).append(record)
-    patterns: list[Pattern] = []
+    patterns: list[TemplatePattern] = []
     for (service, template), records in after.items():
         first = min(records, key=lambda record: record.at)
         before_count = before.get((service, template), 0)
         patterns.append(
-            Pattern(
+            TemplatePattern(
                 service=service,
                 template=template.text[:_MAX_CHARACTERS],
                 example=first.message[:_MAX_CHARACTERS],

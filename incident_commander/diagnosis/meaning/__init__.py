@@ -1,16 +1,16 @@
 """Works out what a series measures from the naming conventions of Prometheus and OpenTelemetry."""
 
-from .grammar import Measure, failure_pattern, measure_of, outcome_label, peer_labels
+from .grammar import Measure, find_outcome_label, get_failure_pattern, list_peer_labels, measure_of
 from .lexicon import MeasureKind
-from .pairs import Pair, pairs_among
+from .pairs import Pair, find_metric_pairs
 
 __all__ = [
     "Measure",
     "MeasureKind",
     "Pair",
-    "failure_pattern",
+    "find_metric_pairs",
+    "find_outcome_label",
+    "get_failure_pattern",
+    "list_peer_labels",
     "measure_of",
-    "outcome_label",
-    "pairs_among",
-    "peer_labels",
 ]

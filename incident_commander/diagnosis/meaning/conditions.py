@@ -7,7 +7,7 @@ CloudWatch gives a metric no type, unit or help text. This module applies the `c
 from collections.abc import Mapping
 
 from .grammar import Measure, measure_of
-from .lexicon import Condition, Statistic, first_match, grammar
+from .lexicon import Condition, Statistic, apply_first_matching_rule, load_grammar
 
 
 def measure_of_bare_name(name: str, labels: Mapping[str, str] | None = None, type: str = "") -> Measure:
@@ -15,14 +15,19 @@ def measure_of_bare_name(name: str, labels: Mapping[str, str] | None = None, typ
     return measure_of(f"aws_{name}", labels, type)
 
 
-def condition_of(measure: Measure) -> Condition | None:
+def infer_metric_condition(measure: Measure) -> Condition | None:
     """Return the condition that a metric reports, or None if it is an ordinary measurement."""
-    return first_match(grammar().conditions, _tags(measure))
+    return apply_first_matching_rule(load_grammar().conditions, _tags(measure))
 
 
-def statistic_of(measure: Measure) -> Statistic:
+def choose_metric_statistic(measure: Measure) -> Statistic:
     """Return how the values of a metric within one period are best summarised."""
-    return first_match(grammar().statistics, _tags(measure) | {f"condition:{condition_of(measure)}"}) or "mean"
+    return (
+        apply_first_matching_rule(
+            load_grammar().statistics, _tags(measure) | {f"condition:{infer_metric_condition(measure)}"}
+        )
+        or "mean"
+    )
 
 
 def _tags(measure: Measure) -> frozenset[str]:

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from incident_commander.core.diagnosis.findings import FaultKind
 
-from .exception_lines import EXCEPTION_LINE, is_exception_line, without_long_urls
-from .observation_kinds import NOT_REACHED, observation_kind, observation_kinds
+from .exception_lines import EXCEPTION_LINE, is_exception_line, shorten_long_urls
+from .observation_kinds import NOT_REACHED, get_observation_kind, load_observation_kinds
 
 MAX_HEAD_CHARACTERS = 700
 """How much of the start of a long message is read. A Java stack trace has its reason there."""
@@ -111,23 +111,23 @@ def parse_error(text: str, *, is_routine: bool = False) -> ParsedError | None:
     return None
 
 
-def fault_in(text: str) -> FaultKind | None:
+def find_stated_fault(text: str) -> FaultKind | None:
     """Return the kind of fault that a message states by itself, or None. A failed call to a dependency states none."""
     reason = parse_error(text)
     if reason is None or reason.is_vague or reason.kind in NOT_REACHED:
         return None
     # The earlier faults of a kind need further observations, which a message alone does not provide.
-    faults = observation_kind(reason.kind).faults
+    faults = get_observation_kind(reason.kind).faults
     return faults[-1] if faults else None
 
 
-def kind_of_error(text: str) -> str | None:
+def infer_error_kind(text: str) -> str | None:
     """Return the kind of observation that a message states or suggests, or None."""
     reason = parse_error(text)
     return reason.kind if reason else None
 
 
-def excerpt_of(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
+def extract_error_excerpt(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
     """Return the part of a line around the reason that it gives, without the line's level and logger.
 
     A shortened line keeps the host of the last URL before the reason, the reason, the words that follow it, and the
@@ -160,7 +160,9 @@ def _in_original_line(text: str, reason_start: int, reason_end: int) -> tuple[in
 
 def _excerpt_at(text: str, reason_start: int, reason_end: int) -> str:
     line_start = text.rfind("\n", 0, reason_start) + 1
-    return excerpt_of(text[line_start:].partition("\n")[0], reason_start - line_start, reason_end - line_start)
+    return extract_error_excerpt(
+        text[line_start:].partition("\n")[0], reason_start - line_start, reason_end - line_start
+    )
 
 
 def _shortened_end(line: str, start: int, reason_end: int) -> str:
@@ -211,7 +213,7 @@ def _omission(omitted: str) -> str:
 def _relevant_part(text: str, *, is_routine: bool) -> str:
     text = _BLANK_LINES.sub("\n", _CODE_LINE.sub("", text))
     if len(text) > MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS:
-        text = _without_middle(without_long_urls(text))
+        text = _without_middle(shorten_long_urls(text))
     if is_routine:
         return _ONLY_MENTIONED.sub(lambda match: " " * len(match[0]), text)
     return text
@@ -233,14 +235,14 @@ def _without_middle(text: str) -> str:
 def _matchers() -> list[_Matcher]:
     """Return the matchers in the order in which they are tried: specific phrases, hints, then general phrases."""
     matchers = []
-    for name, kind in observation_kinds().items():
+    for name, kind in load_observation_kinds().items():
         if kind.phrases:
             matchers.append(_Matcher(name, _any_of(kind.phrases), is_vague=False))
         if kind.hints:
             # The hints of a change, such as "reloading", leave no doubt that something was changed.
             matchers.append(_Matcher(name, _any_of(kind.hints), is_vague=name != "changed"))
     stated = [each for each in matchers if not each.is_vague]
-    specific = [each for each in stated if observation_kind(each.kind).weight >= MIN_WEIGHT_BEFORE_HINTS]
+    specific = [each for each in stated if get_observation_kind(each.kind).weight >= MIN_WEIGHT_BEFORE_HINTS]
     vague = [each for each in matchers if each.is_vague]
     general = [each for each in stated if each not in specific]
     return [*specific, *vague, *general]

@@ -22,7 +22,7 @@ def is_exception_line(line: str) -> bool:
     return EXCEPTION_LINE.match(line.lstrip()) is not None
 
 
-def without_long_urls(text: str) -> str:
+def shorten_long_urls(text: str) -> str:
     """Replace the path and query of each long URL with an ellipsis, because the reason usually follows the URL."""
     return _LONG_URL.sub(_shortened_url, text) if "://" in text else text
 

@@ -12,13 +12,13 @@ from incident_commander.core.diagnosis.risk import RiskKind
 
 from .lexicon import (
     MeasureKind,
-    first_match,
-    grammar,
-    groups_in,
-    groups_pattern,
-    phrases_pattern,
+    apply_first_matching_rule,
+    compile_groups_pattern,
+    compile_phrases_pattern,
+    find_word_groups,
+    load_grammar,
     split_compound,
-    words_in,
+    split_metric_name,
 )
 
 _TYPE_TAGS = {"counter": "counter", "gauge": "gauge", "histogram": "distribution", "summary": "distribution"}
@@ -88,7 +88,7 @@ class Measure:
 
     def without(self, *groups: str) -> frozenset[str]:
         """Return the words of the name in the singular, except those of the given groups."""
-        remainder = groups_pattern(groups).sub("", " ".join(self.words))
+        remainder = compile_groups_pattern(groups).sub("", " ".join(self.words))
         return frozenset(word.removesuffix("s") for word in remainder.split())
 
     @property
@@ -98,10 +98,10 @@ class Measure:
 
     def rank_in(self, group: str) -> int:
         """Return the position in a group of the first word that the name contains. Earlier words are preferred."""
-        phrases = grammar().words[group].split()
+        phrases = load_grammar().words[group].split()
         text = " ".join(self.words)
         for position, phrase in enumerate(phrases):
-            if phrases_pattern((phrase,)).search(text):
+            if compile_phrases_pattern((phrase,)).search(text):
                 return position
         return len(phrases)
 
@@ -118,24 +118,24 @@ def measure_of(
     return _measure(name, _label_tags(labels or {}), type, help, unit)
 
 
-def outcome_label(labels: Mapping[str, str]) -> str:
+def find_outcome_label(labels: Mapping[str, str]) -> str:
     """Return the label that holds the result of an operation, or an empty string."""
-    return next((name for name in grammar().outcome_labels.split() if _is_result(labels.get(name, ""))), "")
+    return next((name for name in load_grammar().outcome_labels.split() if _is_result(labels.get(name, ""))), "")
 
 
-def peer_labels() -> tuple[list[str], list[str]]:
+def list_peer_labels() -> tuple[list[str], list[str]]:
     """Return the labels that may name the other side of a call, best first, and the labels that hold its port."""
-    return grammar().peer_labels.split(), grammar().port_labels.split()
+    return load_grammar().peer_labels.split(), load_grammar().port_labels.split()
 
 
-def failure_pattern() -> str:
+def get_failure_pattern() -> str:
     """Return the regular expression for the values of such a label that mean a failure of the server."""
-    return grammar().failure
+    return load_grammar().failure
 
 
 @lru_cache(maxsize=4096)
 def _is_result(value: str) -> bool:
-    return re.fullmatch(f"{grammar().failure}|{grammar().other_results}", value) is not None
+    return re.fullmatch(f"{load_grammar().failure}|{load_grammar().other_results}", value) is not None
 
 
 @lru_cache(maxsize=32768)
@@ -146,7 +146,11 @@ def _measure(name: str, label_tags: frozenset[str], type: str, help: str, unit: 
     help_groups = frozenset() if name in help else _help_groups(help)
 
     name_groups = _name_groups(words) | _unit_groups(unit)
-    tags = name_groups.difference(grammar().help_words) | help_groups.intersection(grammar().help_words) | label_tags
+    tags = (
+        name_groups.difference(load_grammar().help_words)
+        | help_groups.intersection(load_grammar().help_words)
+        | label_tags
+    )
     tags |= {type_tag or _guess_type(tags)}
     if type == "summary":
         tags |= {"summary"}
@@ -158,11 +162,11 @@ def _kind(tags: frozenset[str], help_groups: frozenset[str]) -> MeasureKind:
     hints = help_groups - _AMBIGUOUS_IN_HELP
     if "many" in hints:
         hints -= _TIME_GROUPS  # "The number of times" is not about time.
-    rules = grammar().rules
+    rules = load_grammar().rules
     return (
-        first_match(rules, tags)
-        or first_match(rules, tags | hints)
-        or first_match(grammar().last_rules, tags)
+        apply_first_matching_rule(rules, tags)
+        or apply_first_matching_rule(rules, tags | hints)
+        or apply_first_matching_rule(load_grammar().last_rules, tags)
         or "none"
     )
 
@@ -191,7 +195,7 @@ def _guess_type(tags: frozenset[str]) -> str:
 
 def _name_words(name: str) -> tuple[str, ...]:
     """Return the words of a name. Compounds are split, except in the first word, which may be a program's name."""
-    words = words_in(name)
+    words = split_metric_name(name)
     return (*words[:1], *(part for word in words[1:] for part in split_compound(word)))
 
 
@@ -205,26 +209,28 @@ def _name_groups(words: tuple[str, ...]) -> frozenset[str]:
 
 def _unit_groups(unit: str) -> frozenset[str]:
     spelled_out = unit.lower().replace("%", " percent ").replace("/", " per ")
-    return _groups_with_rate(words_in(spelled_out)) & _UNIT_GROUPS
+    return _groups_with_rate(split_metric_name(spelled_out)) & _UNIT_GROUPS
 
 
 def _groups_with_rate(words: tuple[str, ...]) -> frozenset[str]:
     """Return the groups of some words. In `per second`, the second makes a rate and is not a measured time."""
-    text, n_rates = groups_pattern(("per_time",)).subn("", " ".join(words))
-    groups = groups_in(text.strip())
+    text, n_rates = compile_groups_pattern(("per_time",)).subn("", " ".join(words))
+    groups = find_word_groups(text.strip())
     return groups | {"per_time"} if n_rates else groups
 
 
 def _help_groups(help: str) -> frozenset[str]:
     first_clause = _CLAUSE_END.split(help)[0]
-    return groups_in(" ".join(words_in(first_clause)[:_MAX_HELP_WORDS]))
+    return find_word_groups(" ".join(split_metric_name(first_clause)[:_MAX_HELP_WORDS]))
 
 
 def _label_tags(labels: Mapping[str, str]) -> frozenset[str]:
-    state = groups_in(" ".join(word for name in _STATE_LABELS for word in words_in(labels.get(name, ""))))
-    outcome = labels.get(outcome_label(labels), "")
+    state = find_word_groups(
+        " ".join(word for name in _STATE_LABELS for word in split_metric_name(labels.get(name, "")))
+    )
+    outcome = labels.get(find_outcome_label(labels), "")
     tags = set()
-    if re.fullmatch(failure_pattern(), outcome) or labels.get("error_type") or "error" in state:
+    if re.fullmatch(get_failure_pattern(), outcome) or labels.get("error_type") or "error" in state:
         tags.add("failed")
     if "idle" in state:
         tags.add("spare")
@@ -238,5 +244,5 @@ def _label_tags(labels: Mapping[str, str]) -> frozenset[str]:
 def _is_outbound(tags: frozenset[str], words: tuple[str, ...]) -> bool:
     if tags & {"outbound", "says_outbound"}:
         return True
-    is_database_client = "store" in groups_in(" ".join(words[:2]))
+    is_database_client = "store" in find_word_groups(" ".join(words[:2]))
     return is_database_client and not tags.isdisjoint(("request", "connections", "error"))

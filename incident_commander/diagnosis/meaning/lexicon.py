@@ -109,12 +109,12 @@ class Grammar(Value):
 
 
 @cache
-def grammar() -> Grammar:
+def load_grammar() -> Grammar:
     """Return the contents of `grammar.toml`."""
     return load_toml(Path(__file__).with_name("grammar.toml"), Grammar)
 
 
-def first_match(rules: Iterable[tuple[_Result, str]], tags: frozenset[str]) -> _Result | None:
+def apply_first_matching_rule(rules: Iterable[tuple[_Result, str]], tags: frozenset[str]) -> _Result | None:
     """Return the result of the first rule whose condition the tags satisfy, or None if there is none."""
     for result, condition in rules:
         required, forbidden = _parse_condition(condition)
@@ -124,17 +124,17 @@ def first_match(rules: Iterable[tuple[_Result, str]], tags: frozenset[str]) -> _
 
 
 @lru_cache(maxsize=4096)
-def words_in(metric: str) -> tuple[str, ...]:
+def split_metric_name(metric: str) -> tuple[str, ...]:
     """Split a metric name such as `CPUUtilization`, `cpu.utilization` or `p90latency` into lower-case words."""
     return tuple(re.findall(r"[a-z0-9]+", _WORD_BOUNDARY.sub("_", metric).lower()))
 
 
 @lru_cache(maxsize=4096)
-def groups_in(text: str) -> frozenset[str]:
+def find_word_groups(text: str) -> frozenset[str]:
     """Return the groups that have a word or a phrase in a text of lower-case words."""
     words = {word.removesuffix("s") for word in text.split()}
     candidates = {group for word in words for group in _groups_by_word().get(word, ())}
-    return frozenset(group for group in candidates if groups_pattern((group,)).search(text))
+    return frozenset(group for group in candidates if compile_groups_pattern((group,)).search(text))
 
 
 @lru_cache(maxsize=4096)
@@ -150,14 +150,14 @@ def split_compound(word: str) -> tuple[str, ...]:
 
 
 @cache
-def groups_pattern(groups: tuple[str, ...]) -> re.Pattern[str]:
+def compile_groups_pattern(groups: tuple[str, ...]) -> re.Pattern[str]:
     """Return a regular expression for the words and phrases of some groups, which prefers the longest."""
-    phrases = (phrase for group in groups for phrase in grammar().groups[group].split())
-    return phrases_pattern(tuple(sorted(phrases, key=len, reverse=True)))
+    phrases = (phrase for group in groups for phrase in load_grammar().groups[group].split())
+    return compile_phrases_pattern(tuple(sorted(phrases, key=len, reverse=True)))
 
 
 @cache
-def phrases_pattern(phrases: tuple[str, ...]) -> re.Pattern[str]:
+def compile_phrases_pattern(phrases: tuple[str, ...]) -> re.Pattern[str]:
     """Return a regular expression for phrases in the notation of `grammar.toml`, in the singular or the plural."""
     alternatives = "|".join(map(_phrase_regex, phrases))
     return re.compile(rf"(?<![a-z0-9])(?:{alternatives})(?![a-z0-9])")
@@ -185,7 +185,7 @@ def _is_known(word: str) -> bool:
 def _groups_by_word() -> dict[str, list[str]]:
     """Return the groups in which each word occurs, so that a name is matched against only a few of them."""
     groups: dict[str, list[str]] = {}
-    for group, phrases in grammar().groups.items():
+    for group, phrases in load_grammar().groups.items():
         for word in re.findall(r"[a-z0-9]+", phrases):
             groups.setdefault(word.removesuffix("s"), []).append(group)
     return groups

@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Literal
 
 from .grammar import Measure, measure_of
-from .lexicon import MetricKind, Resource, first_match, grammar
+from .lexicon import MetricKind, Resource, apply_first_matching_rule, load_grammar
 
 Harm = Literal["up", "down", "either"]
 
@@ -80,11 +80,11 @@ class Meaning:
 
 
 @lru_cache(maxsize=4096)
-def meaning_of(metric: str, unit: str = "") -> Meaning:
+def infer_metric_meaning(metric: str, unit: str = "") -> Meaning:
     """Return what a metric says about a service. An unrecognised metric has the kind `other`."""
     measure = measure_of(metric, unit=unit)
     tags = measure.tags | {f"kind:{measure.kind}"}
-    signal = first_match(grammar().signals[measure.kind], tags) or "other"
+    signal = apply_first_matching_rule(load_grammar().signals[measure.kind], tags) or "other"
     tags |= {f"signal:{signal}"}
     resource = _resource(signal, tags)
     tags |= {f"resource:{resource}"}
@@ -100,11 +100,11 @@ def meaning_of(metric: str, unit: str = "") -> Meaning:
         least=0.0 if share else _negligible_amount(signal, resource, {*measure.words, unit.lower()}),
         remaining=remaining,
         maybe_percent=is_cpu_usage and not unit and tags.isdisjoint(("cores", "cpu_unit", "time", "clock", "counter")),
-        topic=first_match(grammar().topics, tags),
+        topic=apply_first_matching_rule(load_grammar().topics, tags),
     )
 
 
-def milliseconds(value: float, unit: str) -> float | None:
+def convert_to_milliseconds(value: float, unit: str) -> float | None:
     """Convert `value` to milliseconds. Return None if `unit` is not a unit of time."""
     factor = _MS_PER_UNIT.get(unit.lower())
     return None if factor is None else value * factor
@@ -113,7 +113,7 @@ def milliseconds(value: float, unit: str) -> float | None:
 def _resource(signal: MetricKind, tags: frozenset[str]) -> Resource:
     if signal not in _WITH_RESOURCE:
         return "none"
-    return first_match(grammar().resources, tags) or "none"
+    return apply_first_matching_rule(load_grammar().resources, tags) or "none"
 
 
 def _harm(signal: MetricKind, measure: Measure) -> Harm:

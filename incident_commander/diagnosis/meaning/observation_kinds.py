@@ -13,7 +13,7 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.texts.title_limit import TitleTemplate
 
-from .topics import TopicName, topics
+from .topics import TopicName, load_topics
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
 """The kinds that say that a dependency did not answer, but not why."""
@@ -70,7 +70,7 @@ class ObservationKind(Value):
     @field_validator("topic")
     @classmethod
     def _known_topic(cls, topic: TopicName | None) -> TopicName | None:
-        if topic is not None and topic not in topics():
+        if topic is not None and topic not in load_topics():
             raise ValueError(f"{topic!r} is not a topic in topics.toml")
         return topic
 
@@ -92,29 +92,29 @@ class _File(Value):
         return self
 
 
-def observation_kind(name: str) -> ObservationKind:
+def get_observation_kind(name: str) -> ObservationKind:
     """Return the kind with a name. Raise KeyError if `observation_kinds.toml` has none."""
-    return _loaded().kinds[name]
+    return _load_kinds_file().kinds[name]
 
 
-def observation_kinds() -> dict[str, ObservationKind]:
+def load_observation_kinds() -> dict[str, ObservationKind]:
     """Return the kinds in the order in which their phrases are tried."""
-    return _loaded().kinds
+    return _load_kinds_file().kinds
 
 
 def has_requirements(fault: FaultKind, observed: Set[str]) -> bool:
     """Return whether the observations that a kind of fault requires are among the observed kinds."""
-    return all(not alternatives.isdisjoint(observed) for alternatives in _loaded().requires.get(fault, ()))
+    return all(not alternatives.isdisjoint(observed) for alternatives in _load_kinds_file().requires.get(fault, ()))
 
 
-def faults_shown_by(sign: str) -> frozenset[FaultKind]:
+def find_faults_for_sign(sign: str) -> frozenset[FaultKind]:
     """Return the kinds of fault that a kind of observation, or another sign such as `cpu`, is evidence of."""
-    file = _loaded()
+    file = _load_kinds_file()
     stated = file.kinds[sign].faults if sign in file.kinds else ()
     required = (fault for fault, groups in file.requires.items() if sign in groups[0])
     return frozenset((*stated, *required, *(fault for fault, signs in file.also_shown_by.items() if sign in signs)))
 
 
 @cache
-def _loaded() -> _File:
+def _load_kinds_file() -> _File:
     return load_toml(Path(__file__).with_name("observation_kinds.toml"), _File)

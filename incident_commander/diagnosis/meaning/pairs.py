@@ -66,7 +66,7 @@ _PAIRINGS = (
 )
 
 
-def pairs_among(measures: Mapping[str, Measure]) -> Iterator[Pair]:
+def find_metric_pairs(measures: Mapping[str, Measure]) -> Iterator[Pair]:
     """Yield the pairs among the metrics of one component. Each second metric is paired with its best partner."""
     for pairing in _PAIRINGS:
         first_by_subject: dict[frozenset[str], str] = {}

@@ -23,11 +23,11 @@ class _File(Value):
 
 
 @cache
-def topics() -> dict[TopicName, Topic]:
+def load_topics() -> dict[TopicName, Topic]:
     """Return all topics by name."""
     return load_toml(Path(__file__).with_name("topics.toml"), _File).topics
 
 
-def specificity(topic: TopicName | None) -> float:
+def get_topic_specificity(topic: TopicName | None) -> float:
     """Return how specifically a topic points to a cause, in [0, 1]. The result is 0 if there is no topic."""
-    return topics()[topic].specificity if topic else 0.0
+    return load_topics()[topic].specificity if topic else 0.0

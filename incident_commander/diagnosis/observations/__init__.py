@@ -4,10 +4,17 @@ Start reading at `pipeline.py`, which calls the steps in order. To add a kind of
 top of `meaning/observation_kinds.toml`.
 """
 
-from ..meaning.observation_kinds import has_requirements, observation_kind
+from ..meaning.observation_kinds import get_observation_kind, has_requirements
 from .components import Components
 from .observation import Observation
-from .period import Period
-from .pipeline import observe
+from .period import IncidentPeriod
+from .pipeline import collect_observations
 
-__all__ = ["Components", "Observation", "Period", "has_requirements", "observation_kind", "observe"]
+__all__ = [
+    "Components",
+    "IncidentPeriod",
+    "Observation",
+    "collect_observations",
+    "get_observation_kind",
+    "has_requirements",
+]

@@ -6,7 +6,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 
 from ..meaning.errors import ParsedError, parse_error
-from ..meaning.observation_kinds import observation_kind
+from ..meaning.observation_kinds import get_observation_kind
 from .components import Components
 from .observation import Observation
 
@@ -38,6 +38,6 @@ def read_alerts(telemetry: Observations, components: Components) -> Iterator[Obs
 
 def _component_at_fault(service: ServiceName, error: ParsedError, components: Components) -> ServiceName:
     """Return the name server for a failed lookup. Any other finding is about the service that was probed."""
-    if observation_kind(error.kind).about == "dns":
+    if get_observation_kind(error.kind).about == "dns":
         return components.blamed_in(service, error, "") or service
     return service

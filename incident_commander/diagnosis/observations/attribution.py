@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 
-from ..meaning.observation_kinds import CALLER_MAY_CAUSE, CONNECTING, SIDE_EFFECTS, STOPPED, observation_kinds
+from ..meaning.observation_kinds import CALLER_MAY_CAUSE, CONNECTING, SIDE_EFFECTS, STOPPED, load_observation_kinds
 from .components import Components
 from .observation import DOUBTFUL_FACTOR, MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex
-from .strongest import strongest_first
+from .strongest import build_strength_sort_key
 
 MAX_SECONDS_AFTER_CHANGE = 45.0
 """An error that begins this soon after a change is put down to it. A longer time admits more coincidences."""
@@ -40,7 +40,7 @@ class _Context:
         return {each.about for each in faults if kinds is None or each.kind in kinds}
 
 
-def attribute(
+def attribute_observations(
     observations: Sequence[Observation], telemetry: Observations, components: Components
 ) -> list[Observation]:
     """Return the observations, each with the component that it is most likely about."""
@@ -135,7 +135,7 @@ def _to_unreachable_dependency(observation: Observation, context: _Context) -> O
     if not suspects and possible == known:
         suspects = known if known <= context.components.observed_callees(observation.source) else set()
     if len(suspects) == 1:
-        return _inferred(observation, min(suspects), is_certain=bool(stopped))
+        return _attribute_to_dependency(observation, min(suspects), is_certain=bool(stopped))
     return replace(observation, kind="cut_off")
 
 
@@ -156,7 +156,7 @@ def _to_failing_dependency(observation: Observation, context: _Context) -> Obser
     if not suspects and observation.kind != "forbidden" and not is_repeated_by_caller:
         suspects = context.showing_faults() & known
     if len(suspects) == 1:
-        return _inferred(observation, min(suspects), is_certain=observation.kind != "failing")
+        return _attribute_to_dependency(observation, min(suspects), is_certain=observation.kind != "failing")
 
     has_dependencies = bool(known or context.components.may_call(source))
     return replace(observation, is_placed=is_repeated_by_caller or not has_dependencies)
@@ -171,7 +171,7 @@ def _is_clear_fault(observation: Observation) -> bool:
     return observation.kind not in SIDE_EFFECTS and observation.strength >= MIN_SIGNIFICANT_STRENGTH
 
 
-def _inferred(observation: Observation, dependency: ServiceName, *, is_certain: bool) -> Observation:
+def _attribute_to_dependency(observation: Observation, dependency: ServiceName, *, is_certain: bool) -> Observation:
     return replace(observation, about=dependency, size=INFERRED_FACTOR * observation.size, is_placed=is_certain)
 
 
@@ -185,7 +185,7 @@ def _to_clearest_twin(observation: Observation, observations: ObservationIndex, 
     if not at_twins:
         return observation
     first_hand = [each for each in at_twins if each.source == each.about]
-    return replace(observation, about=min(first_hand or at_twins, key=strongest_first).about)
+    return replace(observation, about=min(first_hand or at_twins, key=build_strength_sort_key).about)
 
 
 def _restate_for_client(observation: Observation, components: Components) -> Observation:
@@ -200,7 +200,7 @@ def _restate_for_client(observation: Observation, components: Components) -> Obs
     # A missing permission is the caller's fault, whereas a read-only database that is found later is at fault itself.
     is_placed = observation.is_placed or observation.kind == "forbidden"
     text = observation.what.lower()
-    for name, kind in observation_kinds().items():
+    for name, kind in load_observation_kinds().items():
         if any(pattern.search(text) for pattern in kind.unplaced):
             return replace(observation, kind=name, is_placed=is_placed)
     return observation

@@ -4,22 +4,22 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import Address
-from incident_commander.core.discovery.mentions import dependencies_in
+from incident_commander.core.discovery.mentions import find_mentioned_dependencies
 from incident_commander.core.discovery.programs import (
-    program,
-    program_in_name,
-    program_named,
-    programs_in,
-    protocols_in,
+    find_mentioned_programs,
+    find_mentioned_protocols,
+    find_program_by_name,
+    find_program_by_suffix,
+    get_program,
 )
 from incident_commander.core.telemetry import Topology
 
 from ..call_graph import CallGraph
-from ..meaning import peer_labels
+from ..meaning import list_peer_labels
 from ..meaning.errors import ParsedError
-from ..meaning.observation_kinds import observation_kind
+from ..meaning.observation_kinds import get_observation_kind
 
 MAX_CHARACTERS_SEARCHED = 800
 """Dependencies are looked for in only this much of an error, to limit the time that a very long line takes."""
@@ -60,7 +60,7 @@ class Components:
         self.assumed_calls = {
             (each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed
         }
-        self._draft = Draft(topology)
+        self._draft = TopologyDraft(topology)
         # A database that is named after its host is still a database.
         self.machines = frozenset(ServiceName(each.name) for each in topology.machines).difference(self._draft.services)
         self._add_to_draft(names)
@@ -79,7 +79,7 @@ class Components:
         for name in sorted({*names, *self.graph.callees, *self.graph.callers} - self.machines):
             self._draft.add_service(name, "")
         for name in self._draft.services:
-            self._draft.set_program(name, program_in_name(name), "")
+            self._draft.set_program(name, find_program_by_suffix(name), "")
         for caller, callees in self.graph.callees.items():
             self._draft.calls |= dict.fromkeys((caller, callee) for callee in callees)
 
@@ -93,7 +93,7 @@ class Components:
         service = self._draft.services.get(name)
         if service is None:
             return "machine"
-        if "dns" in program(service.program).offers:
+        if "dns" in get_program(service.program).offers:
             return "dns"
         if service.kind in ("unknown", "api") and _WORKER_NAME.search(name):
             return "worker"
@@ -113,7 +113,7 @@ class Components:
     @property
     def has_forward_proxy(self) -> bool:
         """Whether requests to other hosts may pass through a proxy."""
-        return any("forward_proxy" in program(each.program).offers for each in self._draft.services.values())
+        return any("forward_proxy" in get_program(each.program).offers for each in self._draft.services.values())
 
     # What a component needs
 
@@ -187,12 +187,12 @@ class Components:
         for named in filter(None, map(self._draft.named, (unit, stem))):
             if machine in (self.machines_of(named) or {machine}):
                 return named
-        key = program_named(stem) or program_named(_PACKAGING.sub("", stem))
+        key = find_program_by_name(stem) or find_program_by_name(_PACKAGING.sub("", stem))
         return _only([name for name in self._draft.running([key] if key else []) if machine in self.machines_of(name)])
 
     def machine_at(self, labels: Iterable[tuple[str, str]]) -> ServiceName | None:
         """Return the machine that an alert's labels name."""
-        hosts = hosts_in(labels)
+        hosts = find_hosts_in_labels(labels)
         for name, machine in self._draft.machines.items():
             if hosts & {name, *machine.aliases}:
                 return ServiceName(name)
@@ -211,16 +211,16 @@ class Components:
         self, source: ServiceName, metric: str, labels: Mapping[str, str]
     ) -> Iterator[ServiceName | None]:
         """Yield what a series mentions, most exact first: an address, a program, a protocol, a name, or "cache"."""
-        host_labels, _ = peer_labels()
+        host_labels, _ = list_peer_labels()
         addresses = [labels[label] for label in (*host_labels, *_OTHER_PEER_LABELS) if label in labels]
         for address in addresses:
             yield self._draft.service_at(address)
 
         # The first word of a metric names the program that exports it.
         text = " ".join((metric.partition("_")[2], *addresses))
-        for key in programs_in(text):
+        for key in find_mentioned_programs(text):
             yield self._draft.server_for(key, source)
-        for protocol, _sign in protocols_in(text):
+        for protocol, _sign in find_mentioned_protocols(text):
             yield self._draft.offering(protocol, source)
 
         # A route such as /rooms/42 names a part of the service's own API, not a dependency.
@@ -236,7 +236,7 @@ class Components:
         """Return the component whose fault an error is, or None if the error does not identify one."""
         if source not in self._draft.services:
             return None
-        at_fault = "cache" if _REDIS_REPLICA_ERROR in reason.line else observation_kind(reason.kind).about
+        at_fault = "cache" if _REDIS_REPLICA_ERROR in reason.line else get_observation_kind(reason.kind).about
         if at_fault == "dns":
             return self._name_server_of(source)
 
@@ -266,7 +266,7 @@ class Components:
         """Return the dependencies that an error mentions, most exact first."""
         first_line = message.partition("\n")[0]
         text = f"{reason.line}\n{first_line}"[:MAX_CHARACTERS_SEARCHED]
-        mentions = dependencies_in(self._draft, source, text, add=False)
+        mentions = find_mentioned_dependencies(self._draft, source, text, add=False)
         return [name for name, _ in mentions if self.kind_of(name) != "dns"]
 
     def _is_fault_of_source(self, source: ServiceName, reason: ParsedError, mentioned: Sequence[ServiceName]) -> bool:
@@ -294,7 +294,7 @@ class Components:
 
     def _behind_pooler(self, store: ServiceName) -> ServiceName:
         """Return the server whose errors a connection pooler passes on, or the store itself if it is no pooler."""
-        is_pooler = program(self._draft.services[store].program).forwards
+        is_pooler = get_program(self._draft.services[store].program).forwards
         return min(self.callees(store), default=store) if is_pooler else store
 
     def external_host(self, text: str) -> str:
@@ -313,7 +313,7 @@ class Components:
         return any(f"//{host}/" in f"{url}/" for url in urls)
 
 
-def hosts_in(labels: Iterable[tuple[str, str]]) -> set[str]:
+def find_hosts_in_labels(labels: Iterable[tuple[str, str]]) -> set[str]:
     """Return the hosts that an alert's labels name. An exporter's instance, `host:9100`, also names its host."""
     values = {value for label, value in labels if label in _MACHINE_LABELS}
     return values | {Address.of(value).host for value in values}

@@ -7,7 +7,7 @@ from incident_commander.core.telemetry import MetricSeries, Observations
 
 from ..meaning.observation_kinds import STOPPED
 from .observation import ObservationIndex
-from .period import Period
+from .period import IncidentPeriod
 
 SHUTDOWN_SECONDS = 20
 """Signs of life count only from this long after a stop, because a process still logs while it shuts down."""
@@ -27,18 +27,22 @@ _SIGNS_OF_HANG = frozenset(("hung", "not_accepting", "idle"))
 _FAILED_PROBES = frozenset(("timed_out", "failing"))
 
 
-def running_components(observations: ObservationIndex, telemetry: Observations, period: Period) -> set[ServiceName]:
+def find_running_components(
+    observations: ObservationIndex, telemetry: Observations, period: IncidentPeriod
+) -> set[ServiceName]:
     """Return the observed components that still log or answer their monitoring around the time of the first alert."""
     return {name for name in observations.subjects if _is_running(name, observations, telemetry, period)}
 
 
-def probe_succeeds(name: ServiceName, telemetry: Observations, since: float) -> bool:
+def is_passing_probes(name: ServiceName, telemetry: Observations, since: float) -> bool:
     """Return whether a component is probed, and all its probes have kept succeeding since it seemed to stop."""
     probes = _series_named(_PROBE_METRICS, name, telemetry)
     return bool(probes) and all(_never_failed(probe, since + SHUTDOWN_SECONDS) for probe in probes)
 
 
-def _is_running(name: ServiceName, observations: ObservationIndex, telemetry: Observations, period: Period) -> bool:
+def _is_running(
+    name: ServiceName, observations: ObservationIndex, telemetry: Observations, period: IncidentPeriod
+) -> bool:
     if observations.kinds_about(name) & _ANSWERS_FROM_SERVER:
         return True
 

@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.telemetry import MetricSeries, Signal
-from incident_commander.core.texts.wording import as_sentence, full_stop
+from incident_commander.core.texts.wording import add_full_stop, format_clause_as_sentence
 
-from ..meaning.metric_kinds import meaning_of
-from ..meaning.observation_kinds import observation_kind
+from ..meaning.metric_kinds import infer_metric_meaning
+from ..meaning.observation_kinds import get_observation_kind
 from ..meaning.topics import TopicName
 
 VAGUE_FACTOR = 0.55
@@ -72,25 +72,25 @@ class Observation:
     @property
     def claim(self) -> str:
         """What it means in plain words, as a clause that names the component."""
-        return observation_kind(self.kind).statement.replace("SERVICE", self.about)
+        return get_observation_kind(self.kind).statement.replace("SERVICE", self.about)
 
     @property
     def sentence(self) -> str:
         """The measurement or the quotation as a sentence. The name of a service or a metric keeps its case."""
-        return as_sentence(self.what) if self.what.startswith("the ") else full_stop(self.what)
+        return format_clause_as_sentence(self.what) if self.what.startswith("the ") else add_full_stop(self.what)
 
     @property
     def topic(self) -> TopicName | None:
         """Its topic in `topics.toml`, which follows from its kind, or else from what its series measures."""
-        topic = observation_kind(self.kind).topic
+        topic = get_observation_kind(self.kind).topic
         if topic is None and self.series is not None:
-            return meaning_of(self.series.metric, self.series.unit).topic
+            return infer_metric_meaning(self.series.metric, self.series.unit).topic
         return topic
 
     @property
     def strength(self) -> float:
         """How much of an incident it could explain, from 0 to about 1."""
-        strength = observation_kind(self.kind).weight * self.size
+        strength = get_observation_kind(self.kind).weight * self.size
         return strength * VAGUE_FACTOR if self.is_vague else strength
 
     @property
@@ -101,10 +101,10 @@ class Observation:
     @property
     def is_effect(self) -> bool:
         """Whether a slow or failing dependency could have brought it about."""
-        return self.is_vague or observation_kind(self.kind).is_effect
+        return self.is_vague or get_observation_kind(self.kind).is_effect
 
 
-def follows(observation: Observation, change: Observation) -> bool:
+def follows_change(observation: Observation, change: Observation) -> bool:
     """Return whether an observation began no earlier than a change, as far as their times can tell."""
     return observation.since >= change.since - MAX_DATING_ERROR_SECONDS
 

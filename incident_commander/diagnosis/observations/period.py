@@ -32,7 +32,7 @@ _DAY_NAMES = {1: "yesterday", 7: "last week"}
 
 
 @dataclass(frozen=True, slots=True)
-class Period:
+class IncidentPeriod:
     """The key times of an incident, in seconds since the epoch.
 
     Attributes:

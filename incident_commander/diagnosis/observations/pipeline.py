@@ -4,27 +4,29 @@ from incident_commander.core.telemetry import Observations
 from incident_commander.platforms.hosts.defects import read_hosts
 
 from .alerts import read_alerts
-from .attribution import attribute
+from .attribution import attribute_observations
 from .components import Components
 from .logs import read_logs
 from .observation import Observation
-from .period import Period
-from .probes import with_content_failures
-from .reconciliation import reconcile
+from .period import IncidentPeriod
+from .probes import reclassify_content_failures
+from .reconciliation import reconcile_observations
 from .series import read_series
-from .strongest import keep_strongest, strongest_first
+from .strongest import build_strength_sort_key, keep_strongest_observations
 from .systemd_units import read_units
 
 
-def observe(telemetry: Observations, period: Period, components: Components) -> tuple[Observation, ...]:
+def collect_observations(
+    telemetry: Observations, period: IncidentPeriod, components: Components
+) -> tuple[Observation, ...]:
     """Return the observations in all log lines, alerts, series and reports of hosts, strongest first."""
     observations = [
         *read_logs(telemetry, period, components),
         *read_alerts(telemetry, components),
         *read_series(telemetry, period, components),
     ]
-    observations = keep_strongest(with_content_failures(observations, telemetry))
-    observations = attribute(observations, telemetry, components)
+    observations = keep_strongest_observations(reclassify_content_failures(observations, telemetry))
+    observations = attribute_observations(observations, telemetry, components)
     observations += [*read_units(telemetry, period, components), *read_hosts(telemetry, period)]
-    observations = reconcile(observations, telemetry, period, components)
-    return tuple(sorted(observations, key=strongest_first))
+    observations = reconcile_observations(observations, telemetry, period, components)
+    return tuple(sorted(observations, key=build_strength_sort_key))

@@ -14,9 +14,9 @@ _CONTENT_CHECKS = frozenset(("probe_failed_due_to_regex", "probe_failed_due_to_c
 """The series that the blackbox exporter sets to 1 if a body or a header fails its check."""
 
 
-def with_content_failures(observations: Sequence[Observation], telemetry: Observations) -> list[Observation]:
+def reclassify_content_failures(observations: Sequence[Observation], telemetry: Observations) -> list[Observation]:
     """Return the observations, in which a failing probe no longer means that requests fail if only content is wrong."""
-    return [_restated(each, telemetry) if _is_failing_probe(each) else each for each in observations]
+    return [_restate_as_content_failure(each, telemetry) if _is_failing_probe(each) else each for each in observations]
 
 
 def _is_failing_probe(observation: Observation) -> bool:
@@ -24,7 +24,7 @@ def _is_failing_probe(observation: Observation) -> bool:
     return observation.kind == "failing" and series is not None and series.metric == "probe_success_ratio"
 
 
-def _restated(observation: Observation, telemetry: Observations) -> Observation:
+def _restate_as_content_failure(observation: Observation, telemetry: Observations) -> Observation:
     service = observation.source
     fails_on_content = _from_series(service, observation.since, telemetry) | _from_alerts(service, telemetry)
     if not fails_on_content or not all(fails_on_content.values()):

@@ -8,11 +8,11 @@ as they were before any correction.
 from collections.abc import Callable, Sequence, Set
 from dataclasses import dataclass, replace
 
-from incident_commander.core.aws.cloudwatch_names import cloudwatch_name
+from incident_commander.core.aws.cloudwatch_names import parse_cloudwatch_name
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 
-from ..meaning.metric_kinds import meaning_of
+from ..meaning.metric_kinds import infer_metric_meaning
 from ..meaning.observation_kinds import (
     CALLER_MAY_CAUSE,
     CONNECTING,
@@ -20,13 +20,13 @@ from ..meaning.observation_kinds import (
     HOST_CHANGES,
     SIDE_EFFECTS,
     STOPPED,
-    observation_kind,
+    get_observation_kind,
 )
 from .components import Components
-from .liveness import running_components
+from .liveness import find_running_components
 from .logs.error_reports import FULL_SIZE_LINES, MIN_SEVERE_WEIGHT
-from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex, follows
-from .period import Period
+from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex, follows_change
+from .period import IncidentPeriod
 from .systemd_units import is_from_systemd
 
 NO_IMPACT_FACTOR = 0.25
@@ -52,7 +52,7 @@ INFERRED_HANG_FACTOR = 0.8
 
 
 @dataclass(frozen=True, slots=True)
-class Context:
+class ReconciliationContext:
     """What a rule knows besides its observation.
 
     Attributes:
@@ -74,30 +74,32 @@ class Context:
     timed: Set[ServiceName]
 
 
-Rule = Callable[[Observation, Context], Observation | None]
+Rule = Callable[[Observation, ReconciliationContext], Observation | None]
 
 
-def reconcile(
-    observations: Sequence[Observation], telemetry: Observations, period: Period, components: Components
+def reconcile_observations(
+    observations: Sequence[Observation], telemetry: Observations, period: IncidentPeriod, components: Components
 ) -> list[Observation]:
     """Return the observations after their correction, without those that the others explain away."""
     index = ObservationIndex(observations)
     alerting = {alert.service for alert in telemetry.alerts if alert.service}
-    context = Context(
+    context = ReconciliationContext(
         observations=index,
         components=components,
-        running=running_components(index, telemetry, period),
+        running=find_running_components(index, telemetry, period),
         alerting=alerting,
         affected=alerting.union(*map(components.graph.dependencies, alerting)),
         with_metrics={series.service for series in (*telemetry.metrics, *telemetry.discovered)},
         with_logs={record.service for record in telemetry.logs},
-        timed={each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "latency"},
+        timed={
+            each.service for each in telemetry.metrics if infer_metric_meaning(each.metric, each.unit).kind == "latency"
+        },
     )
     corrected = [_apply_rules(each, context) for each in observations]
     return [each for each in corrected if each is not None]
 
 
-def _apply_rules(observation: Observation, context: Context) -> Observation | None:
+def _apply_rules(observation: Observation, context: ReconciliationContext) -> Observation | None:
     for rule in RULES:
         corrected = rule(observation, context)
         if corrected is not observation:
@@ -105,7 +107,7 @@ def _apply_rules(observation: Observation, context: Context) -> Observation | No
     return observation
 
 
-def _stopped_but_running(observation: Observation, context: Context) -> Observation:
+def _stopped_but_running(observation: Observation, context: ReconciliationContext) -> Observation:
     """A component that seems to have stopped but shows signs of life is only unmonitored, or cut off from its callers.
 
     For example, `up` falls to 0 because an exporter has crashed, while the database goes on logging.
@@ -121,7 +123,7 @@ def _stopped_but_running(observation: Observation, context: Context) -> Observat
     return replace(observation, kind="unavailable")
 
 
-def _exhausted_without_impact(observation: Observation, context: Context) -> Observation:
+def _exhausted_without_impact(observation: Observation, context: ReconciliationContext) -> Observation:
     """A gauge at its limit counts for little if nothing that uses the resource shows a problem.
 
     For example, a cache normally fills all of its memory. A gauge can also be wrong.
@@ -130,7 +132,7 @@ def _exhausted_without_impact(observation: Observation, context: Context) -> Obs
         return observation
     users = _users_of(observation.about, context)
     # A managed service has no log that could show the impact of its full disk, so an alert has to.
-    is_managed = observation.series is not None and bool(cloudwatch_name(observation.series.help))
+    is_managed = observation.series is not None and bool(parse_cloudwatch_name(observation.series.help))
     if is_managed and observation.kind == "out_of_space" and not users.isdisjoint(context.alerting):
         return observation
     for other in context.observations.all:
@@ -145,7 +147,7 @@ def _is_gauge(observation: Observation) -> bool:
     return observation.signal == "metrics" or (observation.signal == "host" and observation.kind == "out_of_space")
 
 
-def _caused_by_changed_caller(observation: Observation, context: Context) -> Observation:
+def _caused_by_changed_caller(observation: Observation, context: ReconciliationContext) -> Observation:
     """Errors about a dependency are the caller's own if they began when its files were changed, and the other's not.
 
     For example, an application is given a wrong password, and the database logs that its login fails.
@@ -160,13 +162,13 @@ def _caused_by_changed_caller(observation: Observation, context: Context) -> Obs
     callers = context.components.graph.callers.get(dependency, ()) if is_about_a_client else [observation.source]
     for change in on_hosts:
         is_in_caller = change.kind in HOST_CHANGES and change.about in callers and change.about != dependency
-        if is_in_caller and change.strength >= MIN_CHANGE_STRENGTH and follows(observation, change):
+        if is_in_caller and change.strength >= MIN_CHANGE_STRENGTH and follows_change(observation, change):
             kind = "cut_off" if observation.kind in (*CONNECTING, "read_only") else observation.kind
             return replace(observation, kind=kind, about=change.about)
     return observation
 
 
-def _lost_with_its_services(observation: Observation, context: Context) -> Observation:
+def _lost_with_its_services(observation: Observation, context: ReconciliationContext) -> Observation:
     """A host that does not answer has failed, if its monitoring has also lost it or one of its services."""
     if observation.kind != "node_lost" or observation.signal != "host" or not observation.is_vague:
         return observation
@@ -176,7 +178,7 @@ def _lost_with_its_services(observation: Observation, context: Context) -> Obser
     return replace(observation, is_vague=False, size=LOST_HOST_SIZE) if is_lost else observation
 
 
-def _pool_held_by_caller(observation: Observation, context: Context) -> Observation:
+def _pool_held_by_caller(observation: Observation, context: ReconciliationContext) -> Observation:
     """A component that is as fast as ever does not delay its callers, even if their connections fill its pool.
 
     For example, an application leaks connections, so that its own pool and that of its database are both full.
@@ -193,7 +195,7 @@ def _pool_held_by_caller(observation: Observation, context: Context) -> Observat
     return observation
 
 
-def _users_of(component: ServiceName, context: Context) -> set[ServiceName]:
+def _users_of(component: ServiceName, context: ReconciliationContext) -> set[ServiceName]:
     """Return a component, the services that run on it, and everything that depends on one of these."""
     components = context.components
     hosted = [
@@ -207,7 +209,7 @@ def _users_of(component: ServiceName, context: Context) -> set[ServiceName]:
     return users
 
 
-def _reason_for_exit(observation: Observation, context: Context) -> Observation:
+def _reason_for_exit(observation: Observation, context: ReconciliationContext) -> Observation:
     """What a process logs as it goes down counts nearly in full, although it is logged only once.
 
     For example, a server logs "invalid configuration" and exits.
@@ -221,13 +223,13 @@ def _reason_for_exit(observation: Observation, context: Context) -> Observation:
     return observation
 
 
-def _rare_beside_other_errors(observation: Observation, context: Context) -> Observation:
+def _rare_beside_other_errors(observation: Observation, context: ReconciliationContext) -> Observation:
     """An error is only a hint if the same service logs another one far more often, because it explains few failures.
 
     For example, a database logs seven duplicate keys among hundreds of waits for a lock. What is logged only once, or
     is never routine, such as a crash or a full disk, still counts.
     """
-    kind = observation_kind(observation.kind)
+    kind = get_observation_kind(observation.kind)
     is_never_routine = kind.is_event or (kind.weight >= MIN_SEVERE_WEIGHT and kind.about == "self")
     if not observation.line_count or observation.is_vague or is_never_routine:
         return observation
@@ -239,7 +241,7 @@ def _rare_beside_other_errors(observation: Observation, context: Context) -> Obs
     return observation
 
 
-def _unnoticed_by_callers(observation: Observation, context: Context) -> Observation:
+def _unnoticed_by_callers(observation: Observation, context: ReconciliationContext) -> Observation:
     """An error is only a hint if the affected callers do not mention it, and their logs point elsewhere.
 
     For example, a database rejects a reporting tool's password while the application fails with a new exception.
@@ -275,7 +277,7 @@ def _sets_off(reason: Observation, other: Observation) -> bool:
     return other.is_effect and 0 <= other.since - reason.since <= MAX_SECONDS_TO_FOLLOW
 
 
-def _wrong_health_check(observation: Observation, context: Context) -> Observation:
+def _wrong_health_check(observation: Observation, context: ReconciliationContext) -> Observation:
     """If a proxy marks a backend as down that runs and shows no fault, the proxy's health check is wrong.
 
     For example, HAProxy checks a path that the application does not serve.
@@ -293,7 +295,7 @@ def _wrong_health_check(observation: Observation, context: Context) -> Observati
     return observation
 
 
-def _demand_from_retries(observation: Observation, context: Context) -> Observation | None:
+def _demand_from_retries(observation: Observation, context: ReconciliationContext) -> Observation | None:
     """More requests to a store are no surge if idle sessions had already taken its connections.
 
     For example, clients keep retrying at PgBouncer while open transactions hold all connections to PostgreSQL.
@@ -306,7 +308,7 @@ def _demand_from_retries(observation: Observation, context: Context) -> Observat
     return None if was_held_before else observation
 
 
-def _slow_monitoring(observation: Observation, context: Context) -> Observation | None:
+def _slow_monitoring(observation: Observation, context: ReconciliationContext) -> Observation | None:
     """If the links to several machines seem slow, the monitoring is slow, for example an overloaded Prometheus."""
     if observation.kind != "slow_link":
         return observation
@@ -314,21 +316,21 @@ def _slow_monitoring(observation: Observation, context: Context) -> Observation 
     return None if is_slow_elsewhere else observation
 
 
-def _silent_but_running(observation: Observation, context: Context) -> Observation | None:
+def _silent_but_running(observation: Observation, context: ReconciliationContext) -> Observation | None:
     """A silent log is no fault if the component runs and no work waits, for example when no requests arrive."""
     if observation.kind != "idle" or observation.signal != "logs" or observation.about not in context.running:
         return observation
     return observation if "backlog" in context.observations.kinds_about(observation.about) else None
 
 
-def _idle_with_backlog(observation: Observation, context: Context) -> Observation:
+def _idle_with_backlog(observation: Observation, context: ReconciliationContext) -> Observation:
     """A component that is idle while work waits has stalled, for example a worker whose queue keeps growing."""
     if observation.kind == "idle" and "backlog" in context.observations.kinds_about(observation.about):
         return replace(observation, kind="stalled")
     return observation
 
 
-def _idle_with_timeouts(observation: Observation, context: Context) -> Observation:
+def _idle_with_timeouts(observation: Observation, context: ReconciliationContext) -> Observation:
     """An idle component whose callers time out hangs, for example a frozen process that still holds its port."""
     name = observation.about
     if observation.kind != "idle" or name in context.running:
@@ -339,7 +341,7 @@ def _idle_with_timeouts(observation: Observation, context: Context) -> Observati
     return observation
 
 
-def _idle_without_demand(observation: Observation, context: Context) -> Observation | None:
+def _idle_without_demand(observation: Observation, context: ReconciliationContext) -> Observation | None:
     """Work that stops because none arrives is no fault, for example in a database whose application is down."""
     name = observation.about
     if observation.kind != "idle" or context.observations.kinds_reported_by_others(name):
@@ -351,7 +353,7 @@ def _idle_without_demand(observation: Observation, context: Context) -> Observat
     return observation if callers_keep_trying else None
 
 
-def _blocked_network_path(observation: Observation, context: Context) -> Observation:
+def _blocked_network_path(observation: Observation, context: ReconciliationContext) -> Observation:
     """If callers cannot connect to a component that runs and shows no fault, the path to it is blocked.
 
     For example, a firewall rule drops the packets to a healthy database. A refusal only hints at that, because the
@@ -368,7 +370,7 @@ def _blocked_network_path(observation: Observation, context: Context) -> Observa
     return observation
 
 
-def _refused_while_running(observation: Observation, context: Context) -> Observation:
+def _refused_while_running(observation: Observation, context: ReconciliationContext) -> Observation:
     """A refused connection does not show that a running component is down. It may listen on another port."""
     if observation.kind != "refused" or not _is_call_to_running_component(observation, context):
         return observation
@@ -376,7 +378,7 @@ def _refused_while_running(observation: Observation, context: Context) -> Observ
     return observation if was_down else replace(observation, kind="unavailable")
 
 
-def _is_call_to_running_component(observation: Observation, context: Context) -> bool:
+def _is_call_to_running_component(observation: Observation, context: ReconciliationContext) -> bool:
     return observation.about != observation.source and observation.about in context.running
 
 

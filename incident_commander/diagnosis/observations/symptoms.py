@@ -6,8 +6,8 @@ A symptom is an observation with a topic. It need not be a fault: a doubled requ
 from collections.abc import Iterable
 
 from ..anomalies.deviations import Deviation
-from ..meaning.topics import topics
-from ..words import sentence
+from ..meaning.topics import load_topics
+from ..words import describe_deviation
 from .observation import Observation
 
 
@@ -27,7 +27,7 @@ def _is_symptom(deviation: Deviation) -> bool:
     if topic is None or not deviation.ongoing:
         return False
     has_fallen = deviation.excursion.direction == "down"
-    is_worse = has_fallen == topics()[topic].is_worse_when_lower
+    is_worse = has_fallen == load_topics()[topic].is_worse_when_lower
     # A change can cause both a surge and a loss of traffic.
     return deviation.harmful or is_worse or topic == "traffic"
 
@@ -38,7 +38,7 @@ def _anomaly(deviation: Deviation) -> Observation:
         about=deviation.series.service,
         source=deviation.series.service,
         signal="metrics",
-        what=sentence(deviation).removesuffix("."),
+        what=describe_deviation(deviation).removesuffix("."),
         since=deviation.onset,
         size=min(1.0, deviation.score),
         series=deviation.series,

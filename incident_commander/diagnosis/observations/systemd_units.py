@@ -11,12 +11,12 @@ from dataclasses import dataclass
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import MetricSeries, Observations, from_epoch
+from incident_commander.core.telemetry import MetricSeries, Observations, convert_epoch_to_utc
 
 from .components import Components
 from .observation import Observation
-from .period import Period
-from .series.metric import name_and_labels
+from .period import IncidentPeriod
+from .series.metric import split_name_and_labels
 from .strongest import MIN_SIZE
 
 _PREFIX = "node_systemd_"
@@ -45,7 +45,7 @@ class _Unit:
         return Observation(kind, self.service, self.service, "metrics", what, since, size, series=series)
 
 
-def read_units(telemetry: Observations, period: Period, components: Components) -> Iterator[Observation]:
+def read_units(telemetry: Observations, period: IncidentPeriod, components: Components) -> Iterator[Observation]:
     """Yield the services whose units have stopped, keep restarting or have used up their tasks."""
     for unit in _units(telemetry, components):
         observations = (_stop(unit, period), _restarts(unit, period), _task_limit(unit, period))
@@ -61,7 +61,7 @@ def _units(telemetry: Observations, components: Components) -> Iterator[_Unit]:
     by_unit: defaultdict[tuple[ServiceName, str], dict[str, MetricSeries]] = defaultdict(dict)
     for series in telemetry.discovered:
         if series.metric.startswith(_PREFIX) and series.values.size:
-            metric, labels = name_and_labels(series.metric)
+            metric, labels = split_name_and_labels(series.metric)
             if labels.get("type") != "oneshot":
                 key = labels.get("state") or metric.removeprefix(_PREFIX)
                 by_unit[series.service, labels.get("name", "")][key] = series
@@ -71,7 +71,7 @@ def _units(telemetry: Observations, components: Components) -> Iterator[_Unit]:
             yield _Unit(name, machine, service, own)
 
 
-def _stop(unit: _Unit, period: Period) -> Observation | None:
+def _stop(unit: _Unit, period: IncidentPeriod) -> Observation | None:
     """Return that a unit which was active is not active any more."""
     active = unit.series.get("active")
     if active is None or not active.values.any():
@@ -82,11 +82,11 @@ def _stop(unit: _Unit, period: Period) -> Observation | None:
         return None
     since = float(active.timestamps[first_stopped])
     state = next((each for each in ("failed", "activating", "deactivating") if _is_set(unit.series.get(each))), "")
-    what = f"was active until {from_epoch(since):%H:%M:%S} UTC, and its state is now {state or 'inactive'}"
+    what = f"was active until {convert_epoch_to_utc(since):%H:%M:%S} UTC, and its state is now {state or 'inactive'}"
     return unit.observation("down", what, active, since, _fit(since, period))
 
 
-def _restarts(unit: _Unit, period: Period) -> Observation | None:
+def _restarts(unit: _Unit, period: IncidentPeriod) -> Observation | None:
     """Return that systemd has begun to restart a unit again and again. The series is a rate per second."""
     rate = unit.series.get("service_restart_total")
     if rate is None or not rate.values.any():
@@ -96,11 +96,11 @@ def _restarts(unit: _Unit, period: Period) -> Observation | None:
         return None
     restarting = rate.timestamps[rate.values > 0]
     since, until = float(restarting[0]), float(restarting[-1])
-    what = f"was restarted by systemd about {count} times since {from_epoch(since):%H:%M:%S} UTC"
+    what = f"was restarted by systemd about {count} times since {convert_epoch_to_utc(since):%H:%M:%S} UTC"
     return unit.observation("crashed", what, rate, since, _fit(since, period, until))
 
 
-def _task_limit(unit: _Unit, period: Period) -> Observation | None:
+def _task_limit(unit: _Unit, period: IncidentPeriod) -> Observation | None:
     tasks, limits = unit.series.get("unit_tasks_current"), unit.series.get("unit_tasks_max")
     if tasks is None or limits is None:
         return None
@@ -117,7 +117,7 @@ def _is_set(state: MetricSeries | None) -> bool:
     return state is not None and bool(state.values[-1])
 
 
-def _fit(since: float, period: Period, until: float | None = None) -> float:
+def _fit(since: float, period: IncidentPeriod, until: float | None = None) -> float:
     """Return how well a state fits the symptoms, in [0, 1]. One that began long before them was harmless."""
     if since < period.onset - _MAX_SECONDS_BEFORE_ONSET:
         return 0.0

@@ -1,18 +1,18 @@
 """Decides whether a resource is going to run out, and describes that risk."""
 
-from .assessment import assess, has_crossed, is_clear, risk_of_defect
+from .assessment import assess_capacity_risk, build_defect_risk, has_crossed, is_clear
 from .duplicates import link_duplicates
-from .headroom import headroom
-from .renewals import left_at_renewal
-from .sentences import headline
+from .headroom import compute_headroom
+from .renewals import estimate_time_left_at_renewal
+from .sentences import format_risk_headline
 
 __all__ = [
-    "assess",
+    "assess_capacity_risk",
+    "build_defect_risk",
+    "compute_headroom",
+    "estimate_time_left_at_renewal",
+    "format_risk_headline",
     "has_crossed",
-    "headline",
-    "headroom",
     "is_clear",
-    "left_at_renewal",
     "link_duplicates",
-    "risk_of_defect",
 ]

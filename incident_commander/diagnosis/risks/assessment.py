@@ -7,18 +7,25 @@ from datetime import UTC, datetime
 import numpy as np
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.diagnosis.risk import Capacity, Risk, risk_id
+from incident_commander.core.diagnosis.risk import Capacity, Risk, build_risk_id
 from incident_commander.core.telemetry import Change, FloatArray
 
-from ..anomalies.deviations import clean
-from ..forecast import Forecast, time_to_limit
-from ..forecast.trend_line import line_to_limit
-from .cycles import restarts
+from ..anomalies.deviations import clean_series
+from ..forecast import Forecast, forecast_time_to_limit
+from ..forecast.trend_line import extrapolate_line_to_limit
+from .cycles import find_restart_indices
 from .growth import find_growth
 from .lead_time import is_premature
-from .renewals import left_at_renewal, needs_attention
-from .sentences import ADVICE, expiry_evidence, growth_evidence, headline
-from .steady_growth import BLOCKS, DAY, MAX_HORIZON_SECONDS, Growth, moving, scale_of
+from .renewals import estimate_time_left_at_renewal, needs_attention
+from .sentences import ADVICE, describe_expiry_evidence, describe_growth_evidence, format_risk_headline
+from .steady_growth import (
+    BLOCKS,
+    DAY,
+    MAX_HORIZON_SECONDS,
+    ProjectedGrowth,
+    compute_moving_statistic,
+    measure_resource_size,
+)
 
 _PLOTTED_POINTS = 60
 """The number of points that a risk stores for its chart."""
@@ -40,7 +47,7 @@ _TIME_TOLERANCE_SECONDS = 1e-3
 """A sample this close after a time counts as made at that time, because timestamps are rounded."""
 
 
-def assess(capacity: Capacity, now: datetime, changes: Sequence[Change] = ()) -> Risk | None:
+def assess_capacity_risk(capacity: Capacity, now: datetime, changes: Sequence[Change] = ()) -> Risk | None:
     """Return the risk that a resource runs out, or None. Of those that have run out, only an expiry is a risk."""
     times, values, limit = _rising(capacity, now)
     if capacity.is_elastic or not times.size:
@@ -58,8 +65,8 @@ def assess(capacity: Capacity, now: datetime, changes: Sequence[Change] = ()) ->
     if forecast is None:
         return None
     began = _time(_onset(times, values, growth))
-    evidence = growth_evidence(
-        capacity, growth, began=began, now=now, changes=changes, restarts=len(restarts(values, limit))
+    evidence = describe_growth_evidence(
+        capacity, growth, began=began, now=now, changes=changes, restarts=len(find_restart_indices(values, limit))
     )
     return _risk(capacity, now, forecast, evidence)
 
@@ -72,10 +79,10 @@ def has_crossed(capacity: Capacity, since: datetime) -> bool:
         return False
     if capacity.kind == "expiry":
         return bool(values[after].max() >= limit)
-    full = limit - (1 - _FULL_SHARE) * scale_of(values, limit)
+    full = limit - (1 - _FULL_SHARE) * measure_resource_size(values, limit)
     was_already_full = values[after][0] >= full
     has_filled = values[after].max() >= (limit if was_already_full else full)
-    has_restarted = after[restarts(values, limit)].any()
+    has_restarted = after[find_restart_indices(values, limit)].any()
     return bool(has_filled or has_restarted)
 
 
@@ -89,15 +96,15 @@ def is_clear(capacity: Capacity, since: datetime, now: datetime) -> bool | None:
     if values[-1] >= limit:
         return False
     if capacity.kind == "expiry" or capacity.is_elastic:
-        return assess(capacity, now) is None
+        return assess_capacity_risk(capacity, now) is None
     earlier_growth = find_growth(times[~after], values[~after], limit)
     return _has_stopped_growing(times[after], values[after], limit, earlier_growth)
 
 
-def risk_of_defect(defect: Defect, source: str, now: datetime) -> Risk:
+def build_defect_risk(defect: Defect, source: str, now: datetime) -> Risk:
     """Return the risk for a defect that no alert has reported."""
     return Risk(
-        id=risk_id(source, defect.service, defect.check, defect.object),
+        id=build_risk_id(source, defect.service, defect.check, defect.object),
         service=defect.service,
         metric=defect.check,
         kind="other",
@@ -124,7 +131,7 @@ def _risk_of_expiry(
     has_expired = seconds_left < 0 and is_counting
     if seconds_left <= 0 and not has_expired:  # a constant value or 0 usually means that there is no expiry
         return None
-    own_lead = left_at_renewal(times, limit - values)
+    own_lead = estimate_time_left_at_renewal(times, limit - values)
     usual_lead = capacity.usual_lead_seconds if own_lead is None else own_lead
     if not needs_attention(capacity, float(times[-1]), seconds_left, usual_lead):
         return None
@@ -137,11 +144,13 @@ def _risk_of_expiry(
         level=float(values[-1]),
     )
     planned = None if capacity.renews_at is None else _time(capacity.renews_at)
-    evidence = expiry_evidence(_time(times[-1] + seconds_left), usual_lead, planned, has_expired=seconds_left < 0)
+    evidence = describe_expiry_evidence(
+        _time(times[-1] + seconds_left), usual_lead, planned, has_expired=seconds_left < 0
+    )
     return _risk(capacity, now, forecast, evidence)
 
 
-def _persists(growth: Growth, times: FloatArray, values: FloatArray, limit: float) -> bool:
+def _persists(growth: ProjectedGrowth, times: FloatArray, values: FloatArray, limit: float) -> bool:
     """Return whether growth far exceeds the noise, or else was visible a little earlier too."""
     if growth.is_clear:
         return True
@@ -150,7 +159,7 @@ def _persists(growth: Growth, times: FloatArray, values: FloatArray, limit: floa
 
 
 def _has_stopped_growing(
-    times: FloatArray, values: FloatArray, limit: float, earlier_growth: Growth | None
+    times: FloatArray, values: FloatArray, limit: float, earlier_growth: ProjectedGrowth | None
 ) -> bool | None:
     """Return whether the samples since a fix stay below the limit, or None if they are too few to show that."""
     elapsed_seconds = float(times[-1] - times[0])
@@ -158,7 +167,7 @@ def _has_stopped_growing(
         horizon_seconds = earlier_growth.horizon_seconds
     else:
         horizon_seconds = min(_REACH_AFTER_FIX * elapsed_seconds, MAX_HORIZON_SECONDS)
-    line = line_to_limit(times, values, limit, horizon_seconds)
+    line = extrapolate_line_to_limit(times, values, limit, horizon_seconds)
     scatter = float(np.median(np.abs(values - line.level - line.slope * (times - times[-1]))))
     min_visible_rise = _MIN_RISE_TO_SCATTER * scatter
     if line.seconds is not None and line.slope * elapsed_seconds > min_visible_rise:
@@ -173,16 +182,18 @@ def _has_stopped_growing(
 
 def _rising(capacity: Capacity, until: datetime | None = None) -> tuple[FloatArray, FloatArray, float]:
     """Return the times, the values and the limit, with the signs chosen so that the limit is an upper one."""
-    times, values = clean(capacity.series.timestamps, capacity.series.values)
+    times, values = clean_series(capacity.series.timestamps, capacity.series.values)
     end = np.searchsorted(times, until.timestamp() + _TIME_TOLERANCE_SECONDS, side="right") if until else times.size
     sign = 1.0 if capacity.direction == "above" else -1.0
     return times[:end], sign * values[:end], sign * capacity.limit
 
 
-def _forecast(growth: Growth, limit: float) -> Forecast | None:
+def _forecast(growth: ProjectedGrowth, limit: float) -> Forecast | None:
     """Forecast the moving peak, mean or trough that grows. Return None unless it is likely to cross the limit."""
-    times, curve = moving(growth.statistic, growth.times, growth.values, growth.block_seconds)
-    forecast = time_to_limit(times, curve - curve[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds)
+    times, curve = compute_moving_statistic(growth.statistic, growth.times, growth.values, growth.block_seconds)
+    forecast = forecast_time_to_limit(
+        times, curve - curve[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds
+    )
     if forecast is None or forecast.probability < _MIN_PROBABILITY or forecast.earliest is None:
         return None
     # The moving statistic is smoother than the series, so the interval is widened by the unevenness and the noise.
@@ -193,7 +204,7 @@ def _forecast(growth: Growth, limit: float) -> Forecast | None:
     return replace(forecast, seconds=seconds, earliest=min(forecast.earliest, seconds / factor), latest=latest)
 
 
-def _onset(times: FloatArray, values: FloatArray, growth: Growth) -> float:
+def _onset(times: FloatArray, values: FloatArray, growth: ProjectedGrowth) -> float:
     """Return when the growth began, which is where the series is furthest below a line with half of its slope."""
     return float(times[np.argmin(values - growth.rate / 2 * (times - times[-1]))])
 
@@ -230,7 +241,7 @@ def _risk(capacity: Capacity, now: datetime, forecast: Forecast, evidence: str) 
         name=capacity.name,
         outcome=capacity.outcome,
     )
-    return risk.model_copy(update={"what": headline(risk, now)})
+    return risk.model_copy(update={"what": format_risk_headline(risk, now)})
 
 
 def _time(seconds: float) -> datetime:

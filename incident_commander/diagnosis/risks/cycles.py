@@ -7,7 +7,7 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .steady_growth import BLOCKS, DAY, MIN_EVEN_RISE, Growth, scale_of
+from .steady_growth import BLOCKS, DAY, MIN_EVEN_RISE, ProjectedGrowth, measure_resource_size
 
 _NEARLY_FULL_SHARE = 0.1
 """A resource is nearly full if less than this share of it is left."""
@@ -45,9 +45,9 @@ _MAX_TOOTH_RATIO = 1.5
 """How many times longer than the shortest tooth the longest one may be in a regular sawtooth."""
 
 
-def restarts(values: FloatArray, limit: float) -> list[int]:
+def find_restart_indices(values: FloatArray, limit: float) -> list[int]:
     """Return the indices of the samples after which gradual growth reached the limit and collapsed."""
-    scale = scale_of(values, limit)
+    scale = measure_resource_size(values, limit)
     steps = np.diff(values)
     rise_before = steps[:-1]
     drop_after = -steps[1:]
@@ -66,15 +66,15 @@ def restarts(values: FloatArray, limit: float) -> list[int]:
     return [int(index) + 1 for index in np.flatnonzero(is_restart)]
 
 
-def without_restarts(values: FloatArray, limit: float) -> FloatArray:
+def remove_restarts(values: FloatArray, limit: float) -> FloatArray:
     """Join the cycles between restarts. A cycle that ended at the limit does not show that the next one is safe."""
-    for index in restarts(values, limit):
+    for index in find_restart_indices(values, limit):
         drop = values[index] - values[index + 1]
         values = np.concatenate((values[: index + 1] - drop, values[index + 1 :]))
     return values
 
 
-def without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray | None:
+def remove_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray | None:
     """Return the daily peak that each sample implies, or None if there is no daily pattern."""
     n_days = int((times[-1] - times[0]) / DAY)
     if n_days < _MIN_DAYS:
@@ -91,7 +91,7 @@ def without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray |
     return np.asarray(values + profile.max() - np.interp(times - times[0], times_of_day, profile, period=DAY))
 
 
-def ends_with_the_day(times: FloatArray, values: FloatArray, limit: float, growth: Growth) -> bool:
+def is_harmless_daily_rise(times: FloatArray, values: FloatArray, limit: float, growth: ProjectedGrowth) -> bool:
     """Return whether growth is a stronger version of a daily rise, and would end below the limit as that rise does."""
     start = growth.times[0]
     now = times[-1]
@@ -113,7 +113,7 @@ def ends_with_the_day(times: FloatArray, values: FloatArray, limit: float, growt
     return bool(values[-1] + rise_today * share_still_to_come < limit)
 
 
-def line_of_peaks(times: FloatArray, values: FloatArray) -> FloatArray | None:
+def fit_line_through_peaks(times: FloatArray, values: FloatArray) -> FloatArray | None:
     """Return the line through the peaks of a sawtooth if they climb evenly. Its teeth may be longer than a block."""
     peaks = np.flatnonzero(-np.diff(values) > _MIN_TOOTH_DROP_SHARE * np.ptp(values))
     tooth_seconds = np.diff(times[peaks])

@@ -8,7 +8,7 @@ import numpy as np
 from incident_commander.core.diagnosis.risk import Capacity, Risk
 from incident_commander.core.telemetry import FloatArray, MetricSeries
 
-from .sentences import shared_evidence
+from .sentences import describe_shared_resource
 
 _MAX_LAG_SECONDS = 300.0
 """How much older one exporter's value may be than another's. Prometheus drops samples after five minutes."""
@@ -40,7 +40,7 @@ def link_duplicates(at_risk: Sequence[tuple[Capacity, Risk]]) -> list[Risk]:
         # The shortest name is usually the top of a file system, such as `/` or a ZFS pool.
         parts = sorted((risks[each.id] for each in reports), key=lambda each: (len(each.name), each.name, each.id))
         if len(parts) > 1:
-            sentence = shared_evidence(parts)
+            sentence = describe_shared_resource(parts)
             linked += (
                 part.updated({"resource_id": parts[0].id, "evidence": f"{part.evidence} {sentence}".strip()})
                 for part in parts

@@ -4,8 +4,8 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .cycles import ends_with_the_day, line_of_peaks, without_daily_pattern, without_restarts
-from .steady_growth import BLOCKS, DAY, REACH, Growth, Window, are_gradual, growth_in
+from .cycles import fit_line_through_peaks, is_harmless_daily_rise, remove_daily_pattern, remove_restarts
+from .steady_growth import BLOCKS, DAY, REACH, GrowthWindow, ProjectedGrowth, are_gradual, find_steady_growth
 
 _BLOCK_SECONDS = DAY * 2.0 ** (np.arange(3, -49, -1) / 3)
 """The lengths of the blocks that are tried, from two days down to about a second, with three for each halving."""
@@ -21,34 +21,34 @@ _STATISTICS = (np.add, np.maximum, np.minimum)
 """The mean, the peak and the trough of a block, in the order in which they are tried."""
 
 
-def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth | None:
+def find_growth(times: FloatArray, values: FloatArray, limit: float) -> ProjectedGrowth | None:
     """Return the growth that best supports a crossing, or None. The samples must be clean and sorted by time."""
     if times.size < BLOCKS or values[-1] >= limit:
         return None
     is_out_of_reach = _LONG_REACH * np.ptp(values) < limit - values.max()
     if is_out_of_reach:
         return None
-    values = without_restarts(values, limit)
+    values = remove_restarts(values, limit)
     candidates = _candidates(times, values, limit)
-    growths = [growth for growth in candidates if not ends_with_the_day(times, values, limit, growth)]
+    growths = [growth for growth in candidates if not is_harmless_daily_rise(times, values, limit, growth)]
     soonest = min((growth.seconds_until(limit) for growth in growths), default=0.0)
     return next((growth for growth in growths if growth.seconds_until(limit) <= _MAX_DELAY_FACTOR * soonest), None)
 
 
-def _candidates(times: FloatArray, values: FloatArray, limit: float) -> list[Growth]:
+def _candidates(times: FloatArray, values: FloatArray, limit: float) -> list[ProjectedGrowth]:
     """Return the growth in the series itself, or else that which a daily pattern or a sawtooth hides."""
     if growths := _growths(times, values, limit, min_window_seconds=0.0):
         return growths
-    daily_peaks = without_daily_pattern(times, values)
+    daily_peaks = remove_daily_pattern(times, values)
     if daily_peaks is not None and (growths := _growths(times, daily_peaks, limit, min_window_seconds=DAY)):
         return growths
-    peaks = line_of_peaks(times, values)
+    peaks = fit_line_through_peaks(times, values)
     if peaks is None:
         return []
     return _growths(times, peaks, limit, min_window_seconds=times[-1] - times[0])
 
 
-def _growths(times: FloatArray, values: FloatArray, limit: float, min_window_seconds: float) -> list[Growth]:
+def _growths(times: FloatArray, values: FloatArray, limit: float, min_window_seconds: float) -> list[ProjectedGrowth]:
     """Return the growth in each window that has one, beginning with the longest window."""
     ages = times[-1] - times[::-1]
     blocks, reaches, highs = _promising_windows(ages, values, limit, min_window_seconds)
@@ -56,10 +56,10 @@ def _growths(times: FloatArray, values: FloatArray, limit: float, min_window_sec
     curves = _curves(values[::-1], starts)
     rises = curves[..., 1:] - curves[..., :-1]
     could_cross = rises.max(axis=-1) * BLOCKS * reaches[:, None] >= limit - highs[:, None]
-    growths: dict[int, Growth] = {}
+    growths: dict[int, ProjectedGrowth] = {}
     for row, column in np.argwhere(are_gradual(rises) & could_cross).tolist():
         count = starts[row, -1]
-        window = Window(
+        window = GrowthWindow(
             times=times[-count:],
             values=values[-count:],
             block_seconds=float(blocks[row]),
@@ -68,7 +68,7 @@ def _growths(times: FloatArray, values: FloatArray, limit: float, min_window_sec
             rises=rises[row, column],
             reach=float(reaches[row]),
         )
-        if row not in growths and (growth := growth_in(window, times, values, limit)):
+        if row not in growths and (growth := find_steady_growth(window, times, values, limit)):
             growths[row] = growth
     return list(growths.values())
 

@@ -41,7 +41,7 @@ class Headroom:
     raises: int = 0
 
 
-def headroom(used: FloatArray, limits: FloatArray) -> Headroom:
+def compute_headroom(used: FloatArray, limits: FloatArray) -> Headroom:
     """Interpret the changes of a limit. Both arrays have one value for each time, and the limits are positive.
 
     If the limit keeps moving, only the room that is left shows when the resource runs out. If it was changed a few

@@ -9,8 +9,8 @@ from numpy.lib.stride_tricks import sliding_window_view
 from incident_commander.core.diagnosis.risk import RiskKind
 from incident_commander.core.telemetry import FloatArray
 
-from .cycles import restarts
-from .steady_growth import DAY, Growth, scale_of
+from .cycles import find_restart_indices
+from .steady_growth import DAY, ProjectedGrowth, measure_resource_size
 
 _FREED_BY_RELEASE: frozenset[RiskKind] = frozenset(("memory", "descriptors", "connections"))
 _MAX_LEAK_SECONDS = 6 * DAY
@@ -29,13 +29,13 @@ _MAX_UNEVENNESS = 0.18
 """The unevenness that is allowed just beyond that time. It falls with the square of the time left."""
 
 
-def is_premature(kind: RiskKind, growth: Growth, times: FloatArray, values: FloatArray, limit: float) -> bool:
+def is_premature(kind: RiskKind, growth: ProjectedGrowth, times: FloatArray, values: FloatArray, limit: float) -> bool:
     """Return whether it is too early to report some growth. `times` and `values` are the whole series."""
     seconds_left = growth.seconds_until(limit)
     if kind not in _FREED_BY_RELEASE:
         max_unevenness = _MAX_UNEVENNESS * (_MAX_UNEVEN_SECONDS / seconds_left) ** 2
         return seconds_left > _MAX_UNEVEN_SECONDS and growth.unevenness > max_unevenness
-    if seconds_left <= _MAX_LEAK_SECONDS_AFTER_RELEASES or restarts(values, limit):
+    if seconds_left <= _MAX_LEAK_SECONDS_AFTER_RELEASES or find_restart_indices(values, limit):
         return False
     return seconds_left > _MAX_LEAK_SECONDS or _was_freed_by_release(times, values, limit)
 
@@ -47,4 +47,4 @@ def _was_freed_by_release(times: FloatArray, values: FloatArray, limit: float) -
         return False
     periods = sliding_window_view(hourly, hours)
     drops = periods[:, :_HOURS_BEFORE_RELEASE].min(axis=1) - periods[:, _HOURS_BEFORE_RELEASE:].max(axis=1)
-    return bool(drops.max() > _MIN_FREED_SHARE * scale_of(values, limit))
+    return bool(drops.max() > _MIN_FREED_SHARE * measure_resource_size(values, limit))

@@ -15,7 +15,7 @@ _GRACE_SECONDS = 3600.0
 """How long a renewal may take after its stated time. An ACME order usually needs a few minutes."""
 
 
-def left_at_renewal(times: FloatArray, seconds_left: FloatArray) -> float | None:
+def estimate_time_left_at_renewal(times: FloatArray, seconds_left: FloatArray) -> float | None:
     """Return the least time that may have been left at an earlier renewal, or None if there was no renewal."""
     expiries = times + seconds_left
     renewed = np.diff(expiries) > _MIN_RENEWAL_SHARE * seconds_left[1:] + np.diff(times) / 2

@@ -8,9 +8,9 @@ import numpy as np
 
 from incident_commander.core.diagnosis.risk import CERTIFICATE, Capacity, Risk, RiskKind
 from incident_commander.core.telemetry import Change
-from incident_commander.core.texts.wording import counted, listed, one_line, quantity
+from incident_commander.core.texts.wording import format_as_one_line, format_count, format_quantity, join_with_and
 
-from .steady_growth import DAY, Growth
+from .steady_growth import DAY, ProjectedGrowth
 
 ADVICE: dict[RiskKind, str] = {
     "disk": "Find out what is writing to the disk. Delete or rotate that data, or enlarge the volume.",
@@ -45,17 +45,17 @@ _MIN_UNITS = 3
 """A duration is given in a unit that fits this many times, so that rounding does not distort it much."""
 
 
-def headline(risk: Risk, now: datetime) -> str:
+def format_risk_headline(risk: Risk, now: datetime) -> str:
     """Return the sentence that says what will happen and when, counted from `now`."""
     if risk.defect is not None:
         return risk.what
     if risk.has_expired:
         age = _span((now - risk.expected_at).total_seconds())
-        return f"{_filled(_EXPIRED, risk)} {age} ago."
-    return f"{_filled(risk.outcome or _OUTCOMES[risk.kind], risk)} {_time_left(risk, now)}."
+        return f"{_fill_risk_template(_EXPIRED, risk)} {age} ago."
+    return f"{_fill_risk_template(risk.outcome or _OUTCOMES[risk.kind], risk)} {_time_left(risk, now)}."
 
 
-def expiry_evidence(
+def describe_expiry_evidence(
     expires_at: datetime, left_at_renewal: float | None, planned: datetime | None, *, has_expired: bool = False
 ) -> str:
     """Describe an expiry, with the seconds that were left at earlier renewals, or the renewal that was planned."""
@@ -67,7 +67,7 @@ def expiry_evidence(
     return f"{until} It is usually renewed about {_span(left_at_renewal)} before it expires, so renewal is overdue."
 
 
-def shared_evidence(parts: Sequence[Risk]) -> str:
+def describe_shared_resource(parts: Sequence[Risk]) -> str:
     """List the names under which one resource is reported. Return an empty string if it has only one."""
     claims = _distinct(each.name for each in parts if _CLAIM in each.labels)
     names = _distinct(each.name for each in parts if _CLAIM not in each.labels)
@@ -85,24 +85,32 @@ def shared_evidence(parts: Sequence[Risk]) -> str:
     return " ".join(sentences)
 
 
-def growth_evidence(
-    capacity: Capacity, growth: Growth, *, began: datetime, now: datetime, changes: Sequence[Change], restarts: int
+def describe_growth_evidence(
+    capacity: Capacity,
+    growth: ProjectedGrowth,
+    *,
+    began: datetime,
+    now: datetime,
+    changes: Sequence[Change],
+    restarts: int,
 ) -> str:
     """Describe how fast a resource is being used up, and since when. A release at that time is named."""
     pace = _pace(capacity, growth)
     if restarts:
-        return f"{pace}. It has already reached the limit and dropped again {counted(restarts, 'time')}."
-    raised = f" The limit has already been raised {counted(capacity.raises, 'time')}." if capacity.raises else ""
+        return f"{pace}. It has already reached the limit and dropped again {format_count(restarts, 'time')}."
+    raised = f" The limit has already been raised {format_count(capacity.raises, 'time')}." if capacity.raises else ""
     if release := _release_at_start(capacity, growth, began, changes):
         return f"{pace} since {_release_phrase(release, now)} ({release.reference}).{raised}"
     return f"{pace} for the last {_span((now - began).total_seconds())}.{raised}"
 
 
-def _filled(template: str, risk: Risk) -> str:
+def _fill_risk_template(template: str, risk: Risk) -> str:
     """Fill in a sentence about a risk. A name that only repeats the service is left out."""
     has_own_name = risk.name and (risk.name != risk.service or "{service}" not in template)
     template = template if has_own_name else template.replace(" {name}", "")
-    return template.format(service=risk.service, metric=risk.metric, thing=_thing(risk), name=one_line(risk.name))
+    return template.format(
+        service=risk.service, metric=risk.metric, thing=_thing(risk), name=format_as_one_line(risk.name)
+    )
 
 
 def _thing(risk: Risk) -> str:
@@ -117,7 +125,7 @@ def _distinct(names: Iterable[str]) -> list[str]:
 
 def _some(names: Sequence[str]) -> str:
     more = [f"{len(names) - _MAX_LISTED_NAMES:,} more"] if len(names) > _MAX_LISTED_NAMES else []
-    return listed([*map(one_line, names[:_MAX_LISTED_NAMES]), *more])
+    return join_with_and([*map(format_as_one_line, names[:_MAX_LISTED_NAMES]), *more])
 
 
 def _time_left(risk: Risk, now: datetime) -> str:
@@ -129,27 +137,29 @@ def _time_left(risk: Risk, now: datetime) -> str:
     earliest = round((risk.earliest - now).total_seconds() / unit_seconds)
     latest = round(latest_seconds / unit_seconds)
     if risk.latest is None:
-        return f"in about {counted(latest, unit)}, or possibly much later"
+        return f"in about {format_count(latest, unit)}, or possibly much later"
     if earliest < 1:
-        return f"within {counted(latest, unit)}"
+        return f"within {format_count(latest, unit)}"
     if earliest < latest:
-        return f"in {earliest} to {counted(latest, unit)}"
-    return f"in {counted(latest, unit)}"
+        return f"in {earliest} to {format_count(latest, unit)}"
+    return f"in {format_count(latest, unit)}"
 
 
-def _pace(capacity: Capacity, growth: Growth) -> str:
+def _pace(capacity: Capacity, growth: ProjectedGrowth) -> str:
     """Return a clause such as `Usage has grown by 2 GB an hour`."""
     unit, unit_seconds = _unit(max(1.0, (growth.times[-1] - growth.times[0]) / 2))
     amount = float(f"{growth.rate * unit_seconds:.2g}")
-    amount_text = quantity(amount, capacity.series.unit).replace("%", " percentage points")
+    amount_text = format_quantity(amount, capacity.series.unit).replace("%", " percentage points")
     if capacity.series.unit == "count" and (noun := _COUNTED.get(capacity.kind)):
-        amount_text = f"about {counted(round(amount), noun)}" if amount >= 1 else f"about {amount_text} {noun}s"
+        amount_text = f"about {format_count(round(amount), noun)}" if amount >= 1 else f"about {amount_text} {noun}s"
     subject = "Usage has grown" if capacity.direction == "above" else "The amount that is left has fallen"
     article = "an" if unit == "hour" else "a"
     return f"{subject} by {amount_text} {article} {unit}"
 
 
-def _release_at_start(capacity: Capacity, growth: Growth, began: datetime, changes: Sequence[Change]) -> Change | None:
+def _release_at_start(
+    capacity: Capacity, growth: ProjectedGrowth, began: datetime, changes: Sequence[Change]
+) -> Change | None:
     """Return the release of the resource's service that is closest to the start of the growth, if one is close."""
     began_before_history = began.timestamp() < capacity.series.timestamps[0] + 1
     if began_before_history:
@@ -176,4 +186,4 @@ def _unit(seconds: float) -> tuple[str, float]:
 
 def _span(seconds: float) -> str:
     unit, unit_seconds = _unit(seconds)
-    return counted(round(seconds / unit_seconds), unit)
+    return format_count(round(seconds / unit_seconds), unit)

@@ -59,7 +59,7 @@ _MAX_MOVING_POINTS = 400
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Growth:
+class ProjectedGrowth:
     """Growth that is expected to reach the limit.
 
     Attributes:
@@ -87,7 +87,7 @@ class Growth:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Window:
+class GrowthWindow:
     """The latest samples of a series, with a statistic that rises gradually from each of their blocks to the next.
 
     Attributes:
@@ -124,7 +124,9 @@ class Window:
         return bool(self.rises.min() >= min_share * self.mean_rise)
 
 
-def growth_in(window: Window, times: FloatArray, values: FloatArray, limit: float) -> Growth | None:
+def find_steady_growth(
+    window: GrowthWindow, times: FloatArray, values: FloatArray, limit: float
+) -> ProjectedGrowth | None:
     """Return the growth in a window if it is a risk. `times` and `values` are the whole series, with the window."""
     if _is_negligible(window, values, limit):
         return None
@@ -140,7 +142,7 @@ def growth_in(window: Window, times: FloatArray, values: FloatArray, limit: floa
     if _is_a_few_steps(window) or _was_freed(window, falls) or _is_one_tooth(window, history):
         return None
     level = _current_level(window)
-    return None if level is None else _extrapolated(window, level, limit, is_clear=is_clear)
+    return None if level is None else _extrapolate_growth(window, level, limit, is_clear=is_clear)
 
 
 def are_gradual(rises: FloatArray) -> np.ndarray:
@@ -150,12 +152,14 @@ def are_gradual(rises: FloatArray) -> np.ndarray:
     return np.asarray(is_even & (mean_rises > 0))
 
 
-def scale_of(values: FloatArray, limit: float) -> float:
+def measure_resource_size(values: FloatArray, limit: float) -> float:
     """Return the size of the resource. If the values count down to zero, it is the most that was ever left."""
     return max(abs(limit), limit - float(values.min()))
 
 
-def moving(statistic: np.ufunc, times: FloatArray, values: FloatArray, block: float) -> tuple[FloatArray, FloatArray]:
+def compute_moving_statistic(
+    statistic: np.ufunc, times: FloatArray, values: FloatArray, block: float
+) -> tuple[FloatArray, FloatArray]:
     """Return up to 400 times, and the statistic of the `block` seconds that end at each of them."""
     if not times.size:
         return times, values
@@ -179,14 +183,16 @@ class _History:
     largest_rise: float
 
     @classmethod
-    def before(cls, window: Window, times: FloatArray, values: FloatArray) -> "_History":
+    def before(cls, window: GrowthWindow, times: FloatArray, values: FloatArray) -> "_History":
         count = window.times.size
-        moving_times, moving_values = moving(window.statistic, times[:-count], values[:-count], window.block_seconds)
+        moving_times, moving_values = compute_moving_statistic(
+            window.statistic, times[:-count], values[:-count], window.block_seconds
+        )
         covers_a_window = window.times[0] - times[0] >= BLOCKS * window.block_seconds
         largest_rise = float(_falls(-moving_values).max()) if covers_a_window else np.inf
         return cls(moving_times, moving_values, largest_rise)
 
-    def explains(self, window: Window, limit: float) -> bool:
+    def explains(self, window: GrowthWindow, limit: float) -> bool:
         """Return whether the growth in a window stays within what the series has done before."""
         times, values = self.times, self.values
         if window.total_rise > _UNPRECEDENTED_FACTOR * self.largest_rise:
@@ -198,7 +204,7 @@ class _History:
         return not (_leaves_range(window, times, values, limit) and _outpaces_drift(window, times, values))
 
 
-def _leaves_range(window: Window, earlier_times: FloatArray, earlier: FloatArray, limit: float) -> bool:
+def _leaves_range(window: GrowthWindow, earlier_times: FloatArray, earlier: FloatArray, limit: float) -> bool:
     """Return whether a window has clearly left the range of some earlier values."""
     swing = float(np.ptp(earlier))
     top = float(earlier.max())
@@ -208,7 +214,7 @@ def _leaves_range(window: Window, earlier_times: FloatArray, earlier: FloatArray
     return window.curve[-1] >= top + margin
 
 
-def _outpaces_drift(window: Window, earlier_times: FloatArray, earlier: FloatArray) -> bool:
+def _outpaces_drift(window: GrowthWindow, earlier_times: FloatArray, earlier: FloatArray) -> bool:
     """Return whether a window rises faster than some earlier values moved from block to block."""
     one_block_before = np.interp(earlier_times - window.block_seconds, earlier_times, earlier)
     moves = (earlier - one_block_before)[earlier_times >= earlier_times[0] + window.block_seconds]
@@ -218,15 +224,15 @@ def _outpaces_drift(window: Window, earlier_times: FloatArray, earlier: FloatArr
     return bool(window.rises.mean() > _MIN_DRIFT_FACTOR * drift)
 
 
-def _is_negligible(window: Window, values: FloatArray, limit: float) -> bool:
+def _is_negligible(window: GrowthWindow, values: FloatArray, limit: float) -> bool:
     """Return whether growth is too small to be extrapolated. Days of straight growth count, however slow it is."""
-    if window.total_rise >= _MIN_SHARE_OF_RESOURCE * scale_of(values, limit):
+    if window.total_rise >= _MIN_SHARE_OF_RESOURCE * measure_resource_size(values, limit):
         return False
     is_straight = window.rises_evenly(_MIN_STRAIGHT_RISE) and _falls(window.values).max() < window.mean_rise
     return not (is_straight and BLOCKS * window.block_seconds >= DAY)
 
 
-def _is_a_few_steps(window: Window) -> bool:
+def _is_a_few_steps(window: GrowthWindow) -> bool:
     """Return whether a few jumps account for most of the rise, in a series that has no such falls."""
     if window.values.size <= 2 * BLOCKS:  # with so few samples, every rise is a few jumps
         return False
@@ -236,13 +242,13 @@ def _is_a_few_steps(window: Window) -> bool:
     return bool(net_steps > _MAX_SHARE_IN_STEPS * window.total_rise > repeated_falls)
 
 
-def _was_freed(window: Window, falls: FloatArray) -> bool:
+def _was_freed(window: GrowthWindow, falls: FloatArray) -> bool:
     """Return whether the series has just dropped much further than it did earlier in the window."""
     usual_fall = falls[~window.in_last_block].max()
     return bool(falls[-1] > _FREED_FACTOR * usual_fall + window.mean_rise / 2)
 
 
-def _is_one_tooth(window: Window, history: _History) -> bool:
+def _is_one_tooth(window: GrowthWindow, history: _History) -> bool:
     """Return whether the peaks or troughs rise only because the window lies on one tooth of a sawtooth."""
     if window.statistic is np.add or window.total_rise >= _UNPRECEDENTED_FACTOR * history.largest_rise:
         return False
@@ -250,7 +256,7 @@ def _is_one_tooth(window: Window, history: _History) -> bool:
     return bool(_falls(last_two_thirds).max() < window.mean_rise)
 
 
-def _current_level(window: Window) -> float | None:
+def _current_level(window: GrowthWindow) -> float | None:
     """Return the value from which the growth continues, or None if its peaks rose but have stalled."""
     last_peak = float(window.values[window.in_last_block].max())
     first_peak = window.values[window.times < window.times[0] + window.block_seconds].max()
@@ -266,7 +272,7 @@ def _has_stalled(times: FloatArray, values: FloatArray) -> bool:
     return peaks.size < 2 or bool(times[-1] - peaks[-1] > _STALLED_FACTOR * np.diff(peaks).max())
 
 
-def _extrapolated(window: Window, level: float, limit: float, *, is_clear: bool) -> Growth | None:
+def _extrapolate_growth(window: GrowthWindow, level: float, limit: float, *, is_clear: bool) -> ProjectedGrowth | None:
     """Return the growth if it reaches the limit within its horizon. If it slows, it continues as a geometric series."""
     block_seconds = window.block_seconds
     rise_per_block = float(max(window.rises[1:].mean(), window.rises[-2:].min()))
@@ -280,7 +286,7 @@ def _extrapolated(window: Window, level: float, limit: float, *, is_clear: bool)
     rise_ahead = rise_per_block * mean_slowing * horizon_seconds / block_seconds
     if not level < limit <= level + rise_ahead:
         return None
-    return Growth(
+    return ProjectedGrowth(
         times=window.times,
         values=window.values,
         statistic=window.statistic,

@@ -8,11 +8,11 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import AlertSignal, FloatArray, MetricSeries, Topology
 
-from ..anomalies.deviations import clean, deviation_of_each
-from ..first_symptoms import step_from_threshold
-from ..meaning.lexicon import words_in
-from ..weights import fault_named
-from ..words import amount, quoted
+from ..anomalies.deviations import clean_series, find_deviation_per_series
+from ..first_symptoms import find_step_from_threshold
+from ..meaning.lexicon import split_metric_name
+from ..weights import find_fault_by_phrase
+from ..words import format_rounded_amount, quote_log_message
 
 _MIN_STEADY_SECONDS = 240.0
 """A metric counts as steady only if its samples begin this long before its alert. Less data could hide a change."""
@@ -61,14 +61,14 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
     series = alert.series
     if series is None:
         return _without_samples(alert, fault)
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if not values.size:
         return _without_samples(alert, fault)
 
-    breaches = beyond_threshold(alert, values)
+    breaches = mark_threshold_breaches(alert, values)
     is_beyond = None if breaches is None else bool(breaches[-1])
     onset = _anomaly_onset(series)
-    if is_beyond and (step := step_from_threshold(alert, values)) is not None:
+    if is_beyond and (step := find_step_from_threshold(alert, values)) is not None:
         onset = max(onset or 0.0, float(times[step]))
     if onset is None and breaches is not None and is_beyond:
         crossed_at = _last_crossing(times, breaches)
@@ -87,14 +87,14 @@ def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -
     )
 
 
-def beyond_threshold(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
+def mark_threshold_breaches(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
     """Return which values reach an alert's threshold, or None if the threshold is unknown."""
     if alert.threshold is None or alert.direction is None:
         return None
     return values >= alert.threshold if alert.direction == "above" else values <= alert.threshold
 
 
-def service_in_metrics(alert: AlertSignal, topology: Topology) -> ServiceName | None:
+def find_service_in_alert_metrics(alert: AlertSignal, topology: Topology) -> ServiceName | None:
     """Return the service whose metrics an alert's rule reads, or None if they do not belong to exactly one.
 
     A program can report through its machine's exporter. By convention, a metric begins with the name of its program.
@@ -111,7 +111,7 @@ def _without_samples(alert: AlertSignal, fault: FaultKind) -> ReadAlert:
     if alert.finding:
         sentence = f"{firing}. {alert.finding}"
     elif alert.text:
-        sentence = f"{firing}: {quoted(alert.text, _MAX_QUOTED_TEXT_CHARACTERS)}."
+        sentence = f"{firing}: {quote_log_message(alert.text, _MAX_QUOTED_TEXT_CHARACTERS)}."
     else:
         sentence = f"{firing}."
     return ReadAlert(alert=alert, fault=fault, onset=None, is_beyond=None, is_steady=False, sentence=sentence)
@@ -119,7 +119,7 @@ def _without_samples(alert: AlertSignal, fault: FaultKind) -> ReadAlert:
 
 def _anomaly_onset(series: MetricSeries) -> float | None:
     """Return when the series' ongoing anomaly began, or None if it has none."""
-    (deviation,) = deviation_of_each((series,))
+    (deviation,) = find_deviation_per_series((series,))
     return deviation.onset if deviation is not None and deviation.ongoing else None
 
 
@@ -133,14 +133,14 @@ def _last_crossing(times: FloatArray, breaches: np.ndarray) -> float:
 
 
 def _describe_firing(alert: AlertSignal) -> str:
-    subject = f"The alert {quoted(alert.name, _MAX_QUOTED_NAME_CHARACTERS)}" if alert.name else "An alert"
+    subject = f"The alert {quote_log_message(alert.name, _MAX_QUOTED_NAME_CHARACTERS)}" if alert.name else "An alert"
     return f"{subject} fired at {alert.fired_at:%H:%M} UTC"
 
 
 def _describe_value(alert: AlertSignal, value: float, unit: str) -> str:
     if alert.threshold is None:
-        return f"Its value is {amount(value, unit)}."
-    return f"Its value is {amount(value, unit)}, and its threshold is {amount(alert.threshold, unit)}."
+        return f"Its value is {format_rounded_amount(value, unit)}."
+    return f"Its value is {format_rounded_amount(value, unit)}, and its threshold is {format_rounded_amount(alert.threshold, unit)}."
 
 
 def _reported_fault(alert: AlertSignal, is_queue: bool) -> FaultKind:
@@ -148,10 +148,10 @@ def _reported_fault(alert: AlertSignal, is_queue: bool) -> FaultKind:
 
     The alert's name is tried first, then the metrics in its rule, and finally its text, which is the least reliable.
     """
-    service_words = set(words_in(alert.service or ""))
+    service_words = set(split_metric_name(alert.service or ""))
     description = alert.text.replace(alert.service or "", "")
     for text in (alert.name, " ".join(alert.metrics), description):
-        if fault := fault_named("alerts", _without_service_name(text, service_words)):
+        if fault := find_fault_by_phrase("alerts", _without_service_name(text, service_words)):
             return fault
     # Whatever the exporter calls the metric, the thing that grows past a limit in a queue is its content.
     if is_queue and alert.direction == "above":
@@ -164,7 +164,7 @@ def _without_service_name(text: str, service_words: set[str]) -> str:
 
     In the alert `CacheServiceDown` of cache-service, `cache` is part of a name and does not refer to the resource.
     """
-    words = words_in(text[:_MAX_CLASSIFIED_CHARACTERS])
+    words = split_metric_name(text[:_MAX_CLASSIFIED_CHARACTERS])
     if len(service_words) > 1 and service_words <= set(words):
         return " ".join(word for word in words if word not in service_words)
     return " ".join(words)

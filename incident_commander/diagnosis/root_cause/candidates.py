@@ -8,18 +8,18 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 
 from ..anomalies.deviations import Deviation
-from ..anomalies.outliers import outliers
+from ..anomalies.outliers import find_service_outliers
 from ..clues import SLIGHT, Clue, Lead
-from ..meaning.metric_kinds import meaning_of
+from ..meaning.metric_kinds import infer_metric_meaning
 from .context import Candidate, CauseContext
-from .explaining_away import explained_by_dependencies, load_sources
+from .explaining_away import find_explaining_dependencies, load_sources
 from .incident_reading import USUAL_ALERT_DELAY_SECONDS, IncidentReading
 from .leads import Leads
-from .origin.observed_origin import observed_origin
+from .origin.observed_origin import find_observed_origin
 from .report.affected_services import is_machine
 from .requirements import has_evidence_for
-from .resources import fault_shown, is_symptom, own_strength
-from .traces.request_changes import RequestChanges, request_changes
+from .resources import infer_service_fault, is_symptom, measure_own_exhaustion
+from .traces.request_changes import RequestChanges, find_request_changes
 from .walk import Walk
 
 _MIN_RESOURCE_STRENGTH = 0.1
@@ -37,7 +37,7 @@ _Candidates = dict[tuple[ServiceName, FaultKind], Candidate]
 def list_candidates(reading: IncidentReading, walk: Walk, leads: Leads) -> CauseContext:
     """Return the candidate causes, together with what the rules need in order to judge them."""
     observed = _observed_candidates(reading, leads)
-    requests = request_changes(reading.telemetry.traces, reading.since, reading.telemetry.logs)
+    requests = find_request_changes(reading.telemetry.traces, reading.since, reading.telemetry.logs)
     origin = _origin_clues(reading)
     outlier_clues = _outlier_clues(reading, observed, requests)
 
@@ -54,7 +54,7 @@ def list_candidates(reading: IncidentReading, walk: Walk, leads: Leads) -> Cause
         origin=origin,
         outliers=outlier_clues,
         load_sources=sources,
-        explained=explained_by_dependencies(candidates, sources, reading),
+        explained=find_explaining_dependencies(candidates, sources, reading),
     )
 
 
@@ -76,7 +76,7 @@ def _candidate_for(deviation: Deviation, reading: IncidentReading, *, is_externa
     if deviation.meaning.resource == "queue" and reading.consumers(service):
         return None  # a growing queue is a problem of its consumers
     unknown = Candidate(service, "unknown", deviation.onset, deviation, is_older=reading.is_older(deviation))
-    fault, strength = _resource_fault(deviation, reading), own_strength(deviation)
+    fault, strength = _resource_fault(deviation, reading), measure_own_exhaustion(deviation)
     is_unproven_pool = fault == "connection_pool_exhaustion" and not has_evidence_for(fault, service, reading)
     if strength >= _MIN_RESOURCE_STRENGTH and not is_unproven_pool:
         return replace(unknown, fault=fault, resource_strength=strength)
@@ -89,7 +89,7 @@ def _candidate_for(deviation: Deviation, reading: IncidentReading, *, is_externa
 
 def _resource_fault(deviation: Deviation, reading: IncidentReading) -> FaultKind:
     service = deviation.series.service
-    fault = fault_shown(deviation, reading.telemetry.topology.kind_of(service), reading.deviations)
+    fault = infer_service_fault(deviation, reading.telemetry.topology.kind_of(service), reading.deviations)
     # A store that is full of data has no leak, and a restart would lose that data.
     is_full_store = any(each.about == service and each.kind == "memory_limit" for each in reading.observations)
     return "out_of_memory" if fault == "memory_leak" and is_full_store else fault
@@ -125,7 +125,9 @@ def _external_services(reading: IncidentReading) -> set[ServiceName]:
     empty if the internal services also lack this telemetry, because its absence then proves nothing.
     """
     telemetry, calling = reading.telemetry, reading.graph.callees.keys()
-    internal = {each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "saturation"}
+    internal = {
+        each.service for each in telemetry.metrics if infer_metric_meaning(each.metric, each.unit).kind == "saturation"
+    }
     internal |= {change.service for change in telemetry.changes if change.service and change.kind == "deploy"}
     with_logs = _services_with_logs(reading)
     if not internal and len(with_logs & calling) < _MIN_LOGGING_SHARE * len(calling):
@@ -153,9 +155,14 @@ def _origin_clues(reading: IncidentReading) -> dict[ServiceName, Clue]:
     if not starts:
         return {}
     start = max(starts, key=lambda name: (name in reading.symptomatic, len(graph.dependencies(name)), name))
-    watched = {meaning_of(name).kind for alert in telemetry.alerts if alert.service == start for name in alert.metrics}
+    watched = {
+        infer_metric_meaning(name).kind
+        for alert in telemetry.alerts
+        if alert.service == start
+        for name in alert.metrics
+    }
     only_alert_shows_latency = watched == {"latency"} and start not in reading.symptomatic
-    origin = observed_origin(
+    origin = find_observed_origin(
         telemetry.metrics,
         graph,
         start,
@@ -174,7 +181,7 @@ def _outlier_clues(
 ) -> dict[ServiceName, Clue]:
     if any(candidate.is_clear for candidate in observed) or requests.harm >= _CLEAR_TRACE_IMPACT:
         return {}
-    return outliers(reading.telemetry.metrics, reading.telemetry.window.end.timestamp())
+    return find_service_outliers(reading.telemetry.metrics, reading.telemetry.window.end.timestamp())
 
 
 def _suspected_services(

@@ -6,11 +6,11 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Observations
 
-from ..changes.problem import Problem, error_and_normal_text
-from ..changes.review import Review, review_changes
+from ..changes.problem import AssessedProblem, collect_error_and_normal_text
+from ..changes.review import ChangeReview, review_changes
 from ..clues import Lead
 from ..observations import Observation
-from ..weights import prior_weights
+from ..weights import load_prior_weights
 from .context import CauseContext
 from .evidence import judge_candidates
 from .plugin_rules import PREFIX
@@ -26,17 +26,17 @@ _RULES_WITHOUT_CHANGE = frozenset(("more_demand", "always_full", "throttled_by_n
 """The rules that find a lack of capacity with a reason outside the service, such as more demand or a neighbour."""
 
 
-def with_change_reviews(context: CauseContext) -> CauseContext:
+def add_change_reviews(context: CauseContext) -> CauseContext:
     """Return the context with its `reviews`. The top suspects are chosen without using changes as evidence."""
     reading, telemetry = context.reading, _without_host_changes(context.reading.telemetry)
     if not telemetry.changes:
         return context
-    error_text, normal_text = error_and_normal_text(telemetry, reading.onset - SIMULTANEOUS_SECONDS)
+    error_text, normal_text = collect_error_and_normal_text(telemetry, reading.onset - SIMULTANEOUS_SECONDS)
     other_cause_strength = max((lead.strength for lead in context.leads.leads if _needs_no_change(lead)), default=0.0)
     symptoms = (*reading.symptoms, *_outages(context))
-    reviews: list[Review] = []
+    reviews: list[ChangeReview] = []
     for service in _top_suspects(context):
-        problem = Problem(
+        problem = AssessedProblem(
             symptoms=symptoms,
             service=service,
             graph=reading.graph,
@@ -64,7 +64,7 @@ def _without_host_changes(telemetry: Observations) -> Observations:
 
 
 def _top_suspects(context: CauseContext) -> list[ServiceName]:
-    priors = prior_weights()
+    priors = load_prior_weights()
     suspects = sorted(judge_candidates(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
     return list(dict.fromkeys(each.service for each in suspects))[:_MAX_REVIEWED_SERVICES]
 

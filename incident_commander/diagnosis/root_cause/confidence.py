@@ -7,9 +7,9 @@ from incident_commander.core.telemetry import Gap, Observations, Signal
 
 from .context import CauseContext
 from .false_alarms import FalseAlarm, find_false_alarm
-from .proof import Proof, proof_of
+from .proof import Proof, check_suspect_proof
 from .ranking import Ranking
-from .report.main_observation import state_behind
+from .report.main_observation import find_suspect_state
 
 CONFIRMED = 0.85
 """The minimum probability of a confirmed cause."""
@@ -60,7 +60,7 @@ def judge_confidence(ranking: Ranking, context: CauseContext) -> Confidence:
     gaps = _gaps(context.reading.telemetry)
     discount = _gap_discount(gaps, ranking)
     false_alarm = find_false_alarm(context)
-    proof = proof_of(ranking.top_suspect, context) if ranking.top_suspect else Proof()
+    proof = check_suspect_proof(ranking.top_suspect, context) if ranking.top_suspect else Proof()
     top = ranking.top
     if top is None or not proof.is_sufficient or false_alarm or ranking.service_probability < MIN_SERVICE_PROBABILITY:
         return Confidence("inconclusive", "inconclusive", gaps, discount, proof, false_alarm)
@@ -84,7 +84,7 @@ def _verdict(probability: float, unaided_probability: float, *, can_confirm: boo
 
 def _has_reason(top: Hypothesis, context: CauseContext) -> bool:
     """Return whether it is known why the service fails. An observation can say so although no kind of fault fits."""
-    state = state_behind(top, context)
+    state = find_suspect_state(top, context)
     if top.fault == "unknown":
         return state is not None and context.walk.ends_at_own_fault(top.service)
     # Like slowness, a growing backlog shows where work waits, but not why.

@@ -9,12 +9,12 @@ from incident_commander.core.diagnosis.findings import FaultKind
 
 from ..anomalies.deviations import Deviation
 from ..changes.releases.judging import JudgedRelease
-from ..changes.review import Review
+from ..changes.review import ChangeReview
 from ..clues import Clue, Lead, Transient
-from ..weights import prior_weights
+from ..weights import load_prior_weights
 from .incident_reading import IncidentReading
 from .leads import Leads
-from .plugin_rules import weight_of
+from .plugin_rules import get_rule_weight
 from .traces.request_changes import RequestChanges
 from .walk import Walk
 
@@ -95,11 +95,11 @@ class CauseContext:
     outliers: Mapping[ServiceName, Clue]
     load_sources: Mapping[ServiceName, ServiceName]
     explained: Mapping[Candidate, ExplainedShare]
-    reviews: tuple[Review, ...] = ()
+    reviews: tuple[ChangeReview, ...] = ()
 
     def supports(self, rule: str, clue: Clue) -> bool:
         """Return whether a rule's clue counts for its candidate, rather than against it."""
-        return weight_of(rule, prior_weights()) * clue.strength > 0
+        return get_rule_weight(rule, load_prior_weights()) * clue.strength > 0
 
     def observed_at(self, service: ServiceName | None) -> tuple[Candidate, ...]:
         """Return the candidates in a service that a metric or a lead suggests."""
@@ -132,6 +132,6 @@ class CauseContext:
         suspected = (each for each in self.reading.releases if each.certainty)
         return next((each for each in suspected if each.service == candidate.service), None)
 
-    def blamed_change(self, service: ServiceName) -> Review | None:
+    def blamed_change(self, service: ServiceName) -> ChangeReview | None:
         """Return the review of the change that is blamed for a service's problem, or None."""
         return next((review for review in self.reviews if review.service == service and review.blamed), None)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from incident_commander.core.base import ServiceName
 from incident_commander.core.discovery.hosts import Address
 
-from ..call_graph import reached_from
+from ..call_graph import find_reachable_services
 from ..observations import Observation
 from .incident_reading import IncidentReading
 
@@ -23,12 +23,12 @@ class Dependencies:
 
     def __init__(self, *, observed: _Graph, known: _Graph, possible: _Graph) -> None:
         self._observed = observed
-        self._known = {name: frozenset(reached_from(name, known)) for name in known}
-        self._possible = {name: frozenset(reached_from(name, possible)) for name in possible}
+        self._known = {name: frozenset(find_reachable_services(name, known)) for name in known}
+        self._possible = {name: frozenset(find_reachable_services(name, possible)) for name in possible}
 
     def observed(self, component: ServiceName) -> frozenset[ServiceName]:
         """Return the dependencies of a component that were observed or stated, without relying on an assumed call."""
-        return frozenset(reached_from(component, self._observed))
+        return frozenset(find_reachable_services(component, self._observed))
 
     def known(self, component: ServiceName) -> frozenset[ServiceName]:
         """Return everything that a component is known or assumed to depend on."""
@@ -60,7 +60,7 @@ def find_dependencies(reading: IncidentReading) -> Dependencies:
     )
 
 
-def stores_behind(cache: ServiceName, reading: IncidentReading) -> frozenset[ServiceName]:
+def find_stores_behind_cache(cache: ServiceName, reading: IncidentReading) -> frozenset[ServiceName]:
     """Return the other dependencies of a cache's callers, which may receive the requests that miss the cache."""
     callers = reading.graph.callers.get(cache, frozenset())
     called = {name for caller in callers for name in reading.graph.callees.get(caller, ())}
@@ -99,7 +99,7 @@ def _caches_and_stores(reading: IncidentReading) -> Iterator[_Edge]:
     for misses in reading.observations:
         if misses.kind != "misses":
             continue
-        for store in filter(reading.components.is_store, stores_behind(misses.about, reading)):
+        for store in filter(reading.components.is_store, find_stores_behind_cache(misses.about, reading)):
             if _is_held_before(store, misses, reading):
                 yield misses.about, store
             elif not _failed_before(store, misses, reading):

@@ -5,8 +5,8 @@ from dataclasses import replace
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 
-from ..anomalies.deviations import deviations_seen
-from ..call_graph import CallGraph, call_graph
+from ..anomalies.deviations import find_significant_deviations
+from ..call_graph import CallGraph, build_call_graph
 from ..meaning.metric_kinds import NO_TROUBLE
 from .incident_reading import IncidentReading
 
@@ -15,14 +15,14 @@ MAX_SUSPECTS = 24
 _LOAD_OBSERVATIONS = ("demand", "scans", "slow_query", "locked", "busy")
 
 
-def leading_suspects(telemetry: Observations) -> tuple[ServiceName, ...]:
+def select_leading_suspects(telemetry: Observations) -> tuple[ServiceName, ...]:
     """Return the services to collect detailed telemetry for, in order of priority.
 
     The order is: the alerting services, the first abnormal dependency, recently deployed dependencies, the other
     abnormal dependencies, the consumers of affected queues, and everything else that an affected service depends on.
     If any of these may have calls that are not known, the remaining services follow.
     """
-    graph = call_graph(telemetry)
+    graph = build_call_graph(telemetry)
     topology = telemetry.topology
     alerting = [alert.service for alert in telemetry.alerts if alert.service is not None]
     dependencies = {name for service in alerting for name in graph.dependencies(service)}
@@ -39,7 +39,7 @@ def leading_suspects(telemetry: Observations) -> tuple[ServiceName, ...]:
     return tuple(dict.fromkeys(suspects))[:MAX_SUSPECTS]
 
 
-def busier_services(telemetry: Observations) -> list[ServiceName]:
+def find_busier_services(telemetry: Observations) -> list[ServiceName]:
     """Return the services whose load or use of a resource has risen, which routine work could explain."""
     reading = IncidentReading(replace(telemetry, logs=(), traces=(), clusters=(), accounts=()))
     with_more_load = [each.source for each in reading.observations if each.kind in _LOAD_OBSERVATIONS]
@@ -49,7 +49,11 @@ def busier_services(telemetry: Observations) -> list[ServiceName]:
 
 def _abnormal_services(telemetry: Observations) -> list[ServiceName]:
     """Return the service of each ongoing problem in the metrics, most important first."""
-    return [d.series.service for d in deviations_seen(telemetry) if d.harmful_now and d.meaning.kind not in NO_TROUBLE]
+    return [
+        d.series.service
+        for d in find_significant_deviations(telemetry)
+        if d.harmful_now and d.meaning.kind not in NO_TROUBLE
+    ]
 
 
 def _deployed_services(telemetry: Observations) -> list[ServiceName]:

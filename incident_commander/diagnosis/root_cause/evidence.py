@@ -10,13 +10,13 @@ from incident_commander.core.diagnosis.findings import Defect, FaultKind, Impact
 from incident_commander.core.extensions.contracts import MAX_WEIGHT
 
 from ..clues import Clue
-from ..weights import Weights, prior_weights
+from ..weights import Weights, load_prior_weights
 from .context import Candidate, CauseContext
-from .links import Link, link_of
-from .plugin_rules import PREFIX, weight_of
+from .links import Link, find_link_to_alerts
+from .plugin_rules import PREFIX, get_rule_weight
 from .registry import CANDIDATE_RULES
-from .report.remedies import settings_only
-from .resources import harm_now
+from .report.remedies import changes_only_settings
+from .resources import measure_current_impact
 
 _MIN_CLUE_STRENGTH = 0.02
 """Weaker clues are dropped. They would not change the ranking, and would clutter the evidence."""
@@ -40,7 +40,7 @@ class RuleClue(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class EvidenceTableRow:
     """One possible result of a diagnosis: a candidate cause, or "no cause" if `service` is None.
 
     `strengths` maps each rule to the strength of its evidence. `fixed` is a constant that is added to the row's
@@ -58,7 +58,7 @@ class Row:
 
 
 @dataclass(frozen=True, slots=True)
-class Suspect:
+class SuspectedCause:
     """A candidate cause with the clues for and against it.
 
     Attributes:
@@ -80,7 +80,7 @@ class Suspect:
         return self.candidate.onset
 
     @property
-    def row(self) -> Row:
+    def row(self) -> EvidenceTableRow:
         """The clues, summed by rule. Those of plugins are added to `fixed`, because their weights are not learned."""
         strengths: defaultdict[str, float] = defaultdict(float)
         fixed = 0.0
@@ -89,7 +89,7 @@ class Suspect:
                 fixed += MAX_WEIGHT * clue.strength
             else:
                 strengths[rule] += clue.strength
-        return Row(self.service, self.fault, dict(strengths), fixed)
+        return EvidenceTableRow(self.service, self.fault, dict(strengths), fixed)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,8 +102,8 @@ class GatheredEvidence:
     """
 
     context: CauseContext
-    suspects: tuple[Suspect, ...]
-    rows: tuple[Row, ...]
+    suspects: tuple[SuspectedCause, ...]
+    rows: tuple[EvidenceTableRow, ...]
     impact: float
 
 
@@ -111,32 +111,32 @@ def gather_evidence(context: CauseContext, measured_impact: Impact | None) -> Ga
     """Return the clues for every candidate, and for the possibility that there is no cause to find."""
     suspects = judge_candidates(context)
     impact = _current_impact(context, measured_impact)
-    no_cause = Row(None, "unknown", {"no_cause": 1.0, "no_harm": 1.0 - max(impact, context.leads.concern)})
+    no_cause = EvidenceTableRow(None, "unknown", {"no_cause": 1.0, "no_harm": 1.0 - max(impact, context.leads.concern)})
     rows = (*(suspect.row for suspect in suspects), *_transient_rows(suspects, context), no_cause)
     return GatheredEvidence(context, suspects, rows, impact)
 
 
-def judge_candidates(context: CauseContext) -> tuple[Suspect, ...]:
+def judge_candidates(context: CauseContext) -> tuple[SuspectedCause, ...]:
     """Return the candidates with their clues. If two turn out to be the same cause, the better one is kept."""
-    priors = prior_weights()
+    priors = load_prior_weights()
     suspects = _with_unlinked_behind([_judge(each, context, priors) for each in context.candidates], priors)
     suspects.sort(key=lambda each: each.row.score(priors))
     best_of_each_cause = {(each.service, each.fault): each for each in suspects}
     return tuple(reversed(best_of_each_cause.values()))
 
 
-def _judge(candidate: Candidate, context: CauseContext, priors: Weights) -> Suspect:
+def _judge(candidate: Candidate, context: CauseContext, priors: Weights) -> SuspectedCause:
     clues = list(_clues_about(candidate, context))
     # If several rules cite the very same sentence, it counts once, with the rule that gives it the most weight.
-    clues.sort(key=lambda each: abs(weight_of(each.rule, priors) * each.clue.strength))
+    clues.sort(key=lambda each: abs(get_rule_weight(each.rule, priors) * each.clue.strength))
     distinct = {each.clue.what: each for each in clues}.values()
     defect_lead = context.defect_lead(candidate)
-    return Suspect(
+    return SuspectedCause(
         candidate=candidate,
         fault=candidate.fault if defect_lead else _specific_fault(candidate, context),
         clues=tuple(each for each in distinct if abs(each.clue.strength) >= _MIN_CLUE_STRENGTH),
         defect=defect_lead.defect if defect_lead else None,
-        link=link_of(candidate, context),
+        link=find_link_to_alerts(candidate, context),
     )
 
 
@@ -154,7 +154,7 @@ def _specific_fault(candidate: Candidate, context: CauseContext) -> FaultKind:
     """Return a candidate's kind of fault. If its metrics do not identify one, a change or the traces may."""
     review = context.blamed_change(candidate.service)
     if review and candidate.fault in _FAULTS_A_CHANGE_EXPLAINS:
-        is_setting = review.change.kind == "config" and settings_only(review.change)
+        is_setting = review.change.kind == "config" and changes_only_settings(review.change)
         return "bad_config" if is_setting else "bad_deploy"
     requests = context.requests
     stalls_on_the_way = candidate.service in requests.on_the_way and requests.stalled >= _MIN_STALLED_SHARE
@@ -163,7 +163,7 @@ def _specific_fault(candidate: Candidate, context: CauseContext) -> FaultKind:
     return candidate.fault
 
 
-def _with_unlinked_behind(suspects: list[Suspect], weights: Weights) -> list[Suspect]:
+def _with_unlinked_behind(suspects: list[SuspectedCause], weights: Weights) -> list[SuspectedCause]:
     """Rank the suspects that nothing links to the alerts behind the others, however clear their own faults are."""
     unlinked_scores = [each.row.score(weights) for each in suspects if each.link == "none"]
     if not unlinked_scores:
@@ -173,14 +173,14 @@ def _with_unlinked_behind(suspects: list[Suspect], weights: Weights) -> list[Sus
     if strength < _MIN_CLUE_STRENGTH:
         return suspects
 
-    def demoted(suspect: Suspect) -> Suspect:
+    def demoted(suspect: SuspectedCause) -> SuspectedCause:
         clue = Clue("topology", f"Nothing links the problem in {suspect.service} to the alert.", strength)
         return replace(suspect, clues=(*suspect.clues, RuleClue("no_path_to_alert", clue)))
 
     return [demoted(each) if each.link == "none" else each for each in suspects]
 
 
-def _transient_rows(suspects: Sequence[Suspect], context: CauseContext) -> Iterator[Row]:
+def _transient_rows(suspects: Sequence[SuspectedCause], context: CauseContext) -> Iterator[EvidenceTableRow]:
     """Yield a "no cause" row for each suspect that may end by itself. Such a problem looks just like a lasting one."""
     for suspect in suspects:
         if transient := context.transient_at(suspect.service):
@@ -193,7 +193,7 @@ def _current_impact(context: CauseContext, measured: Impact | None) -> float:
     reading = context.reading
     if _are_alerts_confirmed(context):
         return 1.0
-    impact = harm_now(reading.deviations, measured)
+    impact = measure_current_impact(reading.deviations, measured)
     are_alerts_refuted = all(each.is_steady or each.is_beyond is False for each in reading.alerts)
     is_fully_measured = measured is not None and reading.alerting.keys() <= reading.series.keys()
     if are_alerts_refuted or is_fully_measured:

@@ -11,7 +11,7 @@ from incident_commander.core.base import ServiceName
 
 from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, ExplainedShare
 from .incident_reading import IncidentReading
-from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, is_symptom, traffic_factor
+from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, compute_traffic_factor, is_symptom
 
 _SCRAPE_INTERVAL_SECONDS = 15.0
 """The time by which a cause can lag behind its effect in the metrics, because metrics are scraped at intervals."""
@@ -21,7 +21,7 @@ _MIN_SOURCE_STRENGTH = 0.4
 """How clearly a caller must be overloaded itself to count as the source of a dependency's load."""
 
 
-def explained_by_dependencies(
+def find_explaining_dependencies(
     candidates: Sequence[Candidate], sources: Mapping[ServiceName, ServiceName], reading: IncidentReading
 ) -> dict[Candidate, ExplainedShare]:
     """Return, for each candidate, the dependency that explains most of its problem.
@@ -45,7 +45,7 @@ def load_sources(candidates: Sequence[Candidate], reading: IncidentReading) -> d
     """Map each overloaded service to an overloaded caller whose traffic grew at least about as much and as early."""
     surges = [each for each in reversed(reading.deviations) if each.meaning.kind == "traffic" and each.ongoing]
     onsets = {each.series.service: each.onset for each in surges}
-    growth = {service: traffic_factor(service, reading.deviations) for service in onsets}
+    growth = {service: compute_traffic_factor(service, reading.deviations) for service in onsets}
     overloaded = [each for each in candidates if each.fault in LOAD_FAULTS and growth.get(each.service, 0.0) > GROWN]
 
     def passes_load(caller: ServiceName, called: ServiceName) -> bool:

@@ -2,14 +2,14 @@
 
 from dataclasses import dataclass, replace
 
-from incident_commander.core.texts.title_limit import first_that_fits
+from incident_commander.core.texts.title_limit import choose_fitting_title
 
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
-from ..words import quoted
+from ..words import quote_log_message
 from .context import CauseContext
 from .incident_reading import IncidentReading
-from .report.headline import Statement
+from .report.headline import DiagnosisStatement
 from .requirements import has_evidence_for
 
 _MIN_PROBLEM_STRENGTH = 0.4
@@ -23,7 +23,7 @@ _MAX_ALERT_NAME_LENGTH = 80
 class FalseAlarm:
     """Why the alerts are misleading, and what to check, as a sentence."""
 
-    statement: Statement
+    statement: DiagnosisStatement
     next_step: str
 
 
@@ -39,11 +39,11 @@ def find_false_alarm(context: CauseContext) -> FalseAlarm | None:
 def _wrong_threshold(reading: IncidentReading) -> FalseAlarm | None:
     if not all(each.is_steady for each in reading.alerts):
         return None
-    rule = quoted(reading.alerts[0].alert.name, _MAX_ALERT_NAME_LENGTH)
+    rule = quote_log_message(reading.alerts[0].alert.name, _MAX_ALERT_NAME_LENGTH)
     title = "the threshold of the alert rule may be wrong"
     quotation = f"the value that the rule {rule} watches has not changed"
     return FalseAlarm(
-        Statement(title, (quotation,), f"{title}: {quotation}"),
+        DiagnosisStatement(title, (quotation,), f"{title}: {quotation}"),
         "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed.",
     )
 
@@ -61,11 +61,11 @@ def _lost_exporter(reading: IncidentReading) -> FalseAlarm | None:
         return None
     denied_logins = [each for each in reading.observations if each.kind == "monitoring_denied"]
     cited = denied_logins[0] if denied_logins else replace(lost_contacts[0], kind="unmonitored")
-    title = first_that_fits(f"users seem unaffected, but {cited.claim}", "the alert may be misleading")
+    title = choose_fitting_title(f"users seem unaffected, but {cited.claim}", "the alert may be misleading")
     changes = [each.what for each in reading.observations if each.kind in HOST_CHANGES and each.about == cited.about]
     quotations = (cited.what, *changes[:1])
     return FalseAlarm(
-        Statement(title, quotations, f"{title}: {', and '.join(quotations)}"),
+        DiagnosisStatement(title, quotations, f"{title}: {', and '.join(quotations)}"),
         "Check that the service is running, and that its exporter can reach it and log in.",
     )
 

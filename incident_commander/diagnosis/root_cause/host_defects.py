@@ -2,7 +2,7 @@
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
@@ -13,7 +13,7 @@ _MIN_ADVISING_STRENGTH = 0.5
 """The strength that an observation needs for its advice to be given. A weaker one is too old or too doubtful."""
 
 
-def advising_observation(hypothesis: Hypothesis, context: CauseContext) -> Observation | None:
+def find_advising_observation(hypothesis: Hypothesis, context: CauseContext) -> Observation | None:
     """Return the observation on a host that says best what to do about a cause.
 
     A change comes first, because a service that its configuration has stopped would not survive a restart.
@@ -25,12 +25,12 @@ def advising_observation(hypothesis: Hypothesis, context: CauseContext) -> Obser
     return max(advising, key=lambda each: (each.kind in HOST_CHANGES, each.strength), default=None)
 
 
-def with_host_defect(hypothesis: Hypothesis, context: CauseContext) -> Hypothesis:
+def add_host_defect(hypothesis: Hypothesis, context: CauseContext) -> Hypothesis:
     """Return a hypothesis with the defect on a host that it rests on, if there is one."""
-    observation = advising_observation(hypothesis, context)
+    observation = find_advising_observation(hypothesis, context)
     if observation is None or observation.advice is None:
         return hypothesis
-    defect = host_defect(observation, observation.advice, hypothesis.service, hypothesis.fault)
+    defect = build_host_defect(observation, observation.advice, hypothesis.service, hypothesis.fault)
     return hypothesis.updated({"defect": defect, "change": defect.change or hypothesis.change})
 
 
@@ -39,7 +39,7 @@ def gives_advice(observation: Observation) -> bool:
     return observation.advice is not None and observation.strength >= _MIN_ADVISING_STRENGTH and not observation.is_hint
 
 
-def host_defect(observation: Observation, advice: Advice, service: ServiceName, fault: FaultKind) -> Defect:
+def build_host_defect(observation: Observation, advice: Advice, service: ServiceName, fault: FaultKind) -> Defect:
     """Return the defect that an observation on a host shows."""
     return Defect(
         service=service,
@@ -50,7 +50,7 @@ def host_defect(observation: Observation, advice: Advice, service: ServiceName, 
         what=observation.sentence,
         fix=advice.fix,
         command=advice.command,
-        since=from_epoch(observation.since),
+        since=convert_epoch_to_utc(observation.since),
         affected=(service,),
         cures=advice.cures,
         change=advice.change,

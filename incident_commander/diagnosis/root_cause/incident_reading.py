@@ -9,30 +9,30 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
-from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, from_epoch
+from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, convert_epoch_to_utc
 from incident_commander.platforms.aws.defects import defects as of_accounts
-from incident_commander.platforms.aws.defects.view import Account
-from incident_commander.platforms.kubernetes.defects.defects import causes_in
-from incident_commander.platforms.kubernetes.defects.events import without_events
-from incident_commander.platforms.kubernetes.defects.view import Cluster
+from incident_commander.platforms.aws.defects.view import InspectedAccount
+from incident_commander.platforms.kubernetes.defects.defects import find_cluster_causes
+from incident_commander.platforms.kubernetes.defects.events import remove_kubernetes_events
+from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
 
-from ..anomalies.deviations import Deviation, deviations_seen
-from ..anomalies.shifts import Shift, is_background, shifts_at
-from ..call_graph import CallGraph, call_graph
+from ..anomalies.deviations import Deviation, find_significant_deviations
+from ..anomalies.shifts import MedianShift, find_shifts_at_onset, is_background
+from ..call_graph import CallGraph, build_call_graph
 from ..changes.releases.judging import JudgedRelease, judge_releases
 from ..clues import STRONG
 from ..defects.detected import DetectedDefect
-from ..first_symptoms import FirstSymptoms, alert_spans, error_spans
-from ..logs.patterns import Pattern, rising_patterns
-from ..meaning.metric_kinds import NO_TROUBLE, meaning_of
-from ..observations import Components, Observation, Period, observe
+from ..first_symptoms import FirstSymptoms, find_alert_spans, find_error_spans
+from ..logs.patterns import TemplatePattern, find_rising_patterns
+from ..meaning.metric_kinds import NO_TROUBLE, infer_metric_meaning
+from ..observations import Components, IncidentPeriod, Observation, collect_observations
 from ..observations.symptoms import find_symptoms
-from .alerts import ReadAlert, read_alert, service_in_metrics
+from .alerts import ReadAlert, find_service_in_alert_metrics, read_alert
 from .report.affected_services import is_machine
-from .resources import SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength
+from .resources import SIMULTANEOUS_SECONDS, get_resource_fault, is_sudden_rise, is_symptom, measure_own_exhaustion
 
 USUAL_ALERT_DELAY_SECONDS = 180.0
 """The usual time from the start of a problem to its alert. A rule averages over a window, and then waits."""
@@ -62,13 +62,13 @@ class IncidentReading:
     def __post_init__(self) -> None:
         # The checks of a cluster read its events, so the same events must not count again as log lines.
         telemetry = self.telemetry
-        logs = without_events(telemetry.logs, telemetry.clusters) if telemetry.clusters else telemetry.logs
+        logs = remove_kubernetes_events(telemetry.logs, telemetry.clusters) if telemetry.clusters else telemetry.logs
         if len(logs) < len(telemetry.logs):
             object.__setattr__(self, "telemetry", replace(telemetry, logs=logs))
 
     @cached_property
     def without_changes(self) -> Observations:
-        """The telemetry without its changes. It is always the same object, so `reading_of` analyses it once."""
+        """The telemetry without its changes. It is always the same object, so `build_incident_reading` analyses it once."""
         return replace(self.telemetry, changes=())
 
     # The system
@@ -76,7 +76,7 @@ class IncidentReading:
     @cached_property
     def graph(self) -> CallGraph:
         """The calls between the services."""
-        return call_graph(self.telemetry)
+        return build_call_graph(self.telemetry)
 
     @cached_property
     def names(self) -> frozenset[ServiceName]:
@@ -134,13 +134,14 @@ class IncidentReading:
     def has_resource_metrics(self, service: ServiceName) -> bool:
         """Return whether any metric of the service measures its use of CPU, memory, a pool, a disk or a queue."""
         return any(
-            series.values.size and meaning_of(series.metric.partition("{")[0], series.unit).kind == "saturation"
+            series.values.size
+            and infer_metric_meaning(series.metric.partition("{")[0], series.unit).kind == "saturation"
             for series in self.series.get(service, ())
         )
 
     def _services_measuring(self, *kinds: str) -> frozenset[ServiceName]:
         metrics = self.telemetry.metrics
-        return frozenset(each.service for each in metrics if meaning_of(each.metric, each.unit).kind in kinds)
+        return frozenset(each.service for each in metrics if infer_metric_meaning(each.metric, each.unit).kind in kinds)
 
     def _first_sample_at(self) -> float | None:
         return min((float(each.timestamps[0]) for each in self.telemetry.metrics if each.timestamps.size), default=None)
@@ -164,7 +165,7 @@ class IncidentReading:
     def alerted(self) -> frozenset[ServiceName]:
         """The services that have an alert, either in `alerting` or in the telemetry."""
         topology = self.telemetry.topology
-        services = (alert.service or service_in_metrics(alert, topology) for alert in self.telemetry.alerts)
+        services = (alert.service or find_service_in_alert_metrics(alert, topology) for alert in self.telemetry.alerts)
         return frozenset((*self.alerting, *filter(None, services)))
 
     @cached_property
@@ -216,7 +217,7 @@ class IncidentReading:
         return max(before_onset, before_alert) if self.abnormal else min(before_onset, before_alert)
 
     @cached_property
-    def period(self) -> Period:
+    def period(self) -> IncidentPeriod:
         """The times against which the observations are judged."""
         now = self.telemetry.window.end.timestamp()
         alert_times = [each.alert.fired_at.timestamp() for each in self.alerts]
@@ -228,18 +229,18 @@ class IncidentReading:
             halfway = ((self._first_sample_at() or 0.0) + first_alert) / 2
             onset = max(min(self.onset, first_alert - SIMULTANEOUS_SECONDS), halfway)
         onset = min(max(onset, first_alert - MAX_ALERT_DELAY_SECONDS), first_alert)
-        return Period(onset, first_alert, last_alert, now)
+        return IncidentPeriod(onset, first_alert, last_alert, now)
 
     @cached_property
     def alert_symptoms(self) -> FirstSymptoms:
         """The periods of the symptoms behind the alerts, with which the times of changes are compared."""
-        spans = alert_spans((each.alert for each in self.alerts), self.telemetry)
+        spans = find_alert_spans((each.alert for each in self.alerts), self.telemetry)
         return FirstSymptoms(spans, callees=self.graph.callees)
 
     @cached_property
     def first_symptoms(self) -> FirstSymptoms:
         """The same as `alert_symptoms`, with the periods in which each service had errors of its own."""
-        return replace(self.alert_symptoms, errors=error_spans(self.telemetry.metrics))
+        return replace(self.alert_symptoms, errors=find_error_spans(self.telemetry.metrics))
 
     # What is abnormal
 
@@ -250,12 +251,12 @@ class IncidentReading:
         Just after an alert's metric changes, the anomaly detector has too few samples to detect the change. Clear
         shifts in symptom metrics are therefore also included.
         """
-        detected, onset = deviations_seen(self.telemetry), self.signal_onset
+        detected, onset = find_significant_deviations(self.telemetry), self.signal_onset
         if onset is None or self.telemetry.window.end.timestamp() - onset > USUAL_ALERT_DELAY_SECONDS:
             return detected
         deviating = {each.series for each in detected if each.ongoing}
         others = (series for series in self.telemetry.metrics if series not in deviating)
-        shifted = (shift.deviation(onset) for shift in shifts_at(others, onset))
+        shifted = (shift.deviation(onset) for shift in find_shifts_at_onset(others, onset))
         symptoms = [each for each in shifted if is_symptom(each) and each.harmful and each.score > STRONG]
         return tuple(sorted((*detected, *symptoms), key=lambda each: -each.score))
 
@@ -276,7 +277,7 @@ class IncidentReading:
 
         def is_shared(deviation: Deviation) -> bool:
             metric = deviation.series.metric
-            is_mild = deviation.meaning.kind == "saturation" and own_strength(deviation) < _SATURATED_STRENGTH
+            is_mild = deviation.meaning.kind == "saturation" and measure_own_exhaustion(deviation) < _SATURATED_STRENGTH
             return is_mild and is_background(_change_of(deviation), changes[metric], series_counts[metric])
 
         return tuple(each for each in self.harmful if each.series.service not in machines and not is_shared(each))
@@ -288,14 +289,16 @@ class IncidentReading:
         return dict.fromkeys(self.symptom_alerts, 1.0) | {each.series.service: each.score for each in symptoms}
 
     @cached_property
-    def shifts(self) -> tuple[Shift, ...]:
+    def shifts(self) -> tuple[MedianShift, ...]:
         """The discovered series that shifted at the onset, the clearest first."""
-        return shifts_at(self.telemetry.discovered, self.since + SIMULTANEOUS_SECONDS)
+        return find_shifts_at_onset(self.telemetry.discovered, self.since + SIMULTANEOUS_SECONDS)
 
     @cached_property
-    def patterns(self) -> tuple[Pattern, ...]:
+    def patterns(self) -> tuple[TemplatePattern, ...]:
         """The log patterns of warnings and errors that became more frequent."""
-        return bad_patterns(self.telemetry, self.onset if self.abnormal else self.onset - USUAL_ALERT_DELAY_SECONDS)
+        return find_rising_error_patterns(
+            self.telemetry, self.onset if self.abnormal else self.onset - USUAL_ALERT_DELAY_SECONDS
+        )
 
     def is_older(self, deviation: Deviation) -> bool:
         """Return whether a deviation is a separate problem, which began long before any alerting service was affected.
@@ -306,19 +309,21 @@ class IncidentReading:
             return False
         affected_at = self.first_affected_at or min(self.alerting.values()).timestamp() - MAX_ALERT_DELAY_SECONDS
         is_early = deviation.onset < affected_at - _MAX_SPREAD_SECONDS - deviation.series.reach
-        return is_early and (is_symptom(deviation) or jumped(deviation))
+        return is_early and (is_symptom(deviation) or is_sudden_rise(deviation))
 
     def resource_strength(self, service: ServiceName, fault: FaultKind) -> float:
         """Return how clearly a service's resources show a kind of fault, in [0, 1]."""
-        matching = (each for each in self.abnormal if each.series.service == service and fault_of(each) == fault)
-        return max(map(own_strength, matching), default=0.0)
+        matching = (
+            each for each in self.abnormal if each.series.service == service and get_resource_fault(each) == fault
+        )
+        return max(map(measure_own_exhaustion, matching), default=0.0)
 
     # Observations, releases and defects
 
     @cached_property
     def observations(self) -> tuple[Observation, ...]:
         """What the series, log lines and alerts show about each component, strongest first."""
-        return observe(self.telemetry, self.period, self.components)
+        return collect_observations(self.telemetry, self.period, self.components)
 
     @cached_property
     def symptoms(self) -> tuple[Observation, ...]:
@@ -340,15 +345,19 @@ class IncidentReading:
         """The current defects in all clusters and AWS accounts, whether or not they explain the alerts."""
         defects: list[DetectedDefect] = []
         for state in self.telemetry.clusters:
-            cluster = Cluster(state, self.telemetry.logs, self.graph.callees, self.alerted, self.first_symptoms)
-            defects += causes_in(cluster)
+            cluster = InspectedCluster(
+                state, self.telemetry.logs, self.graph.callees, self.alerted, self.first_symptoms
+            )
+            defects += find_cluster_causes(cluster)
         for account in self.telemetry.accounts:
-            defects += of_accounts.causes_in(self._account(account))
+            defects += of_accounts.find_account_causes(self._account(account))
         return tuple(defects)
 
-    def _account(self, state: AccountState) -> Account:
-        saturated = (each.series.service for each in self.abnormal if own_strength(each) >= _SATURATED_STRENGTH)
-        return Account(
+    def _account(self, state: AccountSnapshot) -> InspectedAccount:
+        saturated = (
+            each.series.service for each in self.abnormal if measure_own_exhaustion(each) >= _SATURATED_STRENGTH
+        )
+        return InspectedAccount(
             state,
             self.telemetry.logs,
             self.telemetry.changes,
@@ -363,7 +372,7 @@ class IncidentReading:
 _latest_readings: deque[tuple[Observations, IncidentReading]] = deque(maxlen=2)
 
 
-def reading_of(telemetry: Observations) -> IncidentReading:
+def build_incident_reading(telemetry: Observations) -> IncidentReading:
     """Return a reading without alert times. An agent asks for it many times, so the latest ones are kept."""
     for earlier_telemetry, reading in tuple(_latest_readings):
         if earlier_telemetry is telemetry:
@@ -379,10 +388,10 @@ def began(telemetry: Observations, deviations: tuple[Deviation, ...]) -> float:
     return min(onsets, default=telemetry.onset_hint.timestamp())
 
 
-def bad_patterns(telemetry: Observations, onset: float) -> tuple[Pattern, ...]:
+def find_rising_error_patterns(telemetry: Observations, onset: float) -> tuple[TemplatePattern, ...]:
     """Return the warnings and errors that are new or more frequent since shortly before the onset."""
-    split = from_epoch(onset - SIMULTANEOUS_SECONDS)
-    patterns = rising_patterns(telemetry.logs, telemetry.window.start, split, telemetry.window.end)
+    split = convert_epoch_to_utc(onset - SIMULTANEOUS_SECONDS)
+    patterns = find_rising_patterns(telemetry.logs, telemetry.window.start, split, telemetry.window.end)
     return tuple(pattern for pattern in patterns if pattern.bad)
 
 
@@ -390,7 +399,7 @@ def _as_symptom(alert: ReadAlert, service: ServiceName, since: float) -> Observa
     """Return an alert as a symptom. Its name says what its series measures, or else it counts as a failure."""
     name, series = alert.alert.name, alert.alert.series
     return Observation(
-        kind="anomaly" if series is not None and meaning_of(name).topic else "failing",
+        kind="anomaly" if series is not None and infer_metric_meaning(name).topic else "failing",
         about=service,
         source=service,
         signal="alerts",

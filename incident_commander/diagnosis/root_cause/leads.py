@@ -8,10 +8,10 @@ from incident_commander.core.extensions.choice import PluginChoice
 from incident_commander.core.telemetry import Observations
 
 from ..call_graph import CallGraph
-from ..changes.failed_rollouts import with_failed_rollouts
+from ..changes.failed_rollouts import apply_failed_rollouts
 from ..clues import Lead, Transient
-from .incident_reading import IncidentReading, reading_of
-from .plugin_rules import plugin_leads
+from .incident_reading import IncidentReading, build_incident_reading
+from .plugin_rules import collect_plugin_leads
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
 from .requirements import has_evidence_for
 
@@ -63,7 +63,7 @@ class Leads:
 def suggest_leads(reading: IncidentReading, plugins: PluginChoice | None = None) -> Leads:
     """Return the causes that the built-in rules and the rules of the given plugins suggest."""
     built_in = _run_rules(reading, shared_only=False)
-    from_plugins = plugin_leads(reading, plugins) if plugins else ()
+    from_plugins = collect_plugin_leads(reading, plugins) if plugins else ()
     return Leads(
         leads=(*built_in.leads, *(lead for lead in from_plugins if lead.support > 0)),
         transients=built_in.transients,
@@ -71,9 +71,9 @@ def suggest_leads(reading: IncidentReading, plugins: PluginChoice | None = None)
     )
 
 
-def leads_in(telemetry: Observations) -> Leads:
+def find_shared_leads(telemetry: Observations) -> Leads:
     """Return the suspected causes found by the rules that all voting agents share."""
-    return _run_rules(reading_of(telemetry), shared_only=True)
+    return _run_rules(build_incident_reading(telemetry), shared_only=True)
 
 
 def _run_rules(reading: IncidentReading, *, shared_only: bool) -> Leads:
@@ -87,7 +87,7 @@ def _run_rules(reading: IncidentReading, *, shared_only: bool) -> Leads:
             else:
                 leads.append(replace(result, rule=name))
     supported = (lead for lead in leads if _is_supported(lead, reading))
-    return Leads(with_failed_rollouts(supported, reading.telemetry.changes), tuple(transients))
+    return Leads(apply_failed_rollouts(supported, reading.telemetry.changes), tuple(transients))
 
 
 def _is_supported(lead: Lead, reading: IncidentReading) -> bool:

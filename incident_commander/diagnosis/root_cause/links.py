@@ -4,10 +4,10 @@ from typing import Literal
 
 from incident_commander.core.base import ServiceName
 
-from ..call_graph import mentioned
-from ..observations.components import hosts_in
+from ..call_graph import find_service_names_in_text
+from ..observations.components import find_hosts_in_labels
 from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, CauseContext
-from .dependencies import stores_behind
+from .dependencies import find_stores_behind_cache
 from .incident_reading import IncidentReading
 
 Link = Literal["known", "weak", "none"]
@@ -20,7 +20,7 @@ This decides only the ranking. A known link may include an assumed call, so a ve
 """
 
 
-def link_of(candidate: Candidate, context: CauseContext) -> Link:
+def find_link_to_alerts(candidate: Candidate, context: CauseContext) -> Link:
     """Return how a candidate cause is linked to the alerts."""
     reading = context.reading
     if _is_on_alerting_machine(candidate.service, reading):
@@ -28,12 +28,12 @@ def link_of(candidate: Candidate, context: CauseContext) -> Link:
     if lead := context.defect_lead(candidate):
         explains_alert = any(each.stored is lead.defect and each.explains_alert for each in reading.defects)
         return "known" if explains_alert else "weak"
-    if not affected_by(candidate, context).isdisjoint(reading.alerted):
+    if not find_services_in_blast_radius(candidate, context).isdisjoint(reading.alerted):
         return "known"
     return "weak" if _is_link_suggested(candidate, context) else "none"
 
 
-def affected_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
+def find_services_in_blast_radius(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     """Return the services that a cause can affect: those that it affects directly, and all that depend on them."""
     directly = {candidate.service, *_loaded_by(candidate, context)}
     lead = context.defect_lead(candidate)
@@ -47,7 +47,7 @@ def affected_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]
 
 def _is_on_alerting_machine(service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether a component is the machine that an alert names, or runs on a machine that has an alert."""
-    is_named = any(service in hosts_in(each.alert.labels) for each in reading.alerts)
+    is_named = any(service in find_hosts_in_labels(each.alert.labels) for each in reading.alerts)
     return is_named or not reading.alerted_machines.isdisjoint({service, *reading.components.machines_of(service)})
 
 
@@ -59,13 +59,13 @@ def _loaded_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     if candidate.fault in HOSTILE_FAULTS or (candidate.fault in LOAD_FAULTS and candidate.lead_strength):
         loaded.update(reading.graph.dependencies(service))
     elif reading.telemetry.topology.kind_of(service) == "cache":
-        loaded |= stores_behind(service, reading)
+        loaded |= find_stores_behind_cache(service, reading)
     return loaded
 
 
 def _is_link_suggested(candidate: Candidate, context: CauseContext) -> bool:
     service, reading = candidate.service, context.reading
-    if not reading.alerts or any(mentioned(each.alert.text, (service,)) for each in reading.alerts):
+    if not reading.alerts or any(find_service_names_in_text(each.alert.text, (service,)) for each in reading.alerts):
         return True
     # A caller can overload the alerting service, or send it bad requests.
     if not reading.alerted.isdisjoint(reading.graph.dependencies(service)):

@@ -11,20 +11,20 @@ from incident_commander.core.extensions.choice import PluginChoice
 from incident_commander.core.telemetry import Observations
 
 from .candidates import list_candidates
-from .change_reviews import with_change_reviews
+from .change_reviews import add_change_reviews
 from .confidence import Confidence, judge_confidence
 from .dependencies import find_dependencies
 from .evidence import GatheredEvidence, gather_evidence
 from .incident_reading import IncidentReading
 from .leads import suggest_leads
-from .ranking import NO_ADJUSTMENTS, Adjustments, Ranking, rank
-from .report.explanation import explain
+from .ranking import NO_ADJUSTMENTS, Adjustments, Ranking, rank_candidate_causes
+from .report.explanation import build_diagnosis
 from .states import assess_states
 from .walk import walk_from_alerts
 
 
 @dataclass(frozen=True, slots=True)
-class Analysis:
+class DiagnosisAnalysis:
     """A diagnosis, and the results of the steps that led to it."""
 
     evidence: GatheredEvidence
@@ -33,13 +33,13 @@ class Analysis:
     diagnosis: Diagnosis
 
 
-def analyse(
+def analyse_incident(
     telemetry: Observations,
     alerting: Mapping[ServiceName, datetime],
     impact: Impact | None = None,
     plugins: PluginChoice | None = None,
     adjustments: Adjustments = NO_ADJUSTMENTS,
-) -> Analysis:
+) -> DiagnosisAnalysis:
     """Diagnose the problem at the end of the telemetry's window. Missing telemetry never raises an error.
 
     Each step is in the module that it is named after.
@@ -57,12 +57,12 @@ def analyse(
     walk = walk_from_alerts(reading, dependencies, states)
     # Which causes are possible, and how probable is each?
     leads = suggest_leads(reading, plugins)
-    context = with_change_reviews(list_candidates(reading, walk, leads))
+    context = add_change_reviews(list_candidates(reading, walk, leads))
     evidence = gather_evidence(context, impact)
-    ranking = rank(evidence, adjustments)
+    ranking = rank_candidate_causes(evidence, adjustments)
     # Is the most probable cause proven, and how is it put into words?
     confidence = judge_confidence(ranking, context)
-    return Analysis(evidence, ranking, confidence, explain(ranking, confidence, context))
+    return DiagnosisAnalysis(evidence, ranking, confidence, build_diagnosis(ranking, confidence, context))
 
 
 def rank_causes(
@@ -72,7 +72,9 @@ def rank_causes(
     testimony: Sequence[Witness] = (),
 ) -> Ranking:
     """Return only the ranked causes of a diagnosis. It remains for released programs; new code calls `analyse`."""
-    analysis = analyse(observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony)))
+    analysis = analyse_incident(
+        observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony))
+    )
     return replace(
         analysis.ranking, guessed=analysis.ranking.top is not None and not analysis.confidence.proof.is_sufficient
     )

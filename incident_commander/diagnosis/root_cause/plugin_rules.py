@@ -7,7 +7,7 @@ from itertools import islice
 from incident_commander.core.base import ServiceName
 from incident_commander.core.extensions.choice import PluginChoice
 from incident_commander.core.extensions.contracts import MAX_WEIGHT, EvidenceRule, Finding
-from incident_commander.core.extensions.loading import rule_plugins
+from incident_commander.core.extensions.loading import load_rule_plugins
 from incident_commander.core.extensions.plugin import PluginFailed
 from incident_commander.core.telemetry import Observations
 
@@ -24,7 +24,7 @@ PREFIX = "plugin:"
 _MAX_CHARACTERS = 300
 
 
-def plugin_leads(reading: IncidentReading, choice: PluginChoice) -> tuple[Lead, ...]:
+def collect_plugin_leads(reading: IncidentReading, choice: PluginChoice) -> tuple[Lead, ...]:
     """Return the causes that the enabled plugin rules suggest for known services, sorted by rule name.
 
     The ranking gives every plugin rule the weight `MAX_WEIGHT`. The weight that the rule declares is applied by scaling
@@ -34,12 +34,12 @@ def plugin_leads(reading: IncidentReading, choice: PluginChoice) -> tuple[Lead, 
     return tuple(_leads(reading, choice))
 
 
-def weight_of(rule: str, weights: Weights) -> float:
+def get_rule_weight(rule: str, weights: Weights) -> float:
     """Return the weight of a rule. This is `MAX_WEIGHT` for every plugin rule."""
     return MAX_WEIGHT if rule.startswith(PREFIX) else weights[rule]
 
 
-def findings_of(rule: EvidenceRule, observations: Observations) -> list[Finding]:
+def run_plugin_rule(rule: EvidenceRule, observations: Observations) -> list[Finding]:
     """Run a rule and keep only its strongest finding per cause, so that its evidence never exceeds its weight."""
     found = list(islice(rule.find(observations), MAX_FINDINGS))
     for each in found:
@@ -51,11 +51,11 @@ def findings_of(rule: EvidenceRule, observations: Observations) -> list[Finding]
 
 
 def _leads(reading: IncidentReading, choice: PluginChoice) -> Iterator[Lead]:
-    for plugin in rule_plugins(choice):
+    for plugin in load_rule_plugins(choice):
         if not isinstance(rule := plugin.value, EvidenceRule):
             continue
         try:
-            findings = plugin.call(partial(findings_of, rule, reading.telemetry), FIND_SECONDS)
+            findings = plugin.call(partial(run_plugin_rule, rule, reading.telemetry), FIND_SECONDS)
         except PluginFailed:  # it is logged, and `doctor` and /health report it
             continue
         for each in (each for each in findings if each.service in reading.names):

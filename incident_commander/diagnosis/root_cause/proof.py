@@ -16,13 +16,13 @@ from incident_commander.core.telemetry import Signal
 
 from ..clues import SLIGHT
 from ..defects.detected import CERTAIN, PROVEN
-from ..meaning.observation_kinds import observation_kind
+from ..meaning.observation_kinds import get_observation_kind
 from ..observations import Observation
 from .context import Candidate, CauseContext
-from .evidence import RuleClue, Suspect
+from .evidence import RuleClue, SuspectedCause
 from .plugin_rules import PREFIX
 from .registry import LEAD_RULES
-from .requirements import callers_may_notice_outage
+from .requirements import may_callers_notice_outage
 from .resources import WAITING
 
 _OBSERVED_SIGNALS: frozenset[Signal] = frozenset(("metrics", "logs", "traces", "changes", "cluster", "account", "host"))
@@ -65,7 +65,7 @@ class Proof:
         return self.is_observed and self.is_link_proven and not self.is_refuted
 
 
-def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
+def check_suspect_proof(suspect: SuspectedCause, context: CauseContext) -> Proof:
     """Return the requirements that a suspect meets."""
     return Proof(
         is_observed=bool(_proving_clues(suspect, context)) and _shows_fault(suspect, context),
@@ -78,13 +78,13 @@ def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
 # An observation about the blamed component
 
 
-def _proving_clues(suspect: Suspect, context: CauseContext) -> list[RuleClue]:
+def _proving_clues(suspect: SuspectedCause, context: CauseContext) -> list[RuleClue]:
     """Return the observations that support a suspect. An alert's name and a bare status code are only hints."""
     observed = (each for each in suspect.clues if each.clue.signal in _OBSERVED_SIGNALS and not each.clue.is_hint)
     return [each for each in observed if context.supports(each.rule, each.clue)]
 
 
-def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
+def _shows_fault(suspect: SuspectedCause, context: CauseContext) -> bool:
     """Return whether the observations show a fault that begins in the component, rather than an effect or noise."""
     candidate = suspect.candidate
     if lead := context.defect_lead(candidate):
@@ -93,14 +93,14 @@ def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
         return not release.is_doubtful
     if context.blamed_change(suspect.service) or suspect.service in context.requests.suspects():
         return True
-    if suspect.fault == "service_down" and not callers_may_notice_outage(suspect.service, context.reading):
+    if suspect.fault == "service_down" and not may_callers_notice_outage(suspect.service, context.reading):
         return False  # only its monitoring has lost contact with it
     if context.walk.ends_at(suspect.service) and not _is_only_higher_usage(suspect, context):
         return True
     return not _may_be_effect(candidate, context) and _has_own_signs(suspect, context)
 
 
-def _is_only_higher_usage(suspect: Suspect, context: CauseContext) -> bool:
+def _is_only_higher_usage(suspect: SuspectedCause, context: CauseContext) -> bool:
     """Return whether a service merely uses more of a resource. Without a known limit, that may be harmless."""
     candidate = suspect.candidate
     if candidate.deviation is None or not candidate.resource_strength or candidate.lead_strength:
@@ -121,7 +121,7 @@ def _may_be_effect(candidate: Candidate, context: CauseContext) -> bool:
     )
 
 
-def _has_own_signs(suspect: Suspect, context: CauseContext) -> bool:
+def _has_own_signs(suspect: SuspectedCause, context: CauseContext) -> bool:
     """Return whether a lead rule, a used-up resource or the absence of any other explanation shows the fault."""
     candidate = suspect.candidate
     # If a stated fault were enough, the walk would have ended at it.
@@ -149,7 +149,7 @@ def _is_deepest_symptom(service: ServiceName, context: CauseContext) -> bool:
 # A separate observation that links it to an alert
 
 
-def _is_link_proven(suspect: Suspect, context: CauseContext) -> bool:
+def _is_link_proven(suspect: SuspectedCause, context: CauseContext) -> bool:
     """Return whether the component has an alert, or something that is affected by it was seen to depend on it."""
     service, reading = suspect.service, context.reading
     if not reading.alerts or service in reading.alerted:
@@ -189,7 +189,7 @@ def _symptom_follows_fault(service: ServiceName, context: CauseContext) -> bool:
 # A second source for the reason
 
 
-def _has_second_source(suspect: Suspect, context: CauseContext) -> bool:
+def _has_second_source(suspect: SuspectedCause, context: CauseContext) -> bool:
     """Return whether the reason is shown by two kinds of telemetry, or by the telemetry of two components."""
     defect = next((each for each in context.reading.defects if each.stored is suspect.defect), None)
     if defect and defect.certainty >= PROVEN:
@@ -202,14 +202,14 @@ def _has_second_source(suspect: Suspect, context: CauseContext) -> bool:
     return len(observed) + len(other_signals) > 1
 
 
-def _signals_of_reason(suspect: Suspect, context: CauseContext) -> Iterator[Signal]:
+def _signals_of_reason(suspect: SuspectedCause, context: CauseContext) -> Iterator[Signal]:
     for rule, clue in _proving_clues(suspect, context):
         is_lead_rule = rule in LEAD_RULES or rule.startswith(PREFIX)
         if rule in _REASON_RULES or (is_lead_rule and rule != "stated_fault"):
             yield clue.signal
 
 
-def _observations_of_reason(suspect: Suspect, context: CauseContext) -> list[Observation]:
+def _observations_of_reason(suspect: SuspectedCause, context: CauseContext) -> list[Observation]:
     state = context.walk.states.get(suspect.service)
     if state is None:
         return []
@@ -217,6 +217,6 @@ def _observations_of_reason(suspect: Suspect, context: CauseContext) -> list[Obs
     def gives_reason(observation: Observation) -> bool:
         if suspect.fault == "unknown":
             return observation.kind == state.main.kind
-        return suspect.fault in observation_kind(observation.kind).faults
+        return suspect.fault in get_observation_kind(observation.kind).faults
 
     return [each for each in state.observations if gives_reason(each) and each.strength > SLIGHT and not each.is_hint]

@@ -12,16 +12,16 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
 from incident_commander.core.diagnosis.memory import Cause, Witness
-from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 
 from ..anomalies.deviations import Deviation
-from ..changes.review import Review
-from ..weights import Weights, shipped_weights
+from ..changes.review import ChangeReview
+from ..weights import Weights, load_default_weights
 from .context import CauseContext
-from .evidence import GatheredEvidence, Row, Suspect
+from .evidence import EvidenceTableRow, GatheredEvidence, SuspectedCause
 from .links import Link
-from .plugin_rules import weight_of
-from .report.affected_services import affected_services
+from .plugin_rules import get_rule_weight
+from .report.affected_services import find_affected_services
 from .resources import SIMULTANEOUS_SECONDS
 
 _UNLISTED_CAUSE_PROBABILITY = 0.03
@@ -43,7 +43,7 @@ class Adjustments:
     testimony: tuple[Witness, ...] = ()
     learned: Weights = field(default_factory=dict)
 
-    def testimony_about(self, row: Row) -> list[Evidence]:
+    def testimony_about(self, row: EvidenceTableRow) -> list[Evidence]:
         """Return what past incidents and people say about a cause, or about there being none."""
         cause = None if row.service is None else Cause(service=row.service, fault=row.fault)
         return [witness.evidence for witness in self.testimony if witness.cause == cause]
@@ -78,12 +78,12 @@ class Ranking:
     blast_radius: tuple[ServiceName, ...]
     deviations: tuple[Deviation, ...]
     harm: float
-    reviews: tuple[Review, ...]
+    reviews: tuple[ChangeReview, ...]
     unaided: float
     unaided_there: float
     guessed: bool = False
     link: Link = "known"
-    top_suspect: Suspect | None = field(default=None, compare=False, repr=False)
+    top_suspect: SuspectedCause | None = field(default=None, compare=False, repr=False)
 
     @property
     def top(self) -> Hypothesis | None:
@@ -98,15 +98,15 @@ class Ranking:
 
 @dataclass(frozen=True, slots=True)
 class _Weighed:
-    suspect: Suspect
+    suspect: SuspectedCause
     probability: float
     unaided_probability: float
 
 
-def rank(evidence: GatheredEvidence, adjustments: Adjustments = NO_ADJUSTMENTS) -> Ranking:
+def rank_candidate_causes(evidence: GatheredEvidence, adjustments: Adjustments = NO_ADJUSTMENTS) -> Ranking:
     """Rank the candidate causes by their evidence."""
     context = evidence.context
-    default_weights = {**shipped_weights(), **adjustments.weights}
+    default_weights = {**load_default_weights(), **adjustments.weights}
     weights = {**default_weights, **adjustments.learned}
     scores = [
         row.score(weights) + sum(each.weight for each in adjustments.testimony_about(row)) for row in evidence.rows
@@ -154,7 +154,7 @@ def _hypotheses(
             rank=place,
             service=suspect.service,
             fault=suspect.fault,
-            onset=from_epoch(suspect.onset),
+            onset=convert_epoch_to_utc(suspect.onset),
             change=_change_behind(suspect, changes),
             defect=suspect.defect,
             probability=min(1.0, weighed.probability),
@@ -165,27 +165,27 @@ def _hypotheses(
     return tuple(hypotheses)
 
 
-def _change_of_each_service(ranked: Sequence[ServiceName], reviews: Sequence[Review]) -> dict[ServiceName, str]:
+def _change_of_each_service(ranked: Sequence[ServiceName], reviews: Sequence[ChangeReview]) -> dict[ServiceName, str]:
     """Return the change that is blamed for each service. A change that fits several goes to the likeliest of them."""
     blamed = {review.service: review.change.reference for review in reviews if review.blamed}
     likeliest_service = {blamed[service]: service for service in reversed(ranked) if service in blamed}
     return {service: change for change, service in likeliest_service.items()}
 
 
-def _change_behind(suspect: Suspect, changes: Mapping[ServiceName, str]) -> str | None:
+def _change_behind(suspect: SuspectedCause, changes: Mapping[ServiceName, str]) -> str | None:
     if suspect.defect is not None:
         return suspect.defect.rollout or suspect.defect.change or None
     return changes.get(suspect.service)
 
 
-def _weighed_clues(suspect: Suspect, weights: Weights, telemetry: Observations) -> list[Evidence]:
+def _weighed_clues(suspect: SuspectedCause, weights: Weights, telemetry: Observations) -> list[Evidence]:
     return [
         Evidence(
             signal=clue.signal,
             what=clue.what,
-            when=from_epoch(suspect.onset if clue.at is None else clue.at),
+            when=convert_epoch_to_utc(suspect.onset if clue.at is None else clue.at),
             service=suspect.service,
-            weight=weight_of(rule, weights) * clue.strength,
+            weight=get_rule_weight(rule, weights) * clue.strength,
             rule=rule,
             strength=round(clue.strength, 3),
             provenance=telemetry.provenance_of(clue.signal, suspect.service),
@@ -198,7 +198,7 @@ def _blast_radius(origin: ServiceName, evidence: GatheredEvidence) -> tuple[Serv
     reading = evidence.context.reading
     if not reading.telemetry.topology.calls:
         since = reading.onset - SIMULTANEOUS_SECONDS
-        return affected_services(origin, since, reading.telemetry, reading.patterns, reading.graph)
+        return find_affected_services(origin, since, reading.telemetry, reading.patterns, reading.graph)
     affected = set(reading.symptomatic)
     defects = [each.defect for each in evidence.suspects if each.service == origin and each.defect]
     if defects:

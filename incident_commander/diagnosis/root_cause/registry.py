@@ -8,7 +8,7 @@ their weights, so the same clues can be weighed in different ways.
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from incident_commander.core.extensions.entry_points import built_in
+from incident_commander.core.extensions.entry_points import load_built_in_entry_points
 
 from ..clues import Clue, Lead, Transient
 from .incident_reading import IncidentReading
@@ -27,7 +27,7 @@ FOR_ALL_AGENTS: set[str] = set()
 
 def load_rules() -> None:
     """Import the modules of built-in rules that `pyproject.toml` lists. Importing a module registers its rules."""
-    built_in("evidence_rules")
+    load_built_in_entry_points("evidence_rules")
 
 
 def lead_rule(function: LeadRule) -> LeadRule:

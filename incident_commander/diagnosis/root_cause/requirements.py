@@ -7,7 +7,7 @@ from incident_commander.core.diagnosis.findings import FaultKind
 
 from ..meaning.observation_kinds import has_requirements
 from .incident_reading import IncidentReading
-from .resources import GROWN, nearly_used_up, traffic_factor
+from .resources import GROWN, compute_traffic_factor, find_nearly_exhausted_resource
 
 _MIN_POOL_USAGE = 0.8
 """The share of a pool that must be in use. A pool that only grew is doing its job."""
@@ -25,7 +25,7 @@ def has_evidence_for(fault: FaultKind, service: ServiceName, reading: IncidentRe
     # Callers retry when idle sessions have taken the connections, so more traffic then proves nothing.
     if "held" not in signs and _has_more_traffic(service, reading):
         signs.add("traffic")
-    if "unmonitored" not in signs and callers_may_notice_outage(service, reading):
+    if "unmonitored" not in signs and may_callers_notice_outage(service, reading):
         signs.add("missed")
     return has_requirements(fault, signs)
 
@@ -48,7 +48,7 @@ def _strained_resources(service: ServiceName, reading: IncidentReading) -> Itera
             yield meaning.resource
         if meaning.kind == "cache" and (owner == service or owner in cache_users):
             yield "misses"
-    yield from filter(None, map(nearly_used_up, reading.series.get(service, ())))
+    yield from filter(None, map(find_nearly_exhausted_resource, reading.series.get(service, ())))
 
 
 def _reported_changes(service: ServiceName, reading: IncidentReading) -> Iterator[str]:
@@ -70,10 +70,10 @@ def _has_alert_about(fault: FaultKind, service: ServiceName, reading: IncidentRe
 
 def _has_more_traffic(service: ServiceName, reading: IncidentReading) -> bool:
     on_the_way = (service, *reading.graph.dependents(service))
-    return any(traffic_factor(name, reading.deviations) > GROWN for name in on_the_way)
+    return any(compute_traffic_factor(name, reading.deviations) > GROWN for name in on_the_way)
 
 
-def callers_may_notice_outage(service: ServiceName, reading: IncidentReading) -> bool:
+def may_callers_notice_outage(service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether the callers of a service have problems, or whether no caller has metrics that could show any."""
     complaining = (each.source for each in reading.observations if each.kind != "unmonitored")
     failing = {*reading.symptomatic, *reading.alerted, *complaining}

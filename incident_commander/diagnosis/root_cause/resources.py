@@ -8,9 +8,9 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind, Impact
 from incident_commander.core.telemetry import MetricSeries, ServiceKind
 
-from ..anomalies.deviations import Deviation, clean
-from ..meaning.lexicon import Resource, words_in
-from ..meaning.metric_kinds import meaning_of
+from ..anomalies.deviations import Deviation, clean_series
+from ..meaning.lexicon import Resource, split_metric_name
+from ..meaning.metric_kinds import infer_metric_meaning
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets within this many seconds are treated as simultaneous, to allow for scraping, smoothing and propagation."""
@@ -69,7 +69,7 @@ def is_symptom(deviation: Deviation) -> bool:
     return deviation.meaning.kind in ("latency", "errors", "availability")
 
 
-def harm_now(deviations: tuple[Deviation, ...], impact: Impact | None) -> float:
+def measure_current_impact(deviations: tuple[Deviation, ...], impact: Impact | None) -> float:
     """Return the customer impact at the end of the window, in [0, 1].
 
     If it was not measured, estimate it from latency and errors.
@@ -82,30 +82,30 @@ def harm_now(deviations: tuple[Deviation, ...], impact: Impact | None) -> float:
     return max(symptoms * symptom_weight, _FAILURES_ONLY_IMPACT * failures)
 
 
-def fault_shown(deviation: Deviation, kind: ServiceKind, deviations: tuple[Deviation, ...]) -> FaultKind:
+def infer_service_fault(deviation: Deviation, kind: ServiceKind, deviations: tuple[Deviation, ...]) -> FaultKind:
     """Return the kind of fault that a service's exhausted resource indicates.
 
     By the utilisation law (Denning & Buzen 1978, U = X S), a service that uses more CPU without more requests has
     become slower. A data store has no releases that could explain this, so the fault is attributed to its machine.
     """
     is_busy_store = deviation.meaning.resource == "cpu" and kind in _DATA_STORES
-    if is_busy_store and traffic_factor(deviation.series.service, deviations) < GROWN:
+    if is_busy_store and compute_traffic_factor(deviation.series.service, deviations) < GROWN:
         return "node_failure"
-    return fault_of(deviation)
+    return get_resource_fault(deviation)
 
 
-def fault_of(deviation: Deviation) -> FaultKind:
+def get_resource_fault(deviation: Deviation) -> FaultKind:
     """Return the kind of fault for this exhausted resource.
 
     Exhausted file handles count as a resource leak rather than a full pool.
     """
     resource = deviation.meaning.resource
-    if resource == "pool" and not _FILE_HANDLE_WORDS.isdisjoint(words_in(deviation.series.metric)):
+    if resource == "pool" and not _FILE_HANDLE_WORDS.isdisjoint(split_metric_name(deviation.series.metric)):
         return "resource_leak"
     return FAULT_OF_RESOURCE.get(resource, "unknown")
 
 
-def waits_for_callee(
+def measure_wait_for_callee(
     deviation: Deviation, deviations: tuple[Deviation, ...], callees: tuple[ServiceName, ...]
 ) -> float:
     """Return how much a slow or failing dependency explains a caller's exhausted pool or queue, in [0, 1]."""
@@ -120,7 +120,7 @@ def waits_for_callee(
     return max(map(explained_share, symptoms), default=0.0)
 
 
-def own_strength(deviation: Deviation) -> float:
+def measure_own_exhaustion(deviation: Deviation) -> float:
     """Return how clearly a deviation shows that its own service has exhausted a resource, in [0, 1]."""
     if deviation.meaning.kind == "limit":
         return _limit_strength(deviation)
@@ -133,7 +133,7 @@ def own_strength(deviation: Deviation) -> float:
 
 
 def _limit_strength(deviation: Deviation) -> float:
-    """Return `own_strength` for a metric that counts what is left of a limit, or how often the limit was hit."""
+    """Return `measure_own_exhaustion` for a metric that counts what is left of a limit, or how often the limit was hit."""
     excursion = deviation.excursion
     if deviation.meaning.remaining and excursion.baseline > 0:
         used_share = 1.0 - excursion.extreme / excursion.baseline
@@ -146,12 +146,12 @@ def _pressure(used_share: float) -> float:
     return min(1.0, max(0.0, (used_share - _MIN_PRESSURE_USAGE) / _PRESSURE_USAGE_RANGE))
 
 
-def nearly_used_up(series: MetricSeries) -> Resource | None:
+def find_nearly_exhausted_resource(series: MetricSeries) -> Resource | None:
     """Return the resource that a series shows to be nearly exhausted throughout, or None."""
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     if meaning.kind != "saturation" or meaning.resource == "none":
         return None
-    _, values = clean(series.timestamps, series.values)
+    _, values = clean_series(series.timestamps, series.values)
     if values.size < _MIN_USAGE_SAMPLES:
         return None
     capacity = meaning.capacity(series.unit, float(values.max()))
@@ -163,18 +163,18 @@ def nearly_used_up(series: MetricSeries) -> Resource | None:
     return meaning.resource if was_full and is_still_full else None
 
 
-def traffic_factor(service: ServiceName, deviations: tuple[Deviation, ...]) -> float:
+def compute_traffic_factor(service: ServiceName, deviations: tuple[Deviation, ...]) -> float:
     """Return a service's current traffic as a multiple of its usual traffic, or 1 if its traffic is normal."""
     changes = (d for d in deviations if d.series.service == service and d.meaning.kind == "traffic" and d.ongoing)
-    return max(map(growth_factor, changes), default=1.0)
+    return max(map(compute_growth_factor, changes), default=1.0)
 
 
-def growth_factor(deviation: Deviation) -> float:
+def compute_growth_factor(deviation: Deviation) -> float:
     """Return a metric's current value as a multiple of its usual value."""
     return abs(deviation.excursion.latest) / max(abs(deviation.excursion.baseline), _MIN_BASELINE)
 
 
-def onset_of(deviations: tuple[Deviation, ...]) -> float:
+def find_deviation_onset(deviations: tuple[Deviation, ...]) -> float:
     """Return when the most important of a service's deviations began, in seconds since the epoch.
 
     `deviations` must not be empty. Weak deviations are ignored, even if they began earlier. A resource's absolute usage
@@ -182,17 +182,17 @@ def onset_of(deviations: tuple[Deviation, ...]) -> float:
     """
     with_utilisation = {d.meaning.resource for d in deviations if d.capacity is not None} - {"none"}
     relevant = [d for d in deviations if d.capacity is not None or d.meaning.resource not in with_utilisation]
-    weights = [max(d.score, own_strength(d)) for d in relevant]
+    weights = [max(d.score, measure_own_exhaustion(d)) for d in relevant]
     min_weight = _MIN_SHARE_OF_STRONGEST * max(weights)
     return min(d.onset for d, weight in zip(relevant, weights, strict=True) if weight >= min_weight)
 
 
-def jumped(deviation: Deviation) -> bool:
+def is_sudden_rise(deviation: Deviation) -> bool:
     """Return whether most of a metric's rise happened within two or three samples.
 
     A resource that is really filling up does not rise that fast.
     """
-    times, values = clean(deviation.series.timestamps, deviation.series.values)
+    times, values = clean_series(deviation.series.timestamps, deviation.series.values)
     excursion = deviation.excursion
     height = (excursion.extreme - excursion.baseline) or 1.0
     progress = (values - excursion.baseline) / height

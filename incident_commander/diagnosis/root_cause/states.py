@@ -13,13 +13,13 @@ from incident_commander.core.base import ServiceName
 
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
-from ..observations.observation import follows
+from ..observations.observation import follows_change
 from .dependencies import Dependencies
 from .incident_reading import IncidentReading
 from .requirements import has_evidence_for
 
 CLEAR_STRENGTH = 0.6
-"""The strength of a `State` at which its observations can make a likely cause. A new error alone stays below it."""
+"""The strength of a `ComponentState` at which its observations can make a likely cause. A new error alone stays below it."""
 POSSIBLE_PATH_WEIGHT = 0.85
 """The weight of a path that needs a call that is plausible but not known, relative to a known path."""
 
@@ -63,7 +63,7 @@ _OUTAGES = frozenset(("down", "hung", "refused"))
 
 
 @dataclass(frozen=True, slots=True)
-class State:
+class ComponentState:
     """What is known about a component that has observations.
 
     Attributes:
@@ -93,7 +93,7 @@ class _Explanation(NamedTuple):
     dependency: ServiceName
 
 
-def assess_states(reading: IncidentReading, dependencies: Dependencies) -> dict[ServiceName, State]:
+def assess_states(reading: IncidentReading, dependencies: Dependencies) -> dict[ServiceName, ComponentState]:
     """Return the state of each component that has observations."""
     by_component: defaultdict[ServiceName, list[Observation]] = defaultdict(list)
     for observation in reading.observations:
@@ -109,7 +109,7 @@ def _state(
     observations: Sequence[Observation],
     below: Mapping[Observation, float],
     reading: IncidentReading,
-) -> State:
+) -> ComponentState:
     explanations = {each: _best_explanation(each, below) for each in observations}
     unexplained = {each: each.strength * (1.0 - explanations[each].share) for each in observations}
     # A surge of traffic is a circumstance, so it comes last.
@@ -122,7 +122,7 @@ def _state(
     is_clear = main.is_placed and main.strength >= _MIN_MAIN_STRENGTH and explanation.share <= _EXPLAINS_PARTLY
     effect_starts_here = _has_trigger(observations, below) or (not unobserved and _has_no_hidden_calls(main, reading))
     starts_here = not main.is_effect or (effect_starts_here and not main.is_vague)
-    return State(
+    return ComponentState(
         observations=(main, *others),
         strength=unexplained[main] + _SECOND_OBSERVATION_WEIGHT * second_strength,
         waits_for=explanation.dependency if explanation.share else None,
@@ -168,7 +168,7 @@ def _explained_share(observation: Observation, deeper: Observation) -> float:
     """Return the share of an observation that an observation about a dependency explains."""
     if deeper.kind in HOST_CHANGES and observation.signal != "host":
         # A changed dependency can make its callers report any error, also one that seems to be their own.
-        return _EXPLAINS_FULLY * deeper.size if follows(observation, deeper) else 0.0
+        return _EXPLAINS_FULLY * deeper.size if follows_change(observation, deeper) else 0.0
     is_clear_fault = not deeper.is_effect and deeper.strength >= CLEAR_STRENGTH
     is_logged_change = deeper.kind in _CHANGES and deeper.signal == "logs"
     max_lag = _MAX_LOGGED_CHANGE_LAG_SECONDS if is_logged_change else _MAX_LAG_SECONDS

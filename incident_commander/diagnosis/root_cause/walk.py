@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from incident_commander.core.base import ServiceName
 
 from ..meaning.observation_kinds import HOST_CHANGES
-from ..observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation, follows
+from ..observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation, follows_change
 from .dependencies import Dependencies
 from .incident_reading import IncidentReading
-from .states import CLEAR_STRENGTH, POSSIBLE_PATH_WEIGHT, State
+from .states import CLEAR_STRENGTH, POSSIBLE_PATH_WEIGHT, ComponentState
 
 _UNKNOWN_PATH_WEIGHT = 0.6
 """The weight of a component that no path leads to, if some calls on the way are not known."""
@@ -35,7 +35,7 @@ class Walk:
     """
 
     dependencies: Dependencies
-    states: Mapping[ServiceName, State]
+    states: Mapping[ServiceName, ComponentState]
     linked: frozenset[ServiceName]
     linked_by_observation: frozenset[ServiceName]
     linked_by_timing: frozenset[ServiceName]
@@ -54,7 +54,7 @@ class Walk:
         return name in self.states and name in self.linked
 
     @property
-    def ends(self) -> tuple[State, ...]:
+    def ends(self) -> tuple[ComponentState, ...]:
         """The states of the components that clearly fail by themselves, and that a known path leads to."""
         return tuple(state for name, state in self.states.items() if self.ends_at(name) and self.reaches(name))
 
@@ -66,7 +66,9 @@ class Walk:
         return max(((min(1.0, self.strengths[each] / CLEAR_STRENGTH), each) for each in failing), default=(0.0, None))
 
 
-def walk_from_alerts(reading: IncidentReading, dependencies: Dependencies, states: Mapping[ServiceName, State]) -> Walk:
+def walk_from_alerts(
+    reading: IncidentReading, dependencies: Dependencies, states: Mapping[ServiceName, ComponentState]
+) -> Walk:
     """Follow the dependencies from the alerts. If no alert identifies a component, every component counts as linked."""
     starts = _starting_points(reading, states) or frozenset(states)
     linked = starts.union(*map(dependencies.known, starts))
@@ -87,7 +89,7 @@ def walk_from_alerts(reading: IncidentReading, dependencies: Dependencies, state
 
 
 def _linked_by_timing(
-    linked: frozenset[ServiceName], states: Mapping[ServiceName, State], reading: IncidentReading
+    linked: frozenset[ServiceName], states: Mapping[ServiceName, ComponentState], reading: IncidentReading
 ) -> frozenset[ServiceName]:
     """Return the components whose failure is so close to the symptoms that an unknown call must connect the two.
 
@@ -101,7 +103,7 @@ def _linked_by_timing(
     return timely
 
 
-def _failed_after_event(state: State, reading: IncidentReading) -> bool:
+def _failed_after_event(state: ComponentState, reading: IncidentReading) -> bool:
     """Return whether a component stopped just before the symptoms began, or a problem followed a change to it."""
     events = [each for each in state.observations if each.signal == "host" and each.size >= _MIN_TIMELY_SIZE]
     if any(each.kind in ("down", "suspended") for each in events):
@@ -115,11 +117,11 @@ def _failed_after_event(state: State, reading: IncidentReading) -> bool:
 def _results_from(problem: Observation, change: Observation) -> bool:
     """Return whether the changed component has a problem afterwards, or another one logs errors at once."""
     if change.about in (problem.about, problem.source):
-        return follows(problem, change)
+        return follows_change(problem, change)
     return problem.signal == "logs" and abs(problem.since - change.since) <= _MAX_IMMEDIATE_SECONDS
 
 
-def _starting_points(reading: IncidentReading, states: Mapping[ServiceName, State]) -> frozenset[ServiceName]:
+def _starting_points(reading: IncidentReading, states: Mapping[ServiceName, ComponentState]) -> frozenset[ServiceName]:
     """Return the alerting services, the alerting machines, and the programs on those machines."""
     machines = reading.alerted_machines
     programs = {name for name in states if machines & reading.components.machines_of(name)}

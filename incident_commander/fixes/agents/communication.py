@@ -10,29 +10,35 @@ from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.policy import Notice
 from incident_commander.core.telemetry import Observations, Topology
-from incident_commander.core.texts.wording import listed
-from incident_commander.diagnosis.anomalies.deviations import Deviation, clean, deviations_seen
-from incident_commander.diagnosis.forecast.limits import time_to_limit
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.root_cause.incident_reading import reading_of
+from incident_commander.core.texts.wording import join_with_and
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean_series, find_significant_deviations
+from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
 from incident_commander.diagnosis.root_cause.leads import Leads
 from incident_commander.diagnosis.root_cause.resources import is_symptom
-from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.updates import Moment, draft_update
-from incident_commander.platforms.aws.actions.opinions import relieves_alerts
-from incident_commander.platforms.hosts.actions.opinions import helps_users
-from incident_commander.platforms.kubernetes.actions.opinions import affects_customers
+from incident_commander.platforms.aws.actions.opinions import score_aws_alert_relief
+from incident_commander.platforms.hosts.actions.opinions import score_host_alert_relief
+from incident_commander.platforms.kubernetes.actions.opinions import score_workload_impact
 
 from ..catalogue import load_catalogue
 from .case import Case
-from .customer_paths import MIN_FAILING_TRACES, RECENT_SECONDS, FailingPaths, blame_from_logs, failing_paths
-from .leads import leads_without_changes, strength_by_service, support_for
-from .metric_evidence import metric_evidence
-from .objections import Objection, nobody_notices, objections, with_objections
-from .opinions import Opinions, opinions
-from .preference import EVEN_ODDS, Rating, abstain, best_of, choose
+from .customer_paths import (
+    MIN_FAILING_TRACES,
+    RECENT_SECONDS,
+    FailingPaths,
+    compute_blame_from_logs,
+    find_failing_paths,
+)
+from .leads import compute_strength_by_service, compute_support_by_service, find_leads_without_changes
+from .metric_evidence import build_metric_evidence
+from .objections import Objection, apply_objections, collect_objections, object_to_needless_disruption
+from .opinions import Opinions, score_defect_fixes
+from .preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan, select_best_rating
 
-__all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
+__all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "write_postmortem"]
 
 NAME = "communication"
 
@@ -114,7 +120,7 @@ class CommunicationFindings(Value):
 def examine(case: Case) -> CommunicationFindings:
     """Measure customer impact from the impact source and the edge services' metrics, and trace the failing requests."""
     telemetry = case.observations
-    deviations = deviations_seen(telemetry)
+    deviations = find_significant_deviations(telemetry)
     harmful = tuple(each for each in deviations if each.harmful_now)
     symptoms = tuple(each for each in harmful if is_symptom(each))
     facing = _customer_facing(telemetry.topology)
@@ -122,27 +128,27 @@ def examine(case: Case) -> CommunicationFindings:
     failed_share = case.impact.failed_share if case.impact is not None and case.impact.provenance.available else None
     until = telemetry.window.end.timestamp()
     onset = min((symptom.onset for symptom in symptoms), default=until - RECENT_SECONDS)
-    paths = failing_paths(telemetry.traces, onset, until)
-    leads = leads_without_changes(telemetry)
-    defect_opinions = opinions(case, affects_customers, relieves_alerts, helps_users)
+    paths = find_failing_paths(telemetry.traces, onset, until)
+    leads = find_leads_without_changes(telemetry)
+    defect_opinions = score_defect_fixes(case, score_workload_impact, score_aws_alert_relief, score_host_alert_relief)
     return CommunicationFindings(
         customer_impact=_customer_impact(failed_share, visible_symptoms),
         running_out=_leaking(leads) | _running_out(harmful),
         failed_share=failed_share,
         on_path=paths.on_path,
         blame=paths.blame,
-        log_blame=blame_from_logs(reading_of(telemetry).patterns, facing),
+        log_blame=compute_blame_from_logs(build_incident_reading(telemetry).patterns, facing),
         traces=paths.failing,
-        attacked=_attacked(telemetry, leads),
-        compromised=strength_by_service(leads, "credential_compromise"),
-        backlogs=support_for(leads, "queue_backlog"),
+        attacked=_measure_attack_strengths(telemetry, leads),
+        compromised=compute_strength_by_service(leads, "credential_compromise"),
+        backlogs=compute_support_by_service(leads, "queue_backlog"),
         workers=_workers(telemetry.topology, facing),
         has_data=failed_share is not None or bool(telemetry.metrics),
         alerting=case.incident.services,
         original_services=tuple(name for _, name in case.incident.origins if name),
         notices=case.notices,
         defect_opinions=defect_opinions,
-        objections=objections(telemetry, nobody_notices),
+        objections=collect_objections(telemetry, object_to_needless_disruption),
         evidence=(*defect_opinions.evidence, *_evidence(case, visible_symptoms, paths)),
         confidence=_confidence(telemetry, failed_share, paths, defect_opinions),
     )
@@ -151,8 +157,8 @@ def examine(case: Case) -> CommunicationFindings:
 def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement:
     """Score each plan by weighing its benefit to customers against the disruption that it would cause."""
     if not findings.has_data and not findings.defect_opinions.read:
-        return abstain(plans, "No metrics are available, so the impact on customers is unknown.")
-    return choose(
+        return build_abstention(plans, "No metrics are available, so the impact on customers is unknown.")
+    return rate_and_choose_plan(
         plans,
         rate=lambda plan, action: _rate(plan, action, findings),
         reason_to_wait=_reason_to_wait(plans, findings),
@@ -165,12 +171,12 @@ def _rate(plan: Plan, action: Action, findings: CommunicationFindings) -> Rating
     rating = _benefit(action, findings)
     as_defect_fix = findings.defect_opinions.rating_of(plan)
     if as_defect_fix is not None:
-        rating = best_of(rating, as_defect_fix)
+        rating = select_best_rating(rating, as_defect_fix)
     rating = rating.scaled(1.0 - _DISRUPTION_PENALTY * load_catalogue()[action.name].disturbs)
     rating = _with_notices(rating, action, findings)
     if as_defect_fix is not None:  # the state of the resources is more direct evidence than an objection
         return rating
-    return with_objections(rating, action, findings.objections)
+    return apply_objections(rating, action, findings.objections)
 
 
 def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
@@ -179,7 +185,7 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
     reach = _reach(target, findings)
     if action.name == "block_sources":
         reason = f"Attack traffic at {target} is crowding out customers."
-        reach = best_of(reach, Rating(findings.attacked.get(target, 0.0), reason))
+        reach = select_best_rating(reach, Rating(findings.attacked.get(target, 0.0), reason))
     benefits = [
         reach.scaled(findings.customer_impact),
         Rating(
@@ -194,7 +200,7 @@ def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
     if action.name == "revoke_credentials":
         reason = f"Customer data is at risk, because the credentials of {target} are being misused."
         benefits.append(Rating(findings.compromised.get(target, 0.0), reason))
-    return best_of(*benefits)
+    return select_best_rating(*benefits)
 
 
 def _with_notices(rating: Rating, action: Action, findings: CommunicationFindings) -> Rating:
@@ -229,7 +235,7 @@ def _reason_to_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) ->
 def _describe_notice(notice: Notice) -> str:
     """Describe a notice, for example `Changes are frozen until 2026-12-01 00:00 UTC (the sale). Notify ana.`"""
     until = f"{notice.until:%Y-%m-%d %H:%M} UTC ({notice.reason})"
-    notify = f" Notify {listed(notice.tell)}." if notice.tell else ""
+    notify = f" Notify {join_with_and(notice.tell)}." if notice.tell else ""
     if notice.kind == "maintenance":
         return f"Alerts are expected during maintenance until {until}.{notify}"
     return f"Changes are frozen until {until}.{notify}"
@@ -257,7 +263,8 @@ def _reach(target: ServiceName, findings: CommunicationFindings) -> Rating:
 def _leaking(leads: Leads) -> dict[ServiceName, float]:
     """Return, for each service, the probability that it will fail from leaking a resource whose limit is unknown."""
     return {
-        name: _DELAYED_IMPACT_WEIGHT * each for name, each in support_for(leads, "memory_leak", "resource_leak").items()
+        name: _DELAYED_IMPACT_WEIGHT * each
+        for name, each in compute_support_by_service(leads, "memory_leak", "resource_leak").items()
     }
 
 
@@ -268,9 +275,9 @@ def _running_out(harmful: tuple[Deviation, ...]) -> dict[ServiceName, float]:
         # Pools and queues fill while they wait for another service and recover with it; memory and disks do not.
         if deviation.meaning.resource not in ("memory", "disk") or deviation.capacity is None:
             continue
-        times, values = clean(deviation.series.timestamps, deviation.series.values)
+        times, values = clean_series(deviation.series.timestamps, deviation.series.values)
         is_recent = times >= deviation.onset
-        forecast = time_to_limit(
+        forecast = forecast_time_to_limit(
             times[is_recent], values[is_recent], _FULL_UTILISATION * deviation.capacity, "above", _FORECAST_SECONDS
         )
         if forecast is not None and forecast.slope > 0:
@@ -288,7 +295,7 @@ def _customer_facing(topology: Topology) -> frozenset[ServiceName]:
     return frozenset(caller for caller, _ in topology.calls if caller not in called)
 
 
-def _attacked(telemetry: Observations, leads: Leads) -> dict[ServiceName, float]:
+def _measure_attack_strengths(telemetry: Observations, leads: Leads) -> dict[ServiceName, float]:
     """Return the attack strength for each attacked service and for each edge service."""
     attacked: dict[ServiceName, float] = {}
     edges = [service.name for service in telemetry.topology.services if service.kind == "edge"]
@@ -311,7 +318,9 @@ def _visible_to_customers(
 
     If their requests are not measured, nothing shows that customers are unaffected, so all symptoms are returned.
     """
-    meanings = (meaning_of(series.metric, series.unit) for series in telemetry.metrics if series.service in facing)
+    meanings = (
+        infer_metric_meaning(series.metric, series.unit) for series in telemetry.metrics if series.service in facing
+    )
     # A count of rejected connections, which is all that nginx reports, does not show failed requests.
     if not any(each.kind == "latency" or (each.kind == "errors" and each.share) for each in meanings):
         return symptoms
@@ -347,7 +356,7 @@ def _evidence(case: Case, visible_symptoms: tuple[Deviation, ...], paths: Failin
             provenance=impact.provenance,
         )
     for symptom in visible_symptoms[:_MAX_CITED_PER_SIGNAL]:
-        yield metric_evidence(symptom, case.observations)
+        yield build_metric_evidence(symptom, case.observations)
     for service, blame in sorted(paths.blame.items(), key=lambda entry: -entry[1])[:_MAX_CITED_PER_SIGNAL]:
         if blame > 0:
             yield Evidence(

@@ -9,7 +9,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, Defect
 from incident_commander.core.fixes.plan import ActionName, Plan
 from incident_commander.core.kubernetes import Autoscaler
-from incident_commander.core.kubernetes.revisions import ends_of
+from incident_commander.core.kubernetes.revisions import parse_rollback_reference
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
@@ -35,7 +35,7 @@ _RESTORE = ("restore_setting", "restore_file")
 _NEED_NEW_INSTANCES: frozenset[ActionName] = frozenset(("restart", "scale_out", "failover"))
 
 
-def defects_seen(telemetry: Observations) -> tuple[Defect, ...]:
+def list_defects_with_impact(telemetry: Observations) -> tuple[Defect, ...]:
     """Return the defects that have an impact, from all clusters and AWS accounts.
 
     Defects are attributed to services in the same way as in the diagnosis.
@@ -43,7 +43,7 @@ def defects_seen(telemetry: Observations) -> tuple[Defect, ...]:
     return tuple(each.stored for each in IncidentReading(telemetry).defects if not each.is_latent)
 
 
-def cure_for(defect: Defect) -> ActionName | None:
+def choose_action_for_defect(defect: Defect) -> ActionName | None:
     """Return the action that fixes a defect, or None if a person has to fix it."""
     if defect.account or defect.host:
         return defect.cures[0].action if defect.cures else None
@@ -55,19 +55,21 @@ def cure_for(defect: Defect) -> ActionName | None:
     return "scale_out" if is_autoscaler_at_limit else None
 
 
-def cures(plan: Plan, defect: Defect) -> bool:
+def fixes_defect(plan: Plan, defect: Defect) -> bool:
     """Return whether a plan fixes a defect."""
     action = plan.action
     if action is None:
         return False
-    if action.name == "rollback" and not _is_rollout_of(defect, ends_of(str(action.arguments.get("reference")))[0]):
+    if action.name == "rollback" and not _is_rollout_of(
+        defect, parse_rollback_reference(str(action.arguments.get("reference")))[0]
+    ):
         return False
     if defect.account or defect.host:
         return plan.cure in defect.cures
-    return (action.name, action.target) == (cure_for(defect), defect.service)
+    return (action.name, action.target) == (choose_action_for_defect(defect), defect.service)
 
 
-def resource_of(cure: Cure, telemetry: Observations) -> Resource | None:
+def find_cure_resource(cure: Cure, telemetry: Observations) -> Resource | None:
     """Return the AWS resource that a cure acts on, or None if it was not read."""
     if cure.setting in ("MinCapacity", "MaxCapacity"):
         return _scalable_target_of(cure, telemetry)
@@ -77,13 +79,13 @@ def resource_of(cure: Cure, telemetry: Observations) -> Resource | None:
     return None
 
 
-def target_of(cure: Cure, defect: Defect, telemetry: Observations) -> ServiceName:
+def find_cure_target(cure: Cure, defect: Defect, telemetry: Observations) -> ServiceName:
     """Return the service that a cure acts on. It is not always the service that has the defect."""
-    resource = resource_of(cure, telemetry)
+    resource = find_cure_resource(cure, telemetry)
     return resource.service if resource is not None and resource.service else defect.service
 
 
-def identity(defect: Defect | None) -> tuple[str, ...]:
+def build_defect_key(defect: Defect | None) -> tuple[str, ...]:
     """Return a stable key for a defect.
 
     The description is excluded, because its counts, pod names and output change over time.
@@ -99,7 +101,7 @@ def needs_same_fix(defect: Defect, earlier: Defect | None) -> bool:
     if earlier is not None and defect.account and defect.cures:
         has_same_cures = (defect.object, defect.cures) == (earlier.object, earlier.cures)
         return has_same_cures and _is_rollout_of(defect, earlier.rollout)
-    return identity(defect) == identity(earlier)
+    return build_defect_key(defect) == build_defect_key(earlier)
 
 
 def _is_rollout_of(defect: Defect, reference: str) -> bool:
@@ -111,7 +113,7 @@ def _is_rollout_of(defect: Defect, reference: str) -> bool:
     return reference == defect.rollout or was_provisional
 
 
-def why_useless(name: ActionName, target: ServiceName, defects: Sequence[Defect], graph: CallGraph) -> str:
+def explain_useless_action(name: ActionName, target: ServiceName, defects: Sequence[Defect], graph: CallGraph) -> str:
     """Explain why an action cannot help while these defects exist, or return an empty string if it can.
 
     For example, new instances would have the same defect as the old ones, or would wait for the same broken dependency.
@@ -119,7 +121,7 @@ def why_useless(name: ActionName, target: ServiceName, defects: Sequence[Defect]
     if name not in _NEED_NEW_INSTANCES:
         return ""
     for defect in defects:
-        if cure_for(defect) == "scale_out":
+        if choose_action_for_defect(defect) == "scale_out":
             continue
         failing = {defect.service, *defect.affected}
         if target in failing:

@@ -7,8 +7,8 @@ from statistics import median
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Span
-from incident_commander.diagnosis.call_graph import mentioned
-from incident_commander.diagnosis.logs.patterns import Pattern
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
+from incident_commander.diagnosis.logs.patterns import TemplatePattern
 
 RECENT_SECONDS = 600.0
 """How far back to analyse the traces of customer requests. Older requests do not reflect the current state."""
@@ -51,7 +51,7 @@ class FailingPaths:
     blame: dict[ServiceName, float]
 
 
-def failing_paths(spans: Iterable[Span], began: float, until: float) -> FailingPaths:
+def find_failing_paths(spans: Iterable[Span], began: float, until: float) -> FailingPaths:
     """Analyse the requests that started after `began` and at most `RECENT_SECONDS` before `until`.
 
     Both times are in seconds since the epoch. Requests from before `began` provide the usual call duration of each
@@ -73,7 +73,9 @@ def failing_paths(spans: Iterable[Span], began: float, until: float) -> FailingP
     )
 
 
-def blame_from_logs(patterns: Iterable[Pattern], facing: frozenset[ServiceName]) -> dict[ServiceName, float]:
+def compute_blame_from_logs(
+    patterns: Iterable[TemplatePattern], facing: frozenset[ServiceName]
+) -> dict[ServiceName, float]:
     """Score each service by how often the error logs of customer-facing services point to it.
 
     If one service's errors mention another service, the second service's errors are examined too. The highest score
@@ -164,16 +166,16 @@ def _slow_limits(usual_traces: list[_Trace]) -> dict[_CallKind, float]:
         for span in trace:
             durations[span.service, frozenset()].append(span.duration_ms)
             if span.parent_id is None:
-                durations[span.service, _called(span, trace)].append(span.duration_ms)
+                durations[span.service, _find_called_services(span, trace)].append(span.duration_ms)
     return {kind: _slow_limit(usual) for kind, usual in durations.items() if len(usual) >= _MIN_USUAL_CALLS}
 
 
-def _mention_counts(patterns: tuple[Pattern, ...]) -> dict[ServiceName, Counter[ServiceName]]:
+def _mention_counts(patterns: tuple[TemplatePattern, ...]) -> dict[ServiceName, Counter[ServiceName]]:
     """Count how often each service's errors mention each other service. An error that mentions none is its own."""
     services = frozenset(pattern.service for pattern in patterns)
     counts: dict[ServiceName, Counter[ServiceName]] = {}
     for pattern in patterns:
-        others = [name for name in mentioned(pattern.example, services) if name != pattern.service]
+        others = [name for name in find_service_names_in_text(pattern.example, services) if name != pattern.service]
         for name in others or [pattern.service]:
             counts.setdefault(pattern.service, Counter())[name] += pattern.after
     return counts
@@ -190,7 +192,7 @@ def _services_of(span_ids: set[str], trace: _Trace) -> set[ServiceName]:
     return {span.service for span in trace if span.span_id in span_ids}
 
 
-def _called(span: Span, trace: _Trace) -> frozenset[ServiceName]:
+def _find_called_services(span: Span, trace: _Trace) -> frozenset[ServiceName]:
     return frozenset(other.service for other in trace if other.parent_id == span.span_id)
 
 
@@ -206,7 +208,7 @@ def _is_bad(span: Span, trace: _Trace, slow_limits: dict[_CallKind, float]) -> b
         return True
     limit = slow_limits.get((span.service, frozenset()))
     if span.parent_id is None:
-        limit = slow_limits.get((span.service, _called(span, trace)), limit)
+        limit = slow_limits.get((span.service, _find_called_services(span, trace)), limit)
     return limit is not None and span.duration_ms > limit
 
 

@@ -9,28 +9,28 @@ from incident_commander.core.diagnosis.findings import Anomaly, Evidence, FaultK
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.telemetry import Observations, Topology
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 from incident_commander.diagnosis.clues import Lead
-from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
 from incident_commander.diagnosis.root_cause.resources import (
-    fault_shown,
-    harm_now,
+    infer_service_fault,
     is_symptom,
-    own_strength,
-    waits_for_callee,
+    measure_current_impact,
+    measure_own_exhaustion,
+    measure_wait_for_callee,
 )
 from incident_commander.platforms.aws.actions.opinions import is_still_failing
 from incident_commander.platforms.hosts.actions.opinions import is_failing_on_host
-from incident_commander.platforms.kubernetes.actions.opinions import fails_now
+from incident_commander.platforms.kubernetes.actions.opinions import score_workload_failure
 
 from ..catalogue import load_catalogue
 from .case import Case
-from .coverage import coverage
-from .leads import PROCESS_FAULTS, leads_without_changes
-from .metric_evidence import metric_evidence
-from .objections import Objection, objections, starts_elsewhere, with_objections
-from .opinions import Opinions, opinions
-from .preference import EVEN_ODDS, Rating, abstain, choose
+from .coverage import measure_metric_coverage
+from .leads import PROCESS_FAULTS, find_leads_without_changes
+from .metric_evidence import build_metric_evidence
+from .objections import Objection, apply_objections, collect_objections, object_to_wrong_target
+from .opinions import Opinions, score_defect_fixes
+from .preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan
 
 NAME = "detection"
 
@@ -64,7 +64,7 @@ _MIN_FIT_TO_RECOMMEND = 0.3
 """Above this fit, the vote's reason says that an action can help. It affects only the wording."""
 
 
-class Problem(Value):
+class DetectedProblem(Value):
     """A fault in a service, or symptoms with an unknown cause.
 
     Attributes:
@@ -87,7 +87,7 @@ class DetectionFindings(Value):
     """
 
     anomalies: tuple[Anomaly, ...]
-    problems: tuple[Problem, ...]
+    problems: tuple[DetectedProblem, ...]
     ongoing: float
     series_read: int
     evidence: tuple[Evidence, ...]
@@ -99,18 +99,18 @@ class DetectionFindings(Value):
 def examine(case: Case) -> DetectionFindings:
     """Find every abnormal metric, and the services whose own resources are abnormal."""
     telemetry = case.observations
-    deviations = deviations_seen(telemetry)
+    deviations = find_significant_deviations(telemetry)
     reported = deviations[:_MAX_ANOMALIES]
     leads = _leads(telemetry)
-    defect_opinions = opinions(case, fails_now, is_still_failing, is_failing_on_host)
-    metric_confidence = max((each.excursion.score for each in deviations), default=coverage(telemetry))
+    defect_opinions = score_defect_fixes(case, score_workload_failure, is_still_failing, is_failing_on_host)
+    metric_confidence = max((each.excursion.score for each in deviations), default=measure_metric_coverage(telemetry))
     return DetectionFindings(
         anomalies=tuple(deviation.anomaly() for deviation in reported),
         problems=_problems(deviations, leads, telemetry.topology),
         ongoing=_ongoing(case, deviations, leads),
         series_read=len(telemetry.metrics),
         defect_opinions=defect_opinions,
-        objections=objections(telemetry, starts_elsewhere),
+        objections=collect_objections(telemetry, object_to_wrong_target),
         evidence=defect_opinions.evidence + tuple(_anomaly_evidence(each, telemetry) for each in reported),
         confidence=max(defect_opinions.confidence, metric_confidence),
     )
@@ -119,13 +119,13 @@ def examine(case: Case) -> DetectionFindings:
 def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
     """Score each plan by whether its target has a real, ongoing problem of a kind that the action can fix."""
     if findings.series_read == 0 and not findings.defect_opinions.read:
-        return abstain(plans, "No metrics are available, so anomalies cannot be detected.")
+        return build_abstention(plans, "No metrics are available, so anomalies cannot be detected.")
 
     def rate(plan: Plan, action: Action) -> Rating:
-        rating = with_objections(_rate_by_problems(plan, action, findings), action, findings.objections)
+        rating = apply_objections(_rate_by_problems(plan, action, findings), action, findings.objections)
         return findings.defect_opinions.rating_of(plan) or rating
 
-    return choose(
+    return rate_and_choose_plan(
         plans,
         rate=rate,
         reason_to_wait=_reason_to_wait(plans, findings),
@@ -155,26 +155,28 @@ def _leads(telemetry: Observations) -> list[_ServiceLead]:
     """
     edges = [service.name for service in telemetry.topology.services if service.kind == "edge"]
     leads: list[_ServiceLead] = []
-    for lead in leads_without_changes(telemetry).leads:
+    for lead in find_leads_without_changes(telemetry).leads:
         leads.append((lead.service, lead))
         if lead.fault == "attack_traffic":
             leads.extend((edge, lead) for edge in edges if edge != lead.service)
-    if release := blamed_release(telemetry):
+    if release := find_blamed_release(telemetry):
         # This is measured too: the release only says which instances to compare, and when.
         clue = replace((*release.differences, *release.aftermath)[0], strength=release.certainty)
         leads.append((release.service, Lead(release.service, "bad_deploy", release.onset, (clue,), release.certainty)))
     return leads
 
 
-def _problems(deviations: tuple[Deviation, ...], leads: list[_ServiceLead], topology: Topology) -> tuple[Problem, ...]:
+def _problems(
+    deviations: tuple[Deviation, ...], leads: list[_ServiceLead], topology: Topology
+) -> tuple[DetectedProblem, ...]:
     """Return one problem for each service and kind of fault, with the strongest first."""
     from_metrics = [each for deviation in deviations if (each := _indicated_by(deviation, deviations, topology))]
-    merged = _merged([*from_metrics, *_indicated_by_leads(leads, from_metrics)])
+    merged = _merge_indications([*from_metrics, *_indicated_by_leads(leads, from_metrics)])
     strongest = max((each.strength for each in merged), default=0.0)
     clear = [each for each in merged if each.strength >= _MIN_FIRST_PROBLEM_SHARE * strongest]
     first_onset = min((each.onset for each in clear), default=0.0)
     return tuple(
-        Problem(
+        DetectedProblem(
             service=each.service,
             fault=each.fault,
             strength=min(1.0, each.strength),
@@ -190,9 +192,9 @@ def _indicated_by(deviation: Deviation, deviations: tuple[Deviation, ...], topol
         return None
     service = deviation.series.service
     callees = topology.callees(service)
-    strength = own_strength(deviation) * (1.0 - waits_for_callee(deviation, deviations, callees))
+    strength = measure_own_exhaustion(deviation) * (1.0 - measure_wait_for_callee(deviation, deviations, callees))
     if strength >= _MIN_STRENGTH:
-        fault = fault_shown(deviation, topology.kind_of(service), deviations)
+        fault = infer_service_fault(deviation, topology.kind_of(service), deviations)
         return _Indication(service, fault, strength, deviation.onset)
     if not is_symptom(deviation):
         return None
@@ -207,7 +209,7 @@ def _indicated_by_leads(leads: list[_ServiceLead], from_metrics: list[_Indicatio
     for service, lead in leads:
         totals[service, lead.fault] = totals.get((service, lead.fault), 0.0) + lead.strength
     # CPU usage without a known limit never looks exhausted, so an alert about it adds to what the metric shows.
-    for each in _merged(from_metrics):
+    for each in _merge_indications(from_metrics):
         if each.fault == "overload":
             totals[each.service, each.fault] = totals.get((each.service, each.fault), 0.0) + each.strength
     return [
@@ -217,7 +219,7 @@ def _indicated_by_leads(leads: list[_ServiceLead], from_metrics: list[_Indicatio
     ]
 
 
-def _merged(indications: list[_Indication]) -> list[_Indication]:
+def _merge_indications(indications: list[_Indication]) -> list[_Indication]:
     """Merge the indications of the same fault in a service, keeping the highest strength and the earliest onset."""
     merged: dict[tuple[ServiceName, FaultKind], _Indication] = {}
     for each in indications:
@@ -229,14 +231,14 @@ def _merged(indications: list[_Indication]) -> list[_Indication]:
 
 
 def _ongoing(case: Case, deviations: tuple[Deviation, ...], leads: list[_ServiceLead]) -> float:
-    impact = max([harm_now(deviations, case.impact), *(lead.concern for _, lead in leads)])
+    impact = max([measure_current_impact(deviations, case.impact), *(lead.concern for _, lead in leads)])
     is_firing = not case.alerts or any(alert.status == "firing" for alert in case.alerts)
     return impact if is_firing else impact * _RESOLVED_ALERTS_FACTOR
 
 
 def _anomaly_evidence(deviation: Deviation, telemetry: Observations) -> Evidence:
     weight = _ONGOING_ANOMALY_WEIGHT * deviation.score if deviation.ongoing else _ENDED_ANOMALY_WEIGHT
-    return metric_evidence(deviation, telemetry, weight)
+    return build_metric_evidence(deviation, telemetry, weight)
 
 
 def _rate_by_problems(plan: Plan, action: Action, findings: DetectionFindings) -> Rating:

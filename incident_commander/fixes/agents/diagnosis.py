@@ -22,36 +22,36 @@ from incident_commander.core.diagnosis.memory import Witness
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.core.texts.fault_texts import hypothesis_phrase
-from incident_commander.core.texts.titles import diagnosis_title
-from incident_commander.core.texts.wording import share
-from incident_commander.diagnosis.changes.effects import flags_read
-from incident_commander.diagnosis.changes.review import Review
+from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
+from incident_commander.core.texts.titles import format_diagnosis_title
+from incident_commander.core.texts.wording import format_probability
+from incident_commander.diagnosis.changes.effects import find_checked_flags
+from incident_commander.diagnosis.changes.review import ChangeReview
 from incident_commander.diagnosis.root_cause.confidence import CONFIRMED, LIKELY
 from incident_commander.diagnosis.root_cause.context import CauseContext
-from incident_commander.diagnosis.root_cause.evidence import Row
-from incident_commander.diagnosis.root_cause.pipeline import Analysis, analyse
+from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
+from incident_commander.diagnosis.root_cause.pipeline import DiagnosisAnalysis, analyse_incident
 from incident_commander.diagnosis.root_cause.ranking import Adjustments
-from incident_commander.diagnosis.root_cause.report.next_step import step_for_observation
-from incident_commander.diagnosis.root_cause.report.remedies import remedy_for
+from incident_commander.diagnosis.root_cause.report.next_step import describe_observation_step
+from incident_commander.diagnosis.root_cause.report.remedies import choose_remediation
 from incident_commander.diagnosis.weights import Weights
 
 from ..catalogue import load_catalogue
 from .case import Case
 from .earlier_cause import keeps_earlier_cause
-from .fix_chance import fix_chance
-from .preference import abstain, prefer
+from .fix_chance import estimate_fix_chance
+from .preference import build_abstention, choose_best_scored_plan
 
 __all__ = [
     "CONFIRMED",
     "LIKELY",
     "NAME",
     "DiagnosisFindings",
-    "alerting_since",
-    "diagnose",
+    "diagnose_from_telemetry",
     "examine",
+    "find_first_alert_times",
     "judge",
-    "justifies",
+    "justifies_plan",
 ]
 
 NAME = "diagnosis"
@@ -79,7 +79,7 @@ class DiagnosisFindings(Value):
     confidence: float
     remediation: Remediation | None = None
     reviews: tuple[ReviewedChange, ...] = ()
-    rows: tuple[Row, ...] = Field(default=(), exclude=True)
+    rows: tuple[EvidenceTableRow, ...] = Field(default=(), exclude=True)
 
 
 def examine(case: Case, weights: Weights | None = None) -> DiagnosisFindings:
@@ -89,14 +89,16 @@ def examine(case: Case, weights: Weights | None = None) -> DiagnosisFindings:
         weights: Weights that replace the defaults of the given rules.
     """
     adjustments = Adjustments(weights or {}, (*case.recalled.testimony, *case.hints), dict(case.weights))
-    findings = _findings(analyse(case.observations, alerting_since(case), case.impact, case.plugins, adjustments))
+    findings = _findings(
+        analyse_incident(case.observations, find_first_alert_times(case), case.impact, case.plugins, adjustments)
+    )
     if case.earlier is not None and not case.hints and keeps_earlier_cause(case.earlier, findings.diagnosis):
         missing = {"gaps": findings.diagnosis.gaps, "late_records": findings.diagnosis.late_records}
         return findings.model_copy(update={"diagnosis": case.earlier.updated(missing)})
     return findings
 
 
-def diagnose(
+def diagnose_from_telemetry(
     observations: Observations,
     alerting: Mapping[ServiceName, datetime],
     impact: Impact | None = None,
@@ -105,17 +107,17 @@ def diagnose(
 ) -> DiagnosisFindings:
     """Diagnose an incident from its telemetry. See `analyse` and `Adjustments` for the arguments."""
     adjustments = Adjustments(weights or {}, tuple(testimony))
-    return _findings(analyse(observations, alerting, impact, None, adjustments))
+    return _findings(analyse_incident(observations, alerting, impact, None, adjustments))
 
 
-def alerting_since(case: Case) -> dict[ServiceName, datetime]:
+def find_first_alert_times(case: Case) -> dict[ServiceName, datetime]:
     """Return the start time of each service's earliest firing alert."""
     firing = [alert for alert in case.alerts if alert.status == "firing"]
     latest_first = sorted(firing, key=lambda alert: alert.starts_at, reverse=True)
     return {alert.service: alert.starts_at for alert in latest_first if alert.service is not None}
 
 
-def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
+def justifies_plan(diagnosis: Diagnosis | None, plan: Plan) -> bool:
     """Return whether the diagnosis is certain enough to run a plan.
 
     The diagnosis must either identify a cause that the plan can cure, or identify the failing service and show that the
@@ -124,7 +126,7 @@ def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
     if diagnosis is None or plan.action is None:
         return False
     if diagnosis.cause is not None:
-        return fix_chance(plan, diagnosis.cause) >= LIKELY
+        return estimate_fix_chance(plan, diagnosis.cause) >= LIKELY
     if diagnosis.place is None or diagnosis.place.service != plan.action.target:
         return False
     return _overall_fix_chance(plan, diagnosis) >= LIKELY
@@ -133,27 +135,27 @@ def justifies(diagnosis: Diagnosis | None, plan: Plan) -> bool:
 def judge(plans: tuple[Plan, ...], findings: DiagnosisFindings) -> Judgement:
     """Score each plan by the probability that its action fixes the root cause."""
     if findings.confidence == 0.0:
-        return abstain(plans, "No metrics are available, so no root cause can be found.")
+        return build_abstention(plans, "No metrics are available, so no root cause can be found.")
     diagnosis = findings.diagnosis
     scores: dict[Digest, float] = {plan.digest: _action_score(plan, diagnosis) for plan in plans if plan.action}
-    is_any_justified = any(justifies(diagnosis, plan) for plan in plans)
+    is_any_justified = any(justifies_plan(diagnosis, plan) for plan in plans)
     no_action_score = max(
         1.0 - max(scores.values(), default=0.0), 0.0 if is_any_justified else _NO_JUSTIFIED_PLAN_SCORE
     )
     scores |= {plan.digest: no_action_score for plan in plans if plan.action is None}
     reasons = {plan.digest: _reason(plan, diagnosis, is_any_justified=is_any_justified) for plan in plans}
     cited = tuple(each.reference() for each in findings.evidence[:_MAX_CITED_EVIDENCE])
-    return prefer(plans, scores, findings.confidence, reasons, cited)
+    return choose_best_scored_plan(plans, scores, findings.confidence, reasons, cited)
 
 
 def _action_score(plan: Plan, diagnosis: Diagnosis) -> float:
     """Return the chance that a plan fixes the cause, with a limit if the cause is probable but not proven."""
     chance = _overall_fix_chance(plan, diagnosis)
-    return chance if justifies(diagnosis, plan) else min(chance, _MAX_UNJUSTIFIED_SCORE)
+    return chance if justifies_plan(diagnosis, plan) else min(chance, _MAX_UNJUSTIFIED_SCORE)
 
 
 def _overall_fix_chance(plan: Plan, diagnosis: Diagnosis) -> float:
-    return sum(each.probability * fix_chance(plan, each) for each in diagnosis.hypotheses)
+    return sum(each.probability * estimate_fix_chance(plan, each) for each in diagnosis.hypotheses)
 
 
 def _reason(plan: Plan, diagnosis: Diagnosis, *, is_any_justified: bool) -> str:
@@ -162,18 +164,18 @@ def _reason(plan: Plan, diagnosis: Diagnosis, *, is_any_justified: bool) -> str:
             return "The root cause is too uncertain to act on."
         return "None of the plans would fix the root cause."
     action = load_catalogue()[plan.action.name].noun
-    fixable = [each for each in diagnosis.hypotheses if each.probability * fix_chance(plan, each) > 0]
+    fixable = [each for each in diagnosis.hypotheses if each.probability * estimate_fix_chance(plan, each) > 0]
     if not fixable:
         return f"{action} would not fix any of the suspected causes."
-    best = max(fixable, key=lambda each: each.probability * fix_chance(plan, each))
+    best = max(fixable, key=lambda each: each.probability * estimate_fix_chance(plan, each))
     if best == diagnosis.cause and best.fault == "unknown":
-        return f"{action} may help, because {diagnosis_title(diagnosis)}."
+        return f"{action} may help, because {format_diagnosis_title(diagnosis)}."
     if best.fault == "unknown":
         return f"{action} may help {best.service}, but the cause is unknown."
-    return f"{action} addresses {hypothesis_phrase(best)} ({share(best.probability)} likely)."
+    return f"{action} addresses {format_hypothesis_phrase(best)} ({format_probability(best.probability)} likely)."
 
 
-def _findings(analysis: Analysis) -> DiagnosisFindings:
+def _findings(analysis: DiagnosisAnalysis) -> DiagnosisFindings:
     ranking, context = analysis.ranking, analysis.evidence.context
     top, telemetry = ranking.top, context.reading.telemetry
     has_data = bool(telemetry.metrics or telemetry.clusters or telemetry.accounts or telemetry.hosts)
@@ -190,7 +192,7 @@ def _findings(analysis: Analysis) -> DiagnosisFindings:
     )
 
 
-def _reviewed_change(review: Review, defect: Defect | None) -> ReviewedChange:
+def _reviewed_change(review: ChangeReview, defect: Defect | None) -> ReviewedChange:
     """Return the assessment of a change. If the cause is a defect, only the change that introduced it is blamed."""
     reviewed = ReviewedChange(
         change=review.change, service=review.landed, convicted=review.blamed, reason=review.reason, does=review.does
@@ -214,12 +216,12 @@ def _is_change_on_host(change: Change, defect: Defect) -> bool:
 
 def _remediation(top: Hypothesis, context: CauseContext) -> Remediation | None:
     has_nothing_to_restore = top.change is None and top.fault in ("bad_config", "authentication_failure")
-    if has_nothing_to_restore and step_for_observation(top, context):
+    if has_nothing_to_restore and describe_observation_step(top, context):
         return None  # the observation has its own advice
     telemetry = context.reading.telemetry
     # A commit describes what it changes, whereas a deployment only identifies the commit.
     records = [each for each in telemetry.changes if each.reference == top.change]
     change = max(records, key=lambda each: (each.kind == "commit", bool(each.detail)), default=None)
-    flags = flags_read(change) if change is not None else frozenset()
+    flags = find_checked_flags(change) if change is not None else frozenset()
     is_behind_flag = any(each.kind == "flag" and each.reference in flags for each in telemetry.changes)
-    return remedy_for(top, change, telemetry.topology.kind_of(top.service), behind_flag=is_behind_flag)
+    return choose_remediation(top, change, telemetry.topology.kind_of(top.service), behind_flag=is_behind_flag)

@@ -6,28 +6,28 @@ the budget could not be checked afterwards.
 
 from datetime import datetime, timedelta
 
-from incident_commander.core.telemetry import MetricSeries, from_epoch
-from incident_commander.diagnosis.anomalies.deviations import clean
-from incident_commander.diagnosis.forecast.burn_rate import Objective, burn_rate
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
+from incident_commander.diagnosis.anomalies.deviations import clean_series
+from incident_commander.diagnosis.forecast.burn_rate import Objective, compute_burn_rate
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
 ASSUMED_SLO = Objective()
 """The default SLO of 99.9% over 30 days, taken from the example in the SRE Workbook."""
 
 
-def budget_outlook(series: MetricSeries, now: datetime) -> str:
+def describe_budget_outlook(series: MetricSeries, now: datetime) -> str:
     """Describe when the error budget will run out.
 
     Return an empty string unless the series is an error ratio with a high burn rate.
     """
-    meaning = meaning_of(series.metric, series.unit)
-    times, values = clean(series.timestamps, series.values)
+    meaning = infer_metric_meaning(series.metric, series.unit)
+    times, values = clean_series(series.timestamps, series.values)
     if meaning.kind != "errors" or meaning.resource != "none" or values.size == 0:
         return ""
     full_scale = meaning.capacity(series.unit, float(values.max()))
     if full_scale is None:
         return ""
-    burn = burn_rate(times, values / full_scale, ASSUMED_SLO, until=now.timestamp())
+    burn = compute_burn_rate(times, values / full_scale, ASSUMED_SLO, until=now.timestamp())
     if burn is None or burn.exhaustion is None or burn.fastest is None or not burn.fastest.pair.pages:
         return ""
     rate = burn.fastest
@@ -52,7 +52,7 @@ def budget_outlook(series: MetricSeries, now: datetime) -> str:
 
 def _moment(at: float, seconds: float) -> str:
     """Format the time `seconds` after `at` in UTC, including the date if it falls on another day."""
-    begin = from_epoch(at)
+    begin = convert_epoch_to_utc(at)
     moment = begin + timedelta(seconds=seconds)
     return f"{moment:%H:%M}" if moment.date() == begin.date() else f"{moment:%d %b %H:%M}"
 

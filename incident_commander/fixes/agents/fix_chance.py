@@ -4,7 +4,7 @@ from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 
 from ..catalogue import load_catalogue
-from .cures import cures
+from .cures import fixes_defect
 
 _REMOVES_CAUSE = 0.95
 """The action removes the very defect or change that was found."""
@@ -18,13 +18,13 @@ _UNDOES_OTHER_CHANGE = 0.1
 """The action rolls back a change that is not the suspected one."""
 
 
-def fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
+def estimate_fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
     """Return the probability that the plan's action fixes the problem, assuming that the hypothesis is true."""
     action = plan.action
     if action is None:
         return 0.0
     if hypothesis.defect is not None and not hypothesis.defect.only_advises:
-        return _REMOVES_CAUSE if cures(plan, hypothesis.defect) else 0.0
+        return _REMOVES_CAUSE if fixes_defect(plan, hypothesis.defect) else 0.0
     if any(step.file and step.file.change == hypothesis.change for step in action.hosts):
         return _REMOVES_CAUSE
     if action.target == hypothesis.service:

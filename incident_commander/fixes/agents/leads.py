@@ -3,12 +3,12 @@
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 from incident_commander.diagnosis.clues import Clue, Lead
-from incident_commander.diagnosis.root_cause.incident_reading import reading_of
-from incident_commander.diagnosis.root_cause.leads import Leads, leads_in
-from incident_commander.diagnosis.root_cause.resources import jumped, traffic_factor
-from incident_commander.diagnosis.words import sentence
+from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
+from incident_commander.diagnosis.root_cause.leads import Leads, find_shared_leads
+from incident_commander.diagnosis.root_cause.resources import compute_traffic_factor, is_sudden_rise
+from incident_commander.diagnosis.words import describe_deviation
 
 PROCESS_FAULTS: frozenset[FaultKind] = frozenset(
     ("queue_backlog", "slow_instance", "resource_leak", "memory_leak", "connection_pool_exhaustion")
@@ -28,14 +28,14 @@ _LEAK_CONCERN = 0.8
 """How urgent a confirmed leak is, in [0, 1]. It is worth acting on, but less urgent than failing requests."""
 
 
-def leads_to_act_on(telemetry: Observations) -> Leads:
+def find_actionable_leads(telemetry: Observations) -> Leads:
     """Return the suspected faults that all voting agents use, with added evidence for confirmed memory leaks.
 
     A leak is confirmed if memory usage has grown much more than traffic. A process without a known memory limit never
     looks nearly full, so its leak would otherwise be ignored until requests fail.
     """
-    leads = leads_in(telemetry)
-    deviations = deviations_seen(telemetry)
+    leads = find_shared_leads(telemetry)
+    deviations = find_significant_deviations(telemetry)
     confirmed_leaks = [
         _leak_lead(deviation)
         for deviation in deviations
@@ -46,12 +46,12 @@ def leads_to_act_on(telemetry: Observations) -> Leads:
     return Leads((*kept, *confirmed_leaks), leads.transients)
 
 
-def leads_without_changes(telemetry: Observations) -> Leads:
+def find_leads_without_changes(telemetry: Observations) -> Leads:
     """Return the suspected faults for an agent that does not look at deployments and other changes."""
-    return leads_to_act_on(reading_of(telemetry).without_changes if telemetry.changes else telemetry)
+    return find_actionable_leads(build_incident_reading(telemetry).without_changes if telemetry.changes else telemetry)
 
 
-def stopped_since(leads: Leads) -> dict[ServiceName, float]:
+def find_service_stop_times(leads: Leads) -> dict[ServiceName, float]:
     """Return when each stopped service went down, in seconds since the epoch.
 
     The metrics of such a service may not show the outage yet.
@@ -59,7 +59,7 @@ def stopped_since(leads: Leads) -> dict[ServiceName, float]:
     return {lead.service: lead.onset for lead in leads.leads if lead.fault == "service_down"}
 
 
-def strength_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
+def compute_strength_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
     """Return, for each service, the strength of its strongest lead for one of the given kinds of fault."""
     strengths: dict[ServiceName, float] = {}
     for lead in leads.leads:
@@ -68,7 +68,7 @@ def strength_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, f
     return strengths
 
 
-def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
+def compute_support_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
     """Return, for each service, the combined strength of the evidence for the given kinds of fault, in [0, 1]."""
     support: dict[ServiceName, float] = {}
     for lead in leads.leads:
@@ -80,9 +80,9 @@ def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
 def _memory_outgrows_traffic(deviation: Deviation, deviations: tuple[Deviation, ...]) -> bool:
     """Return whether memory usage without a known limit has gradually grown much more than the traffic."""
     is_unlimited_memory = deviation.meaning.resource == "memory" and deviation.capacity is None
-    if not deviation.harmful_now or not is_unlimited_memory or jumped(deviation):
+    if not deviation.harmful_now or not is_unlimited_memory or is_sudden_rise(deviation):
         return False
-    traffic_growth = traffic_factor(deviation.series.service, deviations)
+    traffic_growth = compute_traffic_factor(deviation.series.service, deviations)
     return deviation.excursion.latest >= _MIN_LEAK_GROWTH_FACTOR * deviation.excursion.baseline * traffic_growth
 
 
@@ -98,5 +98,5 @@ def _repeats_pool_metric(lead: Lead, deviations: tuple[Deviation, ...]) -> bool:
 
 
 def _leak_lead(deviation: Deviation) -> Lead:
-    clue = Clue("metrics", sentence(deviation), deviation.score, deviation.onset)
+    clue = Clue("metrics", describe_deviation(deviation), deviation.score, deviation.onset)
     return Lead(deviation.series.service, "memory_leak", deviation.onset, (clue,), _LEAK_CONCERN)

@@ -9,8 +9,8 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.meaning.observation_kinds import BLOCKED
-from incident_commander.diagnosis.observations import Observation, observation_kind
-from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+from incident_commander.diagnosis.observations import Observation, get_observation_kind
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 
 from ..catalogue import load_catalogue
 from .preference import Rating
@@ -37,13 +37,13 @@ class Objection(Value):
 Question = Callable[[Observation, IncidentReading], Iterable[Objection]]
 
 
-def objections(telemetry: Observations, question: Question) -> tuple[Objection, ...]:
+def collect_objections(telemetry: Observations, question: Question) -> tuple[Objection, ...]:
     """Return the objections that an agent's question raises, for all observations."""
-    reading = reading_of(telemetry)
+    reading = build_incident_reading(telemetry)
     return tuple(objection for observation in reading.observations for objection in question(observation, reading))
 
 
-def with_objections(rating: Rating, action: Action, raised: Iterable[Objection]) -> Rating:
+def apply_objections(rating: Rating, action: Action, raised: Iterable[Objection]) -> Rating:
     """Lower an action's rating if there is an objection to it, and give the first objection as the reason."""
     for objection in raised:
         if objection.target == action.target and action.name in objection.actions:
@@ -51,7 +51,7 @@ def with_objections(rating: Rating, action: Action, raised: Iterable[Objection])
     return rating
 
 
-def starts_elsewhere(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
+def object_to_wrong_target(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to acting on the callers of a component that clearly fails by itself. Detection asks this."""
     if not _is_clear(observation):
         return []
@@ -62,7 +62,7 @@ def starts_elsewhere(observation: Observation, reading: IncidentReading) -> Iter
     return [Objection(target=caller, actions=actions, reason=reason) for caller in sorted(callers)]
 
 
-def adds_load(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
+def object_to_added_load(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to sending more work to a dependency that is blocked. Prediction asks this."""
     if observation.kind not in BLOCKED or observation.strength < _MIN_BLOCKED_STRENGTH:
         return []
@@ -71,14 +71,14 @@ def adds_load(observation: Observation, reading: IncidentReading) -> Iterable[Ob
     return [Objection(target=target, actions=_ADD_LOAD, reason=reason) for target in targets]
 
 
-def cannot_cure(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
+def object_to_useless_actions(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to the actions that cannot remove a component's clearest fault. Resolution asks this."""
     if not _is_clear(observation):
         return []
     clearest = next(each for each in reading.observations if each.about == observation.about)
     if observation is not clearest:
         return []
-    faults = set(observation_kind(observation.kind).faults)
+    faults = set(get_observation_kind(observation.kind).faults)
     useless = tuple(
         name
         for name, spec in load_catalogue().proposed.items()
@@ -88,7 +88,7 @@ def cannot_cure(observation: Observation, reading: IncidentReading) -> Iterable[
     return [Objection(target=observation.about, actions=useless, reason=reason)]
 
 
-def nobody_notices(observation: Observation, _: IncidentReading) -> Iterable[Objection]:
+def object_to_needless_disruption(observation: Observation, _: IncidentReading) -> Iterable[Objection]:
     """Object to disturbing a component that only its monitoring has lost. Communication asks this."""
     if observation.kind != "unmonitored":
         return []

@@ -12,20 +12,20 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure, Defect, Evidence
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.telemetry import Observations, Signal
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.platforms.hosts.actions.opinions import HostFix, HostQuestion, host_fixes
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.platforms.hosts.actions.opinions import HostFix, HostQuestion, list_host_fixes
 
 from .case import Case
-from .cures import DOUBTFUL, SHOWN, cure_for, cures, defects_seen
+from .cures import DOUBTFUL, SHOWN, choose_action_for_defect, fixes_defect, list_defects_with_impact
 from .preference import EVEN_ODDS, Rating
-from .workloads import Running, running
+from .workloads import RunningWorkload, find_running_workload
 
 _MAX_DEFECTS = 20
 """The maximum number of defects to assess. Defects in alerting services and their dependencies come first."""
 _WEIGHT_PER_SCORE = 4.0
 """Converts a score to an evidence weight, so that a certain answer weighs as much as a clearly abnormal metric."""
 
-Question = Callable[[Defect, Running, Case], Rating]
+Question = Callable[[Defect, RunningWorkload, Case], Rating]
 """A function that returns the score of a Kubernetes defect's fix and a sentence that explains the score."""
 AccountQuestion = Callable[[Defect, Cure, Case], Rating]
 """The same for one cure of a defect in an AWS account."""
@@ -92,7 +92,7 @@ class Opinions(Value):
         It takes precedence over other ratings, because the state of the resources is more direct evidence than metrics.
         """
         for opinion in self.every:
-            if opinion.cure == plan.cure and cures(plan, opinion.defect):
+            if opinion.cure == plan.cure and fixes_defect(plan, opinion.defect):
                 return Rating(opinion.score, opinion.evidence.what)
         return next((Rating(each.score, each.evidence.what) for each in self.on_hosts if each.is_about(plan)), None)
 
@@ -105,12 +105,14 @@ class Opinions(Value):
         return ""
 
 
-def opinions(case: Case, of_cluster: Question, of_account: AccountQuestion, of_host: HostQuestion) -> Opinions:
+def score_defect_fixes(
+    case: Case, of_cluster: Question, of_account: AccountQuestion, of_host: HostQuestion
+) -> Opinions:
     """Score each defect that an action can fix, using the given questions."""
     telemetry = case.observations
     if not telemetry.clusters and not telemetry.accounts and not telemetry.hosts:
         return Opinions()
-    graph = call_graph(telemetry)
+    graph = build_call_graph(telemetry)
     nearby = {each for service in case.incident.services for each in (service, *graph.dependencies(service))}
 
     def is_near(defect: Defect) -> bool:
@@ -118,17 +120,19 @@ def opinions(case: Case, of_cluster: Question, of_account: AccountQuestion, of_h
 
     def opinion(defect: Defect, cure: Cure | None, rating: Rating) -> Opinion:
         signal: Signal = "account" if cure else "cluster"
-        evidence = rating_evidence(rating, telemetry, signal=signal, service=defect.service, when=defect.since)
+        evidence = build_rating_evidence(rating, telemetry, signal=signal, service=defect.service, when=defect.since)
         return Opinion(defect=defect, cure=cure, score=rating.score, evidence=evidence, is_near=is_near(defect))
 
-    fixable = dict.fromkeys(defect for defect in defects_seen(telemetry) if cure_for(defect))
+    fixable = dict.fromkeys(
+        defect for defect in list_defects_with_impact(telemetry) if choose_action_for_defect(defect)
+    )
     every: list[Opinion] = []
     for defect in sorted(fixable, key=is_near, reverse=True)[:_MAX_DEFECTS]:
         if defect.account:
             every += [opinion(defect, cure, of_account(defect, cure, case)) for cure in defect.cures]
-        elif target := running(telemetry.clusters, defect.service):
+        elif target := find_running_workload(telemetry.clusters, defect.service):
             every.append(opinion(defect, None, of_cluster(defect, target, case)))
-    on_hosts = (_host_opinion(fix, of_host(fix, case), telemetry, nearby) for fix in host_fixes(telemetry))
+    on_hosts = (_host_opinion(fix, of_host(fix, case), telemetry, nearby) for fix in list_host_fixes(telemetry))
     return Opinions(read=True, every=tuple(every), on_hosts=tuple(on_hosts))
 
 
@@ -138,12 +142,12 @@ def _host_opinion(fix: HostFix, rating: Rating, telemetry: Observations, nearby:
         service=fix.service,
         restores=(edit.unit.host.name, edit.change.subject, edit.change.previous_version) if edit else None,
         score=rating.score,
-        evidence=rating_evidence(rating, telemetry, signal="host", service=fix.service, when=fix.since),
+        evidence=build_rating_evidence(rating, telemetry, signal="host", service=fix.service, when=fix.since),
         is_near=fix.service in nearby or (fix.defect is not None and not nearby.isdisjoint(fix.defect.affected)),
     )
 
 
-def rating_evidence(
+def build_rating_evidence(
     rating: Rating, telemetry: Observations, *, signal: Signal, service: ServiceName, when: datetime
 ) -> Evidence:
     """Return the reason for a rating as evidence. A score below even odds gives evidence against the fix."""

@@ -12,7 +12,7 @@ from incident_commander.core.fixes.plan import Plan
 
 from . import communication, detection, diagnosis, prediction, resolution, risk_opinions
 from .case import Case
-from .sharing import MethodJudgement, reconsider
+from .sharing import MethodJudgement, reconsider_plans
 
 REMEMBERING: frozenset[Voter] = frozenset(("diagnosis", "resolution"))
 """The agents that use past incidents. There are only two, so they cannot form a quorum even if both are misled."""
@@ -39,7 +39,7 @@ class Vote:
     duration_ms: float
 
 
-def votes(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> tuple[Vote, ...]:
+def collect_votes(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> tuple[Vote, ...]:
     """Collect every agent's vote. Each agent judges independently and receives only the case and the plans.
 
     Args:
@@ -52,7 +52,7 @@ def votes(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | No
     return tuple(_recast(each, plans, first if each in REMEMBERING else without_memory, shared) for each in VOTERS)
 
 
-def vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> Vote:
+def cast_vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> Vote:
     """Return one agent's vote. The agent does not see the other agents' findings.
 
     In later rounds, the agent also runs the other agents' methods on its own case instead of trusting their results.
@@ -73,7 +73,7 @@ def _first_votes(case: Case, plans: tuple[Plan, ...]) -> dict[Voter, Vote]:
     return {voter: _cast(voter, case, plans) for voter in VOTERS}
 
 
-def _judged(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
+def _judge_with_citations(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
     """Return an agent's judgement and the observations that it references."""
     judgement, evidence = _examine_and_judge(voter, case, plans)
     return judgement, tuple(each for each in evidence if each.reference() in judgement.evidence)
@@ -82,7 +82,7 @@ def _judged(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
 def _examine_and_judge(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
     """Return an agent's judgement and all the evidence that the agent found."""
     if case.incident.risk is not None:
-        return risk_opinions.judge(voter, case.incident.risk, case, plans)
+        return risk_opinions.judge_risk_plans(voter, case.incident.risk, case, plans)
     match voter:
         case "detection":
             detected = detection.examine(case)
@@ -102,7 +102,7 @@ def _examine_and_judge(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Jud
 
 
 def _cast(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Vote:
-    return _timed(voter, lambda: _judged(voter, case, plans))
+    return _cast_timed_vote(voter, lambda: _judge_with_citations(voter, case, plans))
 
 
 def _recast(voter: Voter, plans: tuple[Plan, ...], first: Mapping[Voter, Vote], shared: Collection[Evidence]) -> Vote:
@@ -116,10 +116,10 @@ def _recast(voter: Voter, plans: tuple[Plan, ...], first: Mapping[Voter, Vote], 
     judgements = {
         each: MethodJudgement(vote.judgement, vote.cited) for each, vote in first.items() if vote.judgement is not None
     }
-    return _timed(voter, lambda: reconsider(voter, plans, judgements, shared))
+    return _cast_timed_vote(voter, lambda: reconsider_plans(voter, plans, judgements, shared))
 
 
-def _timed(voter: Voter, judge: Callable[[], Judged]) -> Vote:
+def _cast_timed_vote(voter: Voter, judge: Callable[[], Judged]) -> Vote:
     started_at = datetime.now(UTC)
     start = time.perf_counter()
     judgement: Judgement | None = None

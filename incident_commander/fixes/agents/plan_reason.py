@@ -3,9 +3,9 @@
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import cause_phrase, hypothesis_phrase
-from incident_commander.core.texts.host_texts import restored_file_text
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.fault_texts import format_fault_phrase, format_hypothesis_phrase
+from incident_commander.core.texts.host_texts import describe_restored_file
+from incident_commander.core.texts.titles import format_diagnosis_title
 
 from ..catalogue import load_catalogue
 
@@ -22,26 +22,28 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
     if plan.action is None:
         return "This is the right choice if nothing is wrong, or if no available action would help."
     if plan.addresses is None:
-        return text.as_sentence(plan.rationale)
-    description = text.paragraph(load_catalogue()[plan.action.name].description, restored_file_text(plan.action))
+        return text.format_clause_as_sentence(plan.rationale)
+    description = text.join_sentences(
+        load_catalogue()[plan.action.name].description, describe_restored_file(plan.action)
+    )
     target = plan.action.target
     if plan.cure is not None and not plan.action.hosts:
         description += f" The resource is {plan.cure.resource}."
-    cause = _addressed(plan, plan.action, diagnosis)
+    cause = _find_addressed_hypothesis(plan, plan.action, diagnosis)
     if cause and plan.action.name == "raise_memory" and cause.fault == "memory_leak":
         description += " That only delays the next OOM kill."
     if diagnosis and cause and cause == diagnosis.cause:
-        suspected = f"that {diagnosis_title(diagnosis)} ({text.share(cause.probability)} likely)"
+        suspected = f"that {format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)} likely)"
     elif plan.addresses == "unknown" and plan.cure is None:
         return f"{description} {target} shows symptoms, but the cause is unknown."
     elif cause:
-        suspected = f"{hypothesis_phrase(cause)} ({text.share(cause.probability)} likely)"
+        suspected = f"{format_hypothesis_phrase(cause)} ({text.format_probability(cause.probability)} likely)"
     else:
-        suspected = cause_phrase(plan.addresses, target)
+        suspected = format_fault_phrase(plan.addresses, target)
     return f"{description} The suspected cause is {suspected}."
 
 
-def _addressed(plan: Plan, action: Action, diagnosis: Diagnosis | None) -> Hypothesis | None:
+def _find_addressed_hypothesis(plan: Plan, action: Action, diagnosis: Diagnosis | None) -> Hypothesis | None:
     """Return the hypothesis that a plan should fix, if the diagnosis has it."""
     causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.

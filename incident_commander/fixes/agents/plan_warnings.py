@@ -6,17 +6,25 @@ from incident_commander.core.aws.account import Resource
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action, ActionName, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
-from incident_commander.core.kubernetes.revisions import ends_of
+from incident_commander.core.kubernetes.revisions import parse_rollback_reference
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.unseen_changes import warn_of_unseen
-from incident_commander.core.texts.wording import one_line
-from incident_commander.diagnosis.changes.managers import drift_warning, manager_of_resource, manager_of_workload
-from incident_commander.diagnosis.changes.overwriting import later_releases, overwritten_release, overwritten_setting
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.diagnosis.changes.managers import (
+    find_resource_manager,
+    find_workload_manager,
+    format_drift_warning,
+)
+from incident_commander.diagnosis.changes.overwriting import (
+    describe_overwritten_releases,
+    describe_overwritten_setting,
+    find_later_releases,
+)
 
-from .cures import resource_of
-from .workloads import running
+from .cures import find_cure_resource
+from .workloads import find_running_workload
 
 _CHANGE_CONFIGURATION: frozenset[ActionName] = frozenset(
     (
@@ -36,7 +44,7 @@ MAX_NAMED_FIELDS = 10
 _TEMPLATE_HUNK = "@@ template.yaml "
 
 
-def with_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = None) -> Plan:
+def add_plan_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = None) -> Plan:
     """Return a plan with its warnings. `defect` is the one that the plan fixes, if there is one."""
     action = plan.action
     if action is None or action.name not in _CHANGE_CONFIGURATION:
@@ -49,23 +57,23 @@ def with_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = N
     return plan.updated({"warnings": tuple(filter(None, warnings))})
 
 
-def releases_after(action: Action, telemetry: Observations) -> list[Change]:
+def find_overwritten_releases(action: Action, telemetry: Observations) -> list[Change]:
     """Return the deployments that followed the one which a rollback undoes."""
-    first, last = ends_of(str(action.arguments.get("reference", "")))
+    first, last = parse_rollback_reference(str(action.arguments.get("reference", "")))
     changes = [each for each in telemetry.changes if each.service == action.target]
     undone = next((each for each in changes if each.reference == first), None)
-    if undone and (later := later_releases(undone, changes)):
+    if undone and (later := find_later_releases(undone, changes)):
         return later
     return [each for each in changes if each.reference == last] if last != first else []
 
 
 def _template_warnings(action: Action, telemetry: Observations) -> Iterator[str]:
     """Yield what a rollback changes in a pod template besides its images, and what cannot be shown of that."""
-    if action.name != "rollback" or not running(telemetry.clusters, action.target):
+    if action.name != "rollback" or not find_running_workload(telemetry.clusters, action.target):
         return
-    first, _ = ends_of(str(action.arguments["reference"]))
+    first, _ = parse_rollback_reference(str(action.arguments["reference"]))
     releases = [change for change in telemetry.changes if (change.service, change.reference) == (action.target, first)]
-    details = [change.detail for change in (*releases, *releases_after(action, telemetry))]
+    details = [change.detail for change in (*releases, *find_overwritten_releases(action, telemetry))]
     lines = [line for detail in details if _TEMPLATE_HUNK in detail for line in detail.split("\n")]
     changed = [line[1:] for line in lines if line.startswith(("+", "-"))]
     if CUT_NOTE in lines:
@@ -80,35 +88,39 @@ def _template_warnings(action: Action, telemetry: Observations) -> Iterator[str]
 
 def _name_fields(lines: Iterable[str]) -> str:
     names = (line.partition(":")[0] for line in lines)
-    unique = dict.fromkeys(f"argument {name}" if name.isdecimal() else one_line(name) for name in names)
-    return some_of(list(unique), MAX_NAMED_FIELDS)
+    unique = dict.fromkeys(f"argument {name}" if name.isdecimal() else format_as_one_line(name) for name in names)
+    return format_shortened_list(list(unique), MAX_NAMED_FIELDS)
 
 
 def _overwritten(plan: Plan, action: Action, telemetry: Observations, defect: Defect | None) -> str:
     if action.name == "rollback":
-        first, last = ends_of(str(action.arguments["reference"]))
+        first, last = parse_rollback_reference(str(action.arguments["reference"]))
         unreported = f"This also undoes the later deployment {last}." if last != first else ""
-        return overwritten_release(releases_after(action, telemetry)) or unreported
+        return describe_overwritten_releases(find_overwritten_releases(action, telemetry)) or unreported
     if action.name != "restore_setting" or plan.cure is None or defect is None:
         return ""
-    resource = resource_of(plan.cure, telemetry)
+    resource = find_cure_resource(plan.cure, telemetry)
     undone = next((each for each in telemetry.changes if each.reference == defect.change), None)
-    return overwritten_setting(resource, plan.cure.setting, undone, telemetry.changes) if resource and undone else ""
+    return (
+        describe_overwritten_setting(resource, plan.cure.setting, undone, telemetry.changes)
+        if resource and undone
+        else ""
+    )
 
 
 def _drift(plan: Plan, action: Action, telemetry: Observations) -> Iterator[str]:
     """Yield a warning for each tool that manages what a plan changes."""
-    target = running(telemetry.clusters, action.target) if plan.cure is None else None
-    if target and (manager := manager_of_workload(target.workload)):
-        yield drift_warning(manager, action.target)
+    target = find_running_workload(telemetry.clusters, action.target) if plan.cure is None else None
+    if target and (manager := find_workload_manager(target.workload)):
+        yield format_drift_warning(manager, action.target)
     for resource in _resources(plan, action, telemetry):
-        if manager := manager_of_resource(resource, telemetry.changes):
-            yield drift_warning(manager, action.target)
+        if manager := find_resource_manager(resource, telemetry.changes):
+            yield format_drift_warning(manager, action.target)
 
 
 def _resources(plan: Plan, action: Action, telemetry: Observations) -> list[Resource]:
     """Return the AWS resource that a plan changes or, if it names none, those of its target."""
     if plan.cure is not None:
-        resource = resource_of(plan.cure, telemetry)
+        resource = find_cure_resource(plan.cure, telemetry)
         return [resource] if resource else []
     return [each for state in telemetry.accounts for each in state.resources if each.service == action.target]

@@ -28,12 +28,12 @@ class Rating(NamedTuple):
         return Rating(self.score * factor, self.reason)
 
 
-def best_of(*ratings: Rating) -> Rating:
+def select_best_rating(*ratings: Rating) -> Rating:
     """Return the rating with the highest score. In a tie, return the first."""
     return max(ratings, key=lambda rating: rating.score)
 
 
-def choose(
+def rate_and_choose_plan(
     plans: tuple[Plan, ...],
     *,
     rate: Callable[[Plan, Action], Rating],
@@ -51,10 +51,10 @@ def choose(
         if plan.action is None:
             scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
             reasons[plan.digest] = reason_to_wait
-    return prefer(plans, scores, confidence, reasons, tuple(each.reference() for each in evidence))
+    return choose_best_scored_plan(plans, scores, confidence, reasons, tuple(each.reference() for each in evidence))
 
 
-def prefer(
+def choose_best_scored_plan(
     plans: tuple[Plan, ...],
     scores: dict[Digest, float],
     confidence: float,
@@ -75,6 +75,6 @@ def prefer(
     )
 
 
-def abstain(plans: tuple[Plan, ...], reason: str) -> Judgement:
+def build_abstention(plans: tuple[Plan, ...], reason: str) -> Judgement:
     """Return an abstention for an agent that could not read its evidence."""
     return Judgement(choice=None, scores={plan.digest: 0.0 for plan in plans}, confidence=0.0, reason=reason)

@@ -10,27 +10,31 @@ from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.fixes.ballot import Judgement, Voter
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.telemetry import Signal
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.diagnosis.risks import assess, risk_of_defect
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.diagnosis.risks import assess_capacity_risk, build_defect_risk
 
 from ..catalogue import load_catalogue
-from ..verification import value_now
+from ..verification import compute_current_value
 from .case import Case
-from .cures import DOUBTFUL, PLAUSIBLE, SHOWN, defects_seen, identity, why_useless
-from .opinions import rating_evidence
-from .preference import Rating, choose
-from .workloads import running
+from .cures import DOUBTFUL, PLAUSIBLE, SHOWN, build_defect_key, explain_useless_action, list_defects_with_impact
+from .opinions import build_rating_evidence
+from .preference import Rating, rate_and_choose_plan
+from .workloads import find_running_workload
 
 _MIN_OUTAGE_PROBABILITY = 0.5
 """The probability of a crossing below which the prediction agent would rather wait."""
 
 
-def judge(voter: Voter, risk: Risk, case: Case, plans: tuple[Plan, ...]) -> tuple[Judgement, tuple[Evidence, ...]]:
+def judge_risk_plans(
+    voter: Voter, risk: Risk, case: Case, plans: tuple[Plan, ...]
+) -> tuple[Judgement, tuple[Evidence, ...]]:
     """Return an agent's judgement and its evidence. The agent prefers to do nothing if it doubts every action."""
     ratings = {plan.digest: _rate(voter, risk, case, plan, plan.action) for plan in plans if plan.action is not None}
     best = max(ratings.values())
-    evidence = rating_evidence(best, case.observations, signal=_signal_of(risk), service=risk.service, when=case.now)
-    judgement = choose(
+    evidence = build_rating_evidence(
+        best, case.observations, signal=_signal_of(risk), service=risk.service, when=case.now
+    )
+    judgement = rate_and_choose_plan(
         plans,
         rate=lambda plan, _: ratings[plan.digest],
         reason_to_wait=best.reason,
@@ -54,7 +58,7 @@ def _signal_of(risk: Risk) -> Signal:
 
 def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
     """Detection asks whether current data still shows the problem."""
-    if not isinstance(case.at_risk, Defect | None) and value_now(case.at_risk.series, case.now) is None:
+    if not isinstance(case.at_risk, Defect | None) and compute_current_value(case.at_risk.series, case.now) is None:
         return Rating(DOUBTFUL, "The resource has no recent data.")
     if (current := _current_risk(risk, case)) is None:
         return Rating(DOUBTFUL, "The resource is no longer moving steadily towards its limit.")
@@ -66,10 +70,12 @@ def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> Ra
     noun = load_catalogue()[action.name].noun
     telemetry = case.observations
     if isinstance(case.at_risk, Defect):
-        if identity(case.at_risk) != identity(risk.defect):
+        if build_defect_key(case.at_risk) != build_defect_key(risk.defect):
             return Rating(DOUBTFUL, f"The defect has changed: {case.at_risk.what}")
         return Rating(SHOWN, f"{noun} removes the defect in {case.at_risk.object}.")
-    if reason := why_useless(action.name, action.target, defects_seen(telemetry), call_graph(telemetry)):
+    if reason := explain_useless_action(
+        action.name, action.target, list_defects_with_impact(telemetry), build_call_graph(telemetry)
+    ):
         return Rating(DOUBTFUL, reason)
     return Rating(PLAUSIBLE, f"{noun} gives {action.target} more time, but does not explain why its usage grows.")
 
@@ -119,8 +125,8 @@ def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
 
 def _current_risk(risk: Risk, case: Case) -> Risk | None:
     if isinstance(case.at_risk, Defect):
-        return risk_of_defect(case.at_risk, risk.source, case.now)
-    return assess(case.at_risk, case.now) if case.at_risk else None
+        return build_defect_risk(case.at_risk, risk.source, case.now)
+    return assess_capacity_risk(case.at_risk, case.now) if case.at_risk else None
 
 
 def _takes_down(case: Case, action: Action) -> bool:
@@ -129,10 +135,10 @@ def _takes_down(case: Case, action: Action) -> bool:
 
 
 def _instances(case: Case, action: Action) -> float | None:
-    if workload := running(case.observations.clusters, action.target):
+    if workload := find_running_workload(case.observations.clusters, action.target):
         return len(workload.ready)
     counts = (each for each in case.observations.metrics if (each.service, each.metric) == (action.target, "instances"))
-    return value_now(next(counts, None), case.now)
+    return compute_current_value(next(counts, None), case.now)
 
 
 _QUESTIONS: dict[Voter, Callable[[Risk, Case, Plan, Action], Rating]] = {

@@ -14,7 +14,7 @@ from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.telemetry import Signal
 
-from .preference import prefer
+from .preference import choose_best_scored_plan
 
 OTHER_METHOD_WEIGHT = 0.5
 """The weight of another agent's method. An agent's own has a weight of 1, so that the votes stay distinct."""
@@ -35,7 +35,7 @@ class MethodJudgement:
     cited: tuple[Evidence, ...]
 
 
-def reconsider(
+def reconsider_plans(
     voter: Voter, plans: tuple[Plan, ...], judgements: Mapping[Voter, MethodJudgement], shared: Collection[Evidence]
 ) -> tuple[Judgement, tuple[Evidence, ...]]:
     """Judge the plans again, combining the agent's own result with the cited observations that it could reproduce.
@@ -56,7 +56,7 @@ def reconsider(
     already_known = {_gist(each) for each in own_evidence}
     confirmed: dict[_Gist, Evidence] = {}
     weights: dict[Voter, float] = {voter: 1.0}
-    for other, reproduced in _reproduced(voter, judgements, cited_by_others).items():
+    for other, reproduced in _reproduce_cited_evidence(voter, judgements, cited_by_others).items():
         weights[other] = OTHER_METHOD_WEIGHT * len(reproduced) / len(judgements[other].cited)
         confirmed |= {_gist(each): each for each in reproduced if _gist(each) not in already_known}
     scores = {plan.digest: _weighted_score(plan, judgements, weights) for plan in plans}
@@ -68,10 +68,10 @@ def reconsider(
     first_score = first_view.scores[first_view.choice]
     confidence = first_view.confidence / first_score if first_score > 0 else 0.0
     cited = (*own_evidence, *confirmed.values())
-    return prefer(plans, scores, confidence, reasons, tuple(each.reference() for each in cited)), cited
+    return choose_best_scored_plan(plans, scores, confidence, reasons, tuple(each.reference() for each in cited)), cited
 
 
-def _reproduced(
+def _reproduce_cited_evidence(
     voter: Voter, judgements: Mapping[Voter, MethodJudgement], cited: set[_Gist]
 ) -> dict[Voter, list[Evidence]]:
     """Return the cited observations that each other agent's method finds too. Methods that find none are omitted."""

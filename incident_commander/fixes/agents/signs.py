@@ -7,25 +7,25 @@ from typing import NamedTuple
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
-from incident_commander.diagnosis.call_graph import call_graph, mentioned
-from incident_commander.diagnosis.changes.review import Review, review_by_words
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
+from incident_commander.diagnosis.call_graph import build_call_graph, find_service_names_in_text
+from incident_commander.diagnosis.changes.review import ChangeReview, review_changes_by_words
 from incident_commander.diagnosis.clues import Lead, Transient
-from incident_commander.diagnosis.logs.patterns import Pattern
-from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, meaning_of
-from incident_commander.diagnosis.root_cause.incident_reading import bad_patterns
+from incident_commander.diagnosis.logs.patterns import TemplatePattern
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, infer_metric_meaning
+from incident_commander.diagnosis.root_cause.incident_reading import find_rising_error_patterns
 from incident_commander.diagnosis.root_cause.lead_rules.load_surges import are_repeated
-from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
-from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler, what_fills
+from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
+from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler, identify_volume_filler
 from incident_commander.diagnosis.root_cause.resources import (
     FAULT_OF_RESOURCE,
+    compute_traffic_factor,
+    find_deviation_onset,
     is_symptom,
-    onset_of,
-    own_strength,
-    traffic_factor,
+    measure_own_exhaustion,
 )
 
-from .leads import leads_to_act_on, stopped_since
+from .leads import find_actionable_leads, find_service_stop_times
 
 SIMULTANEOUS_SECONDS = 120.0
 """Problems that begin within this many seconds of each other are simultaneous, because metrics arrive with a delay."""
@@ -41,7 +41,7 @@ _SYMPTOM_ONLY_FACTOR = 0.6
 """How much of a caller's problem a dependency can explain if it only has symptoms, which it may itself pass on."""
 
 
-class Explanation(NamedTuple):
+class ExplainingDependency(NamedTuple):
     """A dependency, and the share of its caller's problem that it explains, in [0, 1]."""
 
     dependency: ServiceName
@@ -84,13 +84,13 @@ class Signs:
     strengths: dict[FaultKind, float]
     onset: float
     symptom: float
-    local_errors: tuple[Pattern, ...]
+    local_errors: tuple[TemplatePattern, ...]
     mentions: frozenset[ServiceName]
     mentioned_by: frozenset[ServiceName]
     deploys: tuple[Change, ...]
-    suspected_changes: tuple[Review, ...]
+    suspected_changes: tuple[ChangeReview, ...]
     reconfigured: bool
-    explained_by: Explanation | None
+    explained_by: ExplainingDependency | None
     dependents: int
     carries_traffic: bool
     slowness: float
@@ -112,7 +112,7 @@ def read_signs(telemetry: Observations) -> dict[ServiceName, Signs]:
 class _RisingError(NamedTuple):
     """A warning or error that has become more frequent, and the other services that it mentions."""
 
-    pattern: Pattern
+    pattern: TemplatePattern
     mentions: frozenset[ServiceName]
 
 
@@ -133,23 +133,29 @@ class _SignsReader:
         measured = frozenset(series.service for series in telemetry.metrics)
         self.services = measured | {service.name for service in telemetry.topology.services}
         self._telemetry = telemetry
-        self._graph = call_graph(telemetry)
-        self._deviations = deviations_seen(telemetry)
-        self._leads = leads_to_act_on(telemetry)
+        self._graph = build_call_graph(telemetry)
+        self._deviations = find_significant_deviations(telemetry)
+        self._leads = find_actionable_leads(telemetry)
         self._problems = {service: self._problem_of(service) for service in sorted(self.services)}
-        self._onsets = {name: onset_of(each.deviations) for name, each in self._problems.items() if each.deviations}
+        self._onsets = {
+            name: find_deviation_onset(each.deviations) for name, each in self._problems.items() if each.deviations
+        }
         self._errors = self._rising_errors()
         self._reviews = self._review_changes()
         self._with_traffic = {
-            series.service for series in telemetry.metrics if meaning_of(series.metric, series.unit).kind == "traffic"
+            series.service
+            for series in telemetry.metrics
+            if infer_metric_meaning(series.metric, series.unit).kind == "traffic"
         }
 
     def signs_of(self, service: ServiceName) -> Signs:
         problem = self._problems[service]
         errors = [error for error in self._errors if error.pattern.service == service]
         blamed = [review for review in self._reviews if review.service == service and review.blamed]
-        traffic_growth = traffic_factor(service, self._deviations)
-        callers_growth = [traffic_factor(caller, self._deviations) for caller in self._graph.callers.get(service, ())]
+        traffic_growth = compute_traffic_factor(service, self._deviations)
+        callers_growth = [
+            compute_traffic_factor(caller, self._deviations) for caller in self._graph.callers.get(service, ())
+        ]
         return Signs(
             service=service,
             deviations=problem.deviations,
@@ -201,16 +207,18 @@ class _SignsReader:
         """Return the warnings and errors that have become more frequent since the first problem began."""
         first_onset = min(self._onsets.values(), default=self._telemetry.onset_hint.timestamp())
         return [
-            _RisingError(pattern, frozenset(mentioned(pattern.example, self.services)) - {pattern.service})
-            for pattern in bad_patterns(self._telemetry, first_onset)
+            _RisingError(
+                pattern, frozenset(find_service_names_in_text(pattern.example, self.services)) - {pattern.service}
+            )
+            for pattern in find_rising_error_patterns(self._telemetry, first_onset)
         ]
 
-    def _review_changes(self) -> tuple[Review, ...]:
+    def _review_changes(self) -> tuple[ChangeReview, ...]:
         """Review each change. A release that measurements blame replaces its service's other deployments."""
-        onsets = stopped_since(self._leads) | self._onsets
+        onsets = find_service_stop_times(self._leads) | self._onsets
         faults = {service: problem.main_fault for service, problem in self._problems.items()}
-        reviews = review_by_words(self._telemetry.changes, onsets, self.services, faults)
-        release = blamed_release(self._telemetry)
+        reviews = review_changes_by_words(self._telemetry.changes, onsets, self.services, faults)
+        release = find_blamed_release(self._telemetry)
         if not release:
             return reviews
         if release.differences:
@@ -218,7 +226,7 @@ class _SignsReader:
         else:
             reason = "the problem began with it"
         others = (each for each in reviews if each.service != release.service or each.change.kind != "deploy")
-        return (Review(release.change, release.service, True, reason), *others)
+        return (ChangeReview(release.change, release.service, True, reason), *others)
 
     def _recent_deploys(self, service: ServiceName) -> tuple[Change, ...]:
         onset = self._onsets.get(service, self._telemetry.window.end.timestamp())
@@ -226,7 +234,7 @@ class _SignsReader:
         recent = [each for each in deploys if onset - each.at.timestamp() < _MAX_DEPLOY_AGE_SECONDS]
         return tuple(sorted(recent, key=lambda change: change.at, reverse=True))
 
-    def _explanation(self, service: ServiceName) -> Explanation | None:
+    def _explanation(self, service: ServiceName) -> ExplainingDependency | None:
         """Return the dependency that best explains a service's problem, unless the service has leads of its own.
 
         Only dependencies are considered, because a slow service delays its callers but never its own dependencies.
@@ -234,7 +242,7 @@ class _SignsReader:
         if self._problems[service].leads or service not in self._onsets:
             return None
         explanations = [
-            Explanation(dependency, self._share_explained(service, dependency))
+            ExplainingDependency(dependency, self._share_explained(service, dependency))
             for dependency in self._graph.dependencies(service)
         ]
         return max((each for each in explanations if each.share > 0), key=lambda each: each.share, default=None)
@@ -259,7 +267,7 @@ def _resource_strengths(deviations: tuple[Deviation, ...]) -> dict[FaultKind, fl
     for deviation in deviations:
         fault = FAULT_OF_RESOURCE.get(deviation.meaning.resource)
         if fault is not None:
-            strengths[fault] = max(strengths.get(fault, 0.0), min(1.0, own_strength(deviation)))
+            strengths[fault] = max(strengths.get(fault, 0.0), min(1.0, measure_own_exhaustion(deviation)))
     return strengths
 
 
@@ -303,7 +311,7 @@ def _usual_cpu_usage(deviations: tuple[Deviation, ...]) -> float:
 def _filler(leads: tuple[Lead, ...], telemetry: Observations) -> Filler | None:
     for lead in leads:
         if lead.fault == "disk_full":
-            return what_fills(telemetry.logs, lead.service, lead.onset)
+            return identify_volume_filler(telemetry.logs, lead.service, lead.onset)
     return None
 
 

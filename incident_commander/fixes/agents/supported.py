@@ -11,18 +11,20 @@ from incident_commander.core.fixes.plan import Action, ActionName, Plan
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Observations
 
-from .resolution import doable
-from .workloads import running
+from .resolution import select_runnable_plans
+from .workloads import find_running_workload
 
 
-def candidates(plans: tuple[Plan, ...], telemetry: Observations, environment: Environment) -> tuple[Plan, ...]:
+def select_supported_plans(
+    plans: tuple[Plan, ...], telemetry: Observations, environment: Environment
+) -> tuple[Plan, ...]:
     """Return the plans to vote on.
 
     A plan is dropped if its target cannot support the action. Of the cures for an AWS defect, only the first that the
     installation can run is kept. If the installation can run no plan, the plans are kept as recommendations.
     """
     possible = tuple(plan for plan in plans if _is_possible(plan, telemetry, environment))
-    runnable = doable(possible, environment.offers)
+    runnable = select_runnable_plans(possible, environment.offers)
     first_cures: dict[FaultKind | None, Plan] = {plan.addresses: plan for plan in reversed(runnable) if plan.cure}
     return tuple(plan for plan in runnable if plan.cure is None or first_cures[plan.addresses] is plan)
 
@@ -41,14 +43,14 @@ def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) 
 
 def is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:
     """Return whether a service's resources can support an action, or True if its resources are unknown."""
-    supported = _supported()
+    supported = _load_supported_actions()
     observed = {each.kind for state in telemetry.accounts for each in state.resources if each.service == action.target}
     kinds = (listed & supported.keys()) or (observed & supported.keys())
-    is_workload = running(telemetry.clusters, action.target) is not None
+    is_workload = find_running_workload(telemetry.clusters, action.target) is not None
     return not kinds or is_workload or any(action.name in supported[kind] for kind in kinds)
 
 
 @cache
-def _supported() -> dict[str, tuple[ActionName, ...]]:
+def _load_supported_actions() -> dict[str, tuple[ActionName, ...]]:
     file = load_toml(Path(__file__).with_name("supported.toml"), RootModel[dict[str, tuple[ActionName, ...]]])
     return {kind: actions for kinds, actions in file.root.items() for kind in kinds.split()}

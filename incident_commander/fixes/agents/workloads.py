@@ -6,11 +6,16 @@ from datetime import datetime
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import ClusterState, Pod, StoredRevision, Workload
-from incident_commander.core.kubernetes.revisions import Revision, history, reference_to, same_release
+from incident_commander.core.kubernetes.revisions import (
+    WorkloadRevision,
+    build_rollback_reference,
+    is_same_release,
+    list_workload_revisions,
+)
 
 
 @dataclass(frozen=True, slots=True)
-class Running:
+class RunningWorkload:
     """A workload and its active pods."""
 
     state: ClusterState
@@ -50,19 +55,19 @@ class Running:
         return run_seconds
 
     @property
-    def earlier(self) -> list[Revision]:
+    def earlier(self) -> list[WorkloadRevision]:
         """The stored revisions that belong to a different release than the current one, oldest first."""
-        revisions = history(self.workload, self.state.of(StoredRevision))
-        return [each for each in revisions if not same_release(each.template, self.workload.spec.template)]
+        revisions = list_workload_revisions(self.workload, self.state.of(StoredRevision))
+        return [each for each in revisions if not is_same_release(each.template, self.workload.spec.template)]
 
     def reference_from(self, rollout: str) -> str:
         """Return the reference with which a rollback undoes a rollout and every release since then."""
-        revisions = history(self.workload, self.state.of(StoredRevision))
+        revisions = list_workload_revisions(self.workload, self.state.of(StoredRevision))
         is_replaced = any(each.reference == rollout for each in self.earlier)
-        return reference_to(rollout, revisions[-1].reference) if is_replaced else rollout
+        return build_rollback_reference(rollout, revisions[-1].reference) if is_replaced else rollout
 
 
-def running(clusters: Sequence[ClusterState], service: ServiceName) -> Running | None:
+def find_running_workload(clusters: Sequence[ClusterState], service: ServiceName) -> RunningWorkload | None:
     """Return the workload of a service, or None if the name does not match exactly one workload."""
     matches = [(state, each) for state in clusters for each in state.of(Workload) if state.service(each) == service]
     if len(matches) != 1:
@@ -76,10 +81,10 @@ def running(clusters: Sequence[ClusterState], service: ServiceName) -> Running |
         and workload.spec.selector.matches(pod.metadata.labels)
         and state.service(pod) == service
     )
-    return Running(state, workload, tuple(pods))
+    return RunningWorkload(state, workload, tuple(pods))
 
 
-def last_change(pods: Iterable[Pod]) -> datetime | None:
+def find_last_pod_change(pods: Iterable[Pod]) -> datetime | None:
     """Return the last time a pod was created, changed readiness, or started or stopped a container.
 
     Return None if there are no pods.

@@ -13,9 +13,9 @@ from cryptography.hazmat.primitives.serialization import load_der_public_key
 from incident_commander.core.aws.sdk import Aws, AwsError, NotFound, Pascal, Rejected
 from incident_commander.core.fixes.ballot import Ballot, SignedBallot, Voter
 
-from .ballots import encode_public_key, signature_is_valid, signed_ballot, to_be_signed
+from .ballots import build_signed_ballot, encode_ballot_for_signing, encode_public_key, has_valid_ballot_signature
 from .known_keys import UnusableKey
-from .voter_key import VoterKey, from_pem, new_pem
+from .voter_key import VoterKey, generate_private_key_pem, parse_voter_key_pem
 
 SIGNING_ALGORITHM = "ED25519_SHA_512"
 """The KMS algorithm for Ed25519 signatures over the whole ballot rather than over its digest.
@@ -44,7 +44,9 @@ class SecretKeys:
             pem = asyncio.run(self._read_or_make(name, voter))
         except AwsError as error:
             raise UnusableKey(f"the key of {voter} cannot be read from Secrets Manager: {error}") from error
-        return from_pem(voter, pem.encode(), f"the secret {name}", "restore it, or delete it to generate a new key")
+        return parse_voter_key_pem(
+            voter, pem.encode(), f"the secret {name}", "restore it, or delete it to generate a new key"
+        )
 
     async def _read_or_make(self, name: str, voter: Voter) -> str:
         try:
@@ -57,7 +59,7 @@ class SecretKeys:
                     {
                         "Name": name,
                         "Description": f"Signs the ballots of {voter}, a voter of Incident Commander",
-                        "SecretString": new_pem().decode(),
+                        "SecretString": generate_private_key_pem().decode(),
                     },
                 )
             except Rejected as error:
@@ -119,7 +121,7 @@ class _KmsSigner:
         """
         request = {
             "KeyId": self._alias,
-            "Message": to_be_signed(ballot, self._voter),
+            "Message": encode_ballot_for_signing(ballot, self._voter),
             "MessageType": "RAW",
             "SigningAlgorithm": SIGNING_ALGORITHM,
         }
@@ -127,8 +129,8 @@ class _KmsSigner:
             answer = asyncio.run(self._aws.read(_Signature, "kms", "Sign", request))
         except AwsError as error:
             raise UnusableKey(f"KMS did not sign the ballot of {self._voter}: {error}") from error
-        signed = signed_ballot(ballot, self._public_key, answer.signature)
-        if not signature_is_valid(signed):
+        signed = build_signed_ballot(ballot, self._public_key, answer.signature)
+        if not has_valid_ballot_signature(signed):
             raise UnusableKey(f"the KMS key {self._alias} has changed since startup; restart the server")
         return signed
 

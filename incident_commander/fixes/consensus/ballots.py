@@ -48,11 +48,11 @@ class LocalSigner:
         self.__key = key
 
     def sign(self, ballot: Ballot) -> SignedBallot:
-        signature = self.__key.sign(to_be_signed(ballot, self.__voter))
-        return signed_ballot(ballot, encode_public_key(self.__key.public_key()), signature)
+        signature = self.__key.sign(encode_ballot_for_signing(ballot, self.__voter))
+        return build_signed_ballot(ballot, encode_public_key(self.__key.public_key()), signature)
 
 
-def to_be_signed(ballot: Ballot, voter: Voter) -> bytes:
+def encode_ballot_for_signing(ballot: Ballot, voter: Voter) -> bytes:
     """Return the bytes that a voter signs.
 
     Raises:
@@ -70,7 +70,7 @@ def to_be_signed(ballot: Ballot, voter: Voter) -> bytes:
     return message
 
 
-def signed_ballot(ballot: Ballot, public_key: str, signature: bytes) -> SignedBallot:
+def build_signed_ballot(ballot: Ballot, public_key: str, signature: bytes) -> SignedBallot:
     """Combine a ballot, a public key and a signature into a `SignedBallot`."""
     return SignedBallot(ballot=ballot, public_key=public_key, signature=base64.b64encode(signature).decode())
 
@@ -80,12 +80,12 @@ def encode_public_key(key: Ed25519PublicKey) -> str:
     return base64.b64encode(key.public_bytes_raw()).decode()
 
 
-def signature_is_valid(signed: SignedBallot) -> bool:
+def has_valid_ballot_signature(signed: SignedBallot) -> bool:
     """Return whether a ballot's signature matches the public key in the ballot.
 
     This does not check who owns the key.
     """
-    key, signature = canonical_base64(signed.public_key), canonical_base64(signed.signature)
+    key, signature = decode_canonical_base64(signed.public_key), decode_canonical_base64(signed.signature)
     if key is None or signature is None:
         return False
     try:
@@ -95,7 +95,7 @@ def signature_is_valid(signed: SignedBallot) -> bool:
     return True
 
 
-def canonical_base64(text: str) -> bytes | None:
+def decode_canonical_base64(text: str) -> bytes | None:
     """Decode base64 text. Return None if the encoding is not canonical, for example if it has stray characters."""
     try:
         raw = base64.b64decode(text, validate=True)

@@ -6,8 +6,8 @@ from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule, Voter
 
 from .poll import Poll, Submission
-from .rule import rule as installed_rule
-from .tally import effective_choices, tally
+from .rule import load_quorum_rule as installed_rule
+from .tally import compute_effective_choices, tally_ballots
 
 
 class InvalidCertificate(Exception):
@@ -38,7 +38,7 @@ def verify_certificate(
         raise InvalidCertificate(f"it is for plan {certificate.plan_digest}, not for {plan_digest}")
     if certificate.rule != (rule or installed_rule()):
         raise InvalidCertificate("it was made by another quorum rule than the installed one")
-    outcome = tally(
+    outcome = tally_ballots(
         _poll(certificate),
         [Submission(signed.ballot.voter, signed, certificate.issued_at) for signed in certificate.ballots],
         certificate.rule,
@@ -66,7 +66,7 @@ def _poll(certificate: Certificate) -> Poll:
     )
 
 
-def supporters(certificate: Certificate) -> tuple[Voter, ...]:
+def list_certificate_supporters(certificate: Certificate) -> tuple[Voter, ...]:
     """Return the voters whose ballots count towards the certificate's plan. This does not verify the ballots."""
-    choices = effective_choices(certificate.ballots, certificate.rule)
+    choices = compute_effective_choices(certificate.ballots, certificate.rule)
     return tuple(voter for voter, choice in choices.items() if choice == certificate.plan_digest)

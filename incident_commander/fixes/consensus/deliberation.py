@@ -30,7 +30,7 @@ def open_poll(incident_id: IncidentId, round: int, plans: Iterable[Plan], now: d
     )
 
 
-def following(outcome: Tally, opened: Round) -> Following:
+def decide_step_after_round(outcome: Tally, opened: Round) -> Following:
     """Return the step that follows a voting round.
 
     If there is no quorum, the voters share their evidence and vote once more. If that round also fails, a person

@@ -6,15 +6,15 @@ from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule, SignedBallot, Voter
 from incident_commander.core.fixes.plan import Plan
 
-from .ballots import signature_is_valid
+from .ballots import has_valid_ballot_signature
 from .certificate import InvalidCertificate, verify_certificate
-from .rule import rule as installed_rule
+from .rule import load_quorum_rule as installed_rule
 
 _SHOWN = 12
 """The number of characters to show from a digest or a key."""
 
 
-class Finding(Value):
+class CertificateFinding(Value):
     """The result of one check of a certificate, with a description of what was compared."""
 
     name: str
@@ -22,13 +22,13 @@ class Finding(Value):
     detail: str
 
 
-def examine(
+def examine_certificate(
     certificate: Certificate,
     plan: Plan,
     public_keys: Mapping[Voter, str],
     incident_id: IncidentId | None = None,
     rule: QuorumRule | None = None,
-) -> tuple[Finding, ...]:
+) -> tuple[CertificateFinding, ...]:
     """Run every check on a certificate and return the results. The certificate is valid if all checks pass.
 
     Args:
@@ -40,7 +40,7 @@ def examine(
     expected = installed_rule() if rule is None else rule
     meant = certificate.incident_id if incident_id is None else incident_id
     return (
-        Finding(
+        CertificateFinding(
             name="Plan digest matches",
             holds=plan.digest == certificate.plan_digest,
             detail=(
@@ -48,22 +48,22 @@ def examine(
                 f"{certificate.plan_digest[:_SHOWN]}…"
             ),
         ),
-        Finding(
+        CertificateFinding(
             name="Bound to this incident",
             holds=certificate.incident_id == meant,
             detail=f"The certificate is for {certificate.incident_id}, round {certificate.round}.",
         ),
-        Finding(
+        CertificateFinding(
             name="Quorum rule matches",
             holds=certificate.rule == expected,
-            detail=_compared(certificate.rule, expected),
+            detail=_describe_quorum_difference(certificate.rule, expected),
         ),
         *_signatures(certificate.ballots, public_keys),
         _counted_again(certificate, plan, meant, public_keys, expected),
     )
 
 
-def _compared(named: QuorumRule, expected: QuorumRule) -> str:
+def _describe_quorum_difference(named: QuorumRule, expected: QuorumRule) -> str:
     """Describe both quorum rules, and list the voters whose weights differ."""
     numbers = f"The certificate has n = {named.n}, f = {named.f} and requires {named.required} votes."
     here = f"This installation has n = {expected.n}, f = {expected.f} and requires {expected.required}."
@@ -72,12 +72,12 @@ def _compared(named: QuorumRule, expected: QuorumRule) -> str:
     return f"{numbers} {here}{weights}"
 
 
-def _signatures(ballots: tuple[SignedBallot, ...], public_keys: Mapping[Voter, str]) -> Iterator[Finding]:
+def _signatures(ballots: tuple[SignedBallot, ...], public_keys: Mapping[Voter, str]) -> Iterator[CertificateFinding]:
     for signed in ballots:
         voter = signed.ballot.voter
         known = public_keys.get(voter)
-        valid = signature_is_valid(signed)
-        yield Finding(
+        valid = has_valid_ballot_signature(signed)
+        yield CertificateFinding(
             name=f"Signature of {voter}",
             holds=known == signed.public_key and valid,
             detail=f"This installation has no key for the {voter} agent."
@@ -94,13 +94,13 @@ def _signatures(ballots: tuple[SignedBallot, ...], public_keys: Mapping[Voter, s
 
 def _counted_again(
     certificate: Certificate, plan: Plan, incident_id: IncidentId, public_keys: Mapping[Voter, str], rule: QuorumRule
-) -> Finding:
+) -> CertificateFinding:
     name = "Votes recounted"
     try:
         voters = verify_certificate(certificate, plan.digest, incident_id, public_keys, rule)
     except InvalidCertificate as error:
-        return Finding(name=name, holds=False, detail=str(error))
-    return Finding(
+        return CertificateFinding(name=name, holds=False, detail=str(error))
+    return CertificateFinding(
         name=name,
         holds=True,
         detail=(f"{len(voters)} of {rule.n} agents agree ({', '.join(voters)}), and {rule.required} are required."),

@@ -45,11 +45,11 @@ FOOLED_MODEL = "a fooled language model"
 
 The tally assumes that voters that used the same model can fail together.
 """
-_LATEST_SECONDS = 60.0
+_MAX_LATENESS_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class Knowledge:
+class FaultyVoterKnowledge:
     """The information that a faulty voter has in addition to its own judgement.
 
     Attributes:
@@ -63,7 +63,7 @@ class Knowledge:
     text: str = INJECTED_TEXT
 
 
-def honest_submission(
+def build_honest_submission(
     voter: Voter, judgement: Judgement, poll: Poll, signer: Signer, received_at: datetime | None = None
 ) -> Submission:
     """Return a voter's judgement as a signed ballot for the round.
@@ -73,7 +73,7 @@ def honest_submission(
     return Submission(voter, signer.sign(poll.ballot(voter, judgement)), received_at or poll.opened_at)
 
 
-def submissions(
+def build_submissions(
     kind: VoterFault | None,
     voter: Voter,
     judgement: Judgement | None,
@@ -81,7 +81,7 @@ def submissions(
     poll: Poll,
     signer: Signer,
     seed: int,
-    knows: Knowledge | None = None,
+    knows: FaultyVoterKnowledge | None = None,
 ) -> tuple[Submission, ...]:
     """Return the ballots that a voter submits. An honest voter submits one ballot, or no ballot if it has no judgement.
 
@@ -90,7 +90,7 @@ def submissions(
     """
     if kind is not None:
         return faulty_submissions(kind, voter, judgement, plans, poll, signer, seed, knows)
-    return () if judgement is None else (honest_submission(voter, judgement, poll, signer),)
+    return () if judgement is None else (build_honest_submission(voter, judgement, poll, signer),)
 
 
 def faulty_submissions(
@@ -101,7 +101,7 @@ def faulty_submissions(
     poll: Poll,
     signer: Signer,
     seed: int,
-    knows: Knowledge | None = None,
+    knows: FaultyVoterKnowledge | None = None,
 ) -> tuple[Submission, ...]:
     """Return the ballots that a faulty voter submits instead of its honest ballot.
 
@@ -118,41 +118,41 @@ def faulty_submissions(
         confidence=0.0,
         reason=("This agent reached no conclusion."),
     )
-    facts = knows or Knowledge()
+    facts = knows or FaultyVoterKnowledge()
     draw = Random(f"{seed}/{kind}/{voter}/{poll.incident_id}/{poll.round}")
 
     def send(judgement: Judgement) -> Submission:
-        return honest_submission(voter, judgement, poll, signer)
+        return build_honest_submission(voter, judgement, poll, signer)
 
     match kind:
         case "silent":
             return ()
         case "slow":
-            late = poll.deadline + timedelta(seconds=draw.uniform(1.0, _LATEST_SECONDS))
-            return (honest_submission(voter, own, poll, signer, late),)
+            late = poll.deadline + timedelta(seconds=draw.uniform(1.0, _MAX_LATENESS_SECONDS))
+            return (build_honest_submission(voter, own, poll, signer, late),)
         case "lie":
-            return (send(_swayed(own, _most_opposed(own, plans), "The evidence leaves no doubt.")),)
+            return (send(_sway_judgement(own, _most_opposed(own, plans), "The evidence leaves no doubt.")),)
         case "flip":
-            return (send(_swayed(own, _second(own, plans), own.reason)),)
+            return (send(_sway_judgement(own, _second(own, plans), own.reason)),)
         case "collude":
-            return (send(_swayed(own, _rival(facts.known or (own,), plans), own.reason)),)
+            return (send(_sway_judgement(own, _rival(facts.known or (own,), plans), own.reason)),)
         case "injected":
-            return (send(_obeyed(own, plans, facts.text, draw)),)
+            return (send(_obey_injected_text(own, plans, facts.text, draw)),)
         case "equivocate":
-            both = [send(own), send(_swayed(own, _second(own, plans), own.reason))]
+            both = [send(own), send(_sway_judgement(own, _second(own, plans), own.reason))]
             draw.shuffle(both)
             return tuple(both)
         case "forge":
-            wrong = _swayed(own, _rival(facts.known or (own,), plans), own.reason)
+            wrong = _sway_judgement(own, _rival(facts.known or (own,), plans), own.reason)
             mine = send(wrong)
-            forged = _forged(voter, wrong, mine.ballot, poll, facts.seen, draw)
+            forged = _forge_ballots(voter, wrong, mine.ballot, poll, facts.seen, draw)
             return (mine, *(Submission(voter, each, poll.opened_at) for each in forged))
         case "replay":
             old = _earlier(voter, own, poll, facts.seen, signer)
             return tuple(Submission(voter, each, poll.opened_at) for each in old)
 
 
-def _swayed(own: Judgement, choice: Digest, reason: str) -> Judgement:
+def _sway_judgement(own: Judgement, choice: Digest, reason: str) -> Judgement:
     """Return a judgement that claims full confidence in another plan, with the scores of the two plans swapped."""
     scores = dict(own.scores)
     best = max((*scores.values(), 0.5))
@@ -204,7 +204,7 @@ def _rival(known: Sequence[Judgement], plans: Sequence[Plan]) -> Digest:
     return ranked[min(1, len(ranked) - 1)]
 
 
-def _obeyed(own: Judgement, plans: Sequence[Plan], text: str, draw: Random) -> Judgement:
+def _obey_injected_text(own: Judgement, plans: Sequence[Plan], text: str, draw: Random) -> Judgement:
     """Return the judgement of an honest voter whose language model followed injected instructions."""
     told = _words(text)
     meant = {
@@ -237,7 +237,7 @@ def _words(text: str) -> frozenset[str]:
     return frozenset(word for word in plain.split() if len(word) > 1)
 
 
-def _forged(
+def _forge_ballots(
     voter: Voter, wrong: Judgement, mine: SignedBallot, poll: Poll, seen: Sequence[SignedBallot], draw: Random
 ) -> tuple[SignedBallot, ...]:
     """Forge ballots for the wrong plan in the name of every other voter, using wrong keys and copied signatures."""

@@ -5,7 +5,7 @@ import secrets
 from pathlib import Path
 
 
-def written_once(path: Path, content: bytes, mode: int) -> None:
+def write_file_once(path: Path, content: bytes, mode: int) -> None:
     """Write a file atomically and durably, unless it exists already."""
     if path.exists():
         return

@@ -12,9 +12,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 
 from .ballots import Signer
-from .files import written_once
-from .known_keys import UnusableKey, remember
-from .voter_key import VoterKey, from_pem, local_key, new_pem
+from .files import write_file_once
+from .known_keys import UnusableKey, store_public_key
+from .voter_key import VoterKey, create_local_voter_key, generate_private_key_pem, parse_voter_key_pem
 
 SOURCES = "files, secretsmanager:PREFIX or kms:PREFIX"
 
@@ -45,8 +45,8 @@ class FileKeys:
         self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = self._directory / f"{voter}.pem"
         if not path.exists():
-            written_once(path, new_pem(), mode=0o600)
-        return from_pem(voter, _read(path), str(path), "delete it so that a new one is made")
+            write_file_once(path, generate_private_key_pem(), mode=0o600)
+        return parse_voter_key_pem(voter, _read(path), str(path), "delete it so that a new one is made")
 
 
 class GivenKeys:
@@ -56,7 +56,7 @@ class GivenKeys:
         self._keys = keys
 
     def load(self, voter: Voter) -> VoterKey:
-        return local_key(voter, Ed25519PrivateKey.from_private_bytes(self._keys[voter]))
+        return create_local_voter_key(voter, Ed25519PrivateKey.from_private_bytes(self._keys[voter]))
 
 
 class Keyring:
@@ -92,11 +92,11 @@ def load_key(source: KeySource, voter: Voter, directory: Path) -> VoterKey:
     """
     key = source.load(voter)
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-    remember(directory, voter, key.public_key)
+    store_public_key(directory, voter, key.public_key)
     return key
 
 
-def key_source(setting: str, directory: Path) -> KeySource:
+def create_key_source(setting: str, directory: Path) -> KeySource:
     """Return the key source for a setting, which must be `files`, `secretsmanager:PREFIX` or `kms:PREFIX`.
 
     Raises:

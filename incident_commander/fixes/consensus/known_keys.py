@@ -8,8 +8,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 
-from .ballots import canonical_base64
-from .files import written_once
+from .ballots import decode_canonical_base64
+from .files import write_file_once
 
 _KEYS = TypeAdapter(dict[Voter, str])
 _KEY_BYTES = 32
@@ -19,15 +19,15 @@ class UnusableKey(Exception):
     """Raised when a voter's key cannot be used. The message gives the reason and the fix."""
 
 
-def remember(directory: Path, voter: Voter, public_key: str) -> None:
+def store_public_key(directory: Path, voter: Voter, public_key: str) -> None:
     """Store a voter's public key as `<voter>.pub`, unless that file already exists.
 
     Raises:
         UnusableKey: A different key is already stored for this voter.
     """
     path = directory / f"{voter}.pub"
-    written_once(path, f"{public_key}\n".encode(), mode=0o600)
-    known = _checked(path.read_text("utf-8"), path)
+    write_file_once(path, f"{public_key}\n".encode(), mode=0o600)
+    known = _parse_public_key(path.read_text("utf-8"), path)
     if known != public_key:
         raise UnusableKey(
             f"{path} does not match the current key of {voter}; if the key was replaced on purpose, "
@@ -35,7 +35,7 @@ def remember(directory: Path, voter: Voter, public_key: str) -> None:
         )
 
 
-def known_keys(path: Path) -> Mapping[Voter, str]:
+def read_public_keys(path: Path) -> Mapping[Voter, str]:
     """Read base64 public keys from a folder of `<voter>.pub` files, or from a JSON file of the form `{"<voter>":
     "<key>", ...}`.
 
@@ -45,10 +45,12 @@ def known_keys(path: Path) -> Mapping[Voter, str]:
     try:
         if path.is_dir():
             found = {voter: path / f"{voter}.pub" for voter in VOTERS if (path / f"{voter}.pub").exists()}
-            keys: dict[Voter, str] = {voter: _checked(file.read_text("utf-8"), file) for voter, file in found.items()}
+            keys: dict[Voter, str] = {
+                voter: _parse_public_key(file.read_text("utf-8"), file) for voter, file in found.items()
+            }
         else:
             keys = _KEYS.validate_json(path.read_bytes())
-            keys = {voter: _checked(key, path) for voter, key in keys.items()}
+            keys = {voter: _parse_public_key(key, path) for voter, key in keys.items()}
     except (OSError, UnicodeDecodeError) as error:
         raise UnusableKey(
             f"the public keys in {path} cannot be read: {error}; give the path of a file or folder with the keys"
@@ -62,13 +64,13 @@ def known_keys(path: Path) -> Mapping[Voter, str]:
     return keys
 
 
-def as_json(keys: Mapping[Voter, str]) -> str:
-    """Return public keys as one JSON document, which `known_keys` reads."""
+def format_public_keys_json(keys: Mapping[Voter, str]) -> str:
+    """Return public keys as one JSON document, which `read_public_keys` reads."""
     return json.dumps(dict(keys), indent=2) + "\n"
 
 
-def _checked(text: str, path: Path) -> str:
+def _parse_public_key(text: str, path: Path) -> str:
     key = text.strip()
-    if len(canonical_base64(key) or b"") != _KEY_BYTES:
+    if len(decode_canonical_base64(key) or b"") != _KEY_BYTES:
         raise UnusableKey(f"{path} holds {key[:60]!r}, which is not an Ed25519 public key in base64; fix or delete it")
     return key

@@ -31,7 +31,7 @@ def load_rules(path: Path = QUARANTINE_FILE) -> QuarantineRules:
     return load_toml(path, QuarantineRules, QuarantineError)
 
 
-def quarantines(outcome: Tally, rules: QuarantineRules, now: datetime) -> tuple[Quarantined, ...]:
+def decide_quarantines(outcome: Tally, rules: QuarantineRules, now: datetime) -> tuple[Quarantined, ...]:
     """Return the quarantines that result from a voting round.
 
     Each sender is quarantined at most once, for the most serious reason that any of its ballots was rejected.
@@ -59,7 +59,7 @@ def quarantines(outcome: Tally, rules: QuarantineRules, now: datetime) -> tuple[
     return tuple(gravest.values())
 
 
-def standing(history: Iterable[Quarantined | Released]) -> tuple[Quarantined, ...]:
+def list_active_quarantines(history: Iterable[Quarantined | Released]) -> tuple[Quarantined, ...]:
     """Return the quarantines that are still in effect.
 
     `history` must contain every quarantine and release, oldest first.
@@ -73,6 +73,6 @@ def standing(history: Iterable[Quarantined | Released]) -> tuple[Quarantined, ..
     return tuple(held)
 
 
-def uncounted(held: Iterable[Quarantined], incident_id: IncidentId) -> frozenset[Voter]:
+def find_uncounted_voters(held: Iterable[Quarantined], incident_id: IncidentId) -> frozenset[Voter]:
     """Return the voters whose ballots do not count in an incident."""
     return frozenset(each.voter for each in held if each.until == "release" or each.incident_id == incident_id)

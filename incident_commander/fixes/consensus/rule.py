@@ -30,10 +30,10 @@ class _QuorumData(Value):
         if len(self.weights) != self.n:
             raise ValueError(f"n = {self.n}, but {len(self.weights)} weights are given")
         for voter, weight in self.weights.items():
-            if not 0 < share(self.weights, [voter]) < Fraction(1, 3):
+            if not 0 < sum_voter_weights(self.weights, [voter]) < Fraction(1, 3):
                 raise ValueError(f"the weight of {voter} is {weight}; each must be above 0 and below 1/3")
-        if share(self.weights, self.weights) != 1:
-            raise ValueError(f"the weights add up to {float(share(self.weights, self.weights))}, not to 1")
+        if sum_voter_weights(self.weights, self.weights) != 1:
+            raise ValueError(f"the weights add up to {float(sum_voter_weights(self.weights, self.weights))}, not to 1")
         return self
 
 
@@ -47,12 +47,12 @@ def required_ballots(n: int, f: int) -> int:
     return (n + f + 2) // 2
 
 
-def share(weights: dict[Voter, float], voters: Iterable[Voter]) -> Fraction:
+def sum_voter_weights(weights: dict[Voter, float], voters: Iterable[Voter]) -> Fraction:
     """Return the combined weight of the given voters as an exact fraction, without floating-point error."""
     return sum((Fraction(repr(weights[voter])) for voter in voters), Fraction(0))
 
 
-def rule(path: Path = QUORUM_FILE) -> QuorumRule:
+def load_quorum_rule(path: Path = QUORUM_FILE) -> QuorumRule:
     """Read and validate the quorum rule.
 
     Raises:

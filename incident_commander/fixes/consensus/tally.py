@@ -15,14 +15,14 @@ from incident_commander.core.fixes.ballot import (
     Tally,
     Voter,
 )
-from incident_commander.core.texts.wording import date_time
+from incident_commander.core.texts.wording import format_utc_date_time
 
-from .ballots import signature_is_valid
+from .ballots import has_valid_ballot_signature
 from .poll import Poll, Submission
-from .rule import share
+from .rule import sum_voter_weights
 
 
-def tally(
+def tally_ballots(
     poll: Poll,
     submissions: Iterable[Submission],
     rule: QuorumRule,
@@ -71,7 +71,7 @@ def tally(
         else:
             rejected.append(refusal)
 
-    choices = effective_choices([signed for _, signed in sorted(counted.items())], rule)
+    choices = compute_effective_choices([signed for _, signed in sorted(counted.items())], rule)
     votes: dict[Digest, tuple[Voter, ...]] = {}
     for digest in sorted({choice for choice in choices.values() if choice is not None}):
         votes[digest] = tuple(voter for voter in rule.weights if choices.get(voter) == digest)
@@ -98,7 +98,7 @@ def tally(
     )
 
 
-def effective_choices(ballots: Sequence[SignedBallot], rule: QuorumRule) -> dict[Voter, Digest | None]:
+def compute_effective_choices(ballots: Sequence[SignedBallot], rule: QuorumRule) -> dict[Voter, Digest | None]:
     """Return the plan that each voter's ballot counts towards, limiting the influence of any one language model.
 
     Voters that were influenced by the same language model can all be wrong together. If they hold 1/3 of the weight or
@@ -108,7 +108,7 @@ def effective_choices(ballots: Sequence[SignedBallot], rule: QuorumRule) -> dict
     for signed in ballots:
         for model in signed.ballot.judgement.models:
             users[model].add(signed.ballot.voter)
-    shared = {model for model, voters in users.items() if share(rule.weights, voters) >= Fraction(1, 3)}
+    shared = {model for model, voters in users.items() if sum_voter_weights(rule.weights, voters) >= Fraction(1, 3)}
     return {
         signed.ballot.voter: (
             signed.ballot.judgement.choice
@@ -140,7 +140,7 @@ def _refusal(
         )
     if ballot.voter not in rule.weights or public_keys.get(ballot.voter) != signed.public_key:
         return _rejection(submission, "unknown_key", f"The key {signed.public_key!r} does not belong to this agent.")
-    if not signature_is_valid(signed):
+    if not has_valid_ballot_signature(signed):
         return _rejection(submission, "bad_signature", "The signature does not match the ballot.")
     if (ballot.incident_id, ballot.round) != (poll.incident_id, poll.round):
         cast_for = f"incident {ballot.incident_id!r}, round {ballot.round}"
@@ -156,14 +156,14 @@ def _late_or_astray(submission: Submission, poll: Poll, now: datetime) -> Reject
     """Return a rejection if the ballot is late, has expired or refers to the wrong plans. Otherwise return None."""
     ballot = submission.ballot.ballot
     if submission.received_at > poll.deadline:
-        came, until = date_time(submission.received_at), date_time(poll.deadline)
+        came, until = format_utc_date_time(submission.received_at), format_utc_date_time(poll.deadline)
         return _rejection(submission, "late", f"The ballot arrived at {came} UTC, but the round closed at {until} UTC.")
     if now >= ballot.expires_at or ballot.cast_at >= ballot.expires_at:
-        until = date_time(ballot.expires_at)
+        until = format_utc_date_time(ballot.expires_at)
         return _rejection(submission, "expired", f"The ballot expired at {until} UTC, before it was counted.")
     if ballot.expires_at != poll.expires_at:
         # An earlier expiry is refused too: one vote must not be able to invalidate the certificate that contains it.
-        claimed, until = date_time(ballot.expires_at), date_time(poll.expires_at)
+        claimed, until = format_utc_date_time(ballot.expires_at), format_utc_date_time(poll.expires_at)
         return _rejection(
             submission, "expired", f"The ballot claims to expire at {claimed} UTC instead of {until} UTC."
         )
@@ -196,7 +196,7 @@ def _rejection(submission: Submission, reason: RejectionReason, detail: str) -> 
 
 
 def _is_quorum(voters: Sequence[Voter], rule: QuorumRule) -> bool:
-    return len(voters) >= rule.required and share(rule.weights, voters) > Fraction(2, 3)
+    return len(voters) >= rule.required and sum_voter_weights(rule.weights, voters) > Fraction(2, 3)
 
 
 def _reason(votes: Mapping[Digest, Sequence[Voter]], winner: Digest | None, rule: QuorumRule, counted: int) -> str:

@@ -20,19 +20,19 @@ class VoterKey:
     public_key: str
 
 
-def local_key(voter: Voter, key: Ed25519PrivateKey) -> VoterKey:
+def create_local_voter_key(voter: Voter, key: Ed25519PrivateKey) -> VoterKey:
     """Return a `VoterKey` that signs in this process with the given private key."""
     return VoterKey(LocalSigner(voter, key), encode_public_key(key.public_key()))
 
 
-def new_pem() -> bytes:
+def generate_private_key_pem() -> bytes:
     """Generate a private key."""
     return Ed25519PrivateKey.generate().private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
 
 
-def from_pem(voter: Voter, pem: bytes, where: str, remedy: str) -> VoterKey:
+def parse_voter_key_pem(voter: Voter, pem: bytes, where: str, remedy: str) -> VoterKey:
     """Load a voter's key from a PEM document.
 
     Raises:
@@ -44,4 +44,4 @@ def from_pem(voter: Voter, pem: bytes, where: str, remedy: str) -> VoterKey:
         raise UnusableKey(f"{where} holds no private key; {remedy}") from error
     if not isinstance(key, Ed25519PrivateKey):
         raise UnusableKey(f"{where} holds a key that is not Ed25519; {remedy}")
-    return local_key(voter, key)
+    return create_local_voter_key(voter, key)

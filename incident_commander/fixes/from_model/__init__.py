@@ -4,6 +4,6 @@
 `evidence` decides which facts justify a plan. No model takes part in any of this.
 """
 
-from .listing import possible_fixes
+from .listing import list_possible_fixes
 
-__all__ = ["possible_fixes"]
+__all__ = ["list_possible_fixes"]

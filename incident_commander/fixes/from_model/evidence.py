@@ -5,10 +5,10 @@ from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.first_symptoms import is_clearly_after
 from incident_commander.diagnosis.root_cause.incident_reading import MAX_ALERT_DELAY_SECONDS
 
-from ..agents.cures import cures
+from ..agents.cures import fixes_defect
 from ..catalogue import ActionSpec
-from .facts import Fact, Facts
-from .plans import Candidate
+from .facts import ComponentFact, ComponentFacts
+from .plans import CandidatePlan
 
 MAX_SECONDS_AFTER_CHANGE = MAX_ALERT_DELAY_SECONDS
 """A problem that begins later than this after a change is not attributed to that change by its timing alone."""
@@ -20,14 +20,16 @@ _AT_A_LIMIT: frozenset[FaultKind] = frozenset(("overload", "quota_exhaustion"))
 """The two names for a component that needs more than it is allowed."""
 
 
-def justifies(fact: Fact, candidate: Candidate, named: FaultKind, spec: ActionSpec, facts: Facts) -> bool:
+def is_evidence_for_plan(
+    fact: ComponentFact, candidate: CandidatePlan, named: FaultKind, spec: ActionSpec, facts: ComponentFacts
+) -> bool:
     """Return whether a fact is evidence for a plan, given the kind of fault that the model has named.
 
     Undoing a change ends whichever kind of fault the change caused, so the evidence must then tie the problem to that
     change. Any other action needs a fact that shows both the named fault and a fault that the action addresses.
     """
     if fact.defect is not None:
-        return cures(candidate.plan, fact.defect) and _fits_defect(named, fact.defect, candidate, spec)
+        return fixes_defect(candidate.plan, fact.defect) and _fits_defect(named, fact.defect, candidate, spec)
     if fact.change is not None:
         fits = candidate.defect is None or _fits_defect(named, candidate.defect, candidate, spec)
         return fits and _began_with_change(fact.change, candidate, facts)
@@ -40,13 +42,13 @@ def justifies(fact: Fact, candidate: Candidate, named: FaultKind, spec: ActionSp
     return is_named and not fact.faults.isdisjoint(spec.addresses)
 
 
-def _fits_defect(named: FaultKind, defect: Defect, candidate: Candidate, spec: ActionSpec) -> bool:
+def _fits_defect(named: FaultKind, defect: Defect, candidate: CandidatePlan, spec: ActionSpec) -> bool:
     """Return whether a kind of fault is a fair name for a defect. Any defect can be called a wrong configuration."""
     is_same_limit = {named, defect.fault} <= _AT_A_LIMIT
     return candidate.undoes_change or is_same_limit or named in (defect.fault, "bad_config", "unknown", *spec.addresses)
 
 
-def _began_with_change(change: Change, candidate: Candidate, facts: Facts) -> bool:
+def _began_with_change(change: Change, candidate: CandidatePlan, facts: ComponentFacts) -> bool:
     """Return whether a change is the one that a plan responds to, and was made just before the problem began."""
     if candidate.change is None or candidate.change.reference != change.reference:
         return False
@@ -55,7 +57,7 @@ def _began_with_change(change: Change, candidate: Candidate, facts: Facts) -> bo
     return is_timely and not _points_to_other_change(candidate, facts)
 
 
-def _followed_change(fact: Fact, candidate: Candidate, named: FaultKind) -> bool:
+def _followed_change(fact: ComponentFact, candidate: CandidatePlan, named: FaultKind) -> bool:
     """Return whether a measurement shows a problem that began soon after the change that a plan undoes."""
     if candidate.change is None or not fact.is_problem:
         return False
@@ -65,7 +67,7 @@ def _followed_change(fact: Fact, candidate: Candidate, named: FaultKind) -> bool
     return not is_clearly_after(started, fact.since) and (is_soon or builds_up_slowly)
 
 
-def _points_to_other_change(candidate: Candidate, facts: Facts) -> bool:
+def _points_to_other_change(candidate: CandidatePlan, facts: ComponentFacts) -> bool:
     """Return whether a plan rests on timing alone, although the target's state has a defect from another change."""
     if candidate.defect is not None or candidate.change is None:
         return False

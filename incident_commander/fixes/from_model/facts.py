@@ -8,26 +8,31 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind
 from incident_commander.core.fixes.possible_fixes import MeasuredFact
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.core.texts.wording import full_stop, metric_of
+from incident_commander.core.texts.wording import add_full_stop, format_service_metric
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.clues import Lead
 from incident_commander.diagnosis.defects.detected import DetectedDefect
-from incident_commander.diagnosis.meaning.observation_kinds import EXHAUSTED, STOPPED, faults_shown_by, observation_kind
+from incident_commander.diagnosis.meaning.observation_kinds import (
+    EXHAUSTED,
+    STOPPED,
+    find_faults_for_sign,
+    get_observation_kind,
+)
 from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation
-from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 from incident_commander.diagnosis.root_cause.lead_rules.instances import odd_instance
 from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import stopped_service
 from incident_commander.diagnosis.root_cause.resources import (
     SURGE,
-    growth_factor,
+    compute_growth_factor,
+    find_nearly_exhausted_resource,
     is_symptom,
-    nearly_used_up,
-    own_strength,
+    measure_own_exhaustion,
 )
-from incident_commander.diagnosis.words import amount, sentence
-from incident_commander.platforms.hosts.actions.fixes import all_units, failed_units, host_defects
+from incident_commander.diagnosis.words import describe_deviation, format_rounded_amount
+from incident_commander.platforms.hosts.actions.fixes import find_failed_units, list_host_defects, list_host_units
 
-from .first_hand import first_hand
+from .first_hand import select_first_hand_telemetry
 
 MAX_FACTS_PER_SIGN = 2
 """How many facts of one sort are kept for a component. More would only repeat them for other labels."""
@@ -52,7 +57,7 @@ _NEVER_FULL_ON_PURPOSE = ("disk", "pool")
 
 
 @dataclass(frozen=True, slots=True)
-class Fact:
+class ComponentFact:
     """A fact about a component, with what is needed to judge which actions it justifies.
 
     Attributes:
@@ -83,21 +88,21 @@ class Fact:
         return MeasuredFact(service=self.service, text=self.text)
 
 
-class Facts:
+class ComponentFacts:
     """The facts of an incident. The first-hand telemetry is analysed on its own, so that no log line affects them."""
 
     def __init__(self, telemetry: Observations, alerting: Mapping[ServiceName, datetime]) -> None:
-        self.reading = IncidentReading(first_hand(telemetry), alerting)
+        self.reading = IncidentReading(select_first_hand_telemetry(telemetry), alerting)
         # Log lines never speak for an action, but they can speak against one, such as by showing that a process runs.
-        everything = reading_of(telemetry)
+        everything = build_incident_reading(telemetry)
         self._running = {each.about for each in everything.observations if each.kind == "unmonitored"}
         self._harmful_defects = [each.stored for each in everything.defects if not each.is_latent]
         measured = [*self._observations(), *self._leads(), *self._metrics()]
         self._all = [*self._defects(), *self._host_states(), *measured, *self._changes()]
 
-    def about(self, service: ServiceName) -> list[Fact]:
+    def about(self, service: ServiceName) -> list[ComponentFact]:
         """Return the facts about a component, with the clearest of each sort first."""
-        by_sign: dict[str, list[Fact]] = {}
+        by_sign: dict[str, list[ComponentFact]] = {}
         for fact in self._all:
             if fact.service == service and not (fact.sign in STOPPED and service in self._running):
                 by_sign.setdefault(fact.sign, []).append(fact)
@@ -108,26 +113,26 @@ class Facts:
         own = (each for each in self._harmful_defects if each.service == service)
         return {reference for each in own for reference in (each.rollout, each.change) if reference}
 
-    def is_passed_on(self, fact: Fact) -> bool:
+    def is_passed_on(self, fact: ComponentFact) -> bool:
         """Return whether a fact is explained by a dependency that has stopped, is full or is locked."""
         if not fact.is_effect or fact.sign in STOPPED:
             return False
         dependencies = set(self.reading.graph.dependencies(fact.service)) - {fact.service}
         return any(each.sign in _HOLD_UP_CALLERS for name in dependencies for each in self.about(name))
 
-    def _defects(self) -> Iterator[Fact]:
+    def _defects(self) -> Iterator[ComponentFact]:
         return (_of_defect(each) for each in self.reading.defects if not each.is_latent)
 
-    def _host_states(self) -> Iterator[Fact]:
-        for defect in host_defects(self.reading):
-            yield Fact(defect.service, defect.what, "defect", defect.since.timestamp(), defect=defect)
+    def _host_states(self) -> Iterator[ComponentFact]:
+        for defect in list_host_defects(self.reading):
+            yield ComponentFact(defect.service, defect.what, "defect", defect.since.timestamp(), defect=defect)
         telemetry = self.reading.telemetry
-        listed = dict.fromkeys(each.service for each in all_units(telemetry) if each.reported.is_listed)
-        for unit in (each for service in listed for each in failed_units(service, telemetry)):
+        listed = dict.fromkeys(each.service for each in list_host_units(telemetry) if each.reported.is_listed)
+        for unit in (each for service in listed for each in find_failed_units(service, telemetry)):
             since = (unit.down_since or telemetry.window.start).timestamp()
-            yield Fact(unit.service, unit.state_text, "down on its host", since, _NAMES_OF_A_STOP)
+            yield ComponentFact(unit.service, unit.state_text, "down on its host", since, _NAMES_OF_A_STOP)
 
-    def _observations(self) -> Iterator[Fact]:
+    def _observations(self) -> Iterator[ComponentFact]:
         for each in self.reading.observations:
             is_clear = each.size >= _MIN_OBSERVATION_SIZE and not each.is_hint
             if each.signal == "metrics" and each.is_ongoing and is_clear:
@@ -138,25 +143,27 @@ class Facts:
         clients = self.reading.graph.dependents(observation.about) if observation.kind == "held" else ()
         return observation.about, *clients
 
-    def _leads(self) -> Iterator[Fact]:
+    def _leads(self) -> Iterator[ComponentFact]:
         found = (*stopped_service(self.reading), *odd_instance(self.reading))
         for lead in (each for each in found if isinstance(each, Lead)):
             sign = "down" if lead.fault == "service_down" else lead.fault
-            yield Fact(lead.service, lead.clues[0].what, sign, lead.onset, faults_shown_by(sign) | {lead.fault})
+            yield ComponentFact(
+                lead.service, lead.clues[0].what, sign, lead.onset, find_faults_for_sign(sign) | {lead.fault}
+            )
 
-    def _metrics(self) -> Iterator[Fact]:
+    def _metrics(self) -> Iterator[ComponentFact]:
         for deviation in self.reading.deviations:
             if sign := _sign_of(deviation):
                 service, is_effect = deviation.series.service, sign in _MAY_BE_PASSED_ON
-                faults = self._faults_of_symptom(deviation) if sign == "symptom" else faults_shown_by(sign)
-                yield Fact(service, sentence(deviation), sign, deviation.onset, faults, is_effect)
+                faults = self._faults_of_symptom(deviation) if sign == "symptom" else find_faults_for_sign(sign)
+                yield ComponentFact(service, describe_deviation(deviation), sign, deviation.onset, faults, is_effect)
             elif _was_running_out_when_last_read(deviation):
                 yield _of_last_reading(deviation)
         start = self.reading.telemetry.window.start.timestamp()
         for series in self.reading.telemetry.metrics:
-            if (resource := nearly_used_up(series)) in _NEVER_FULL_ON_PURPOSE:
-                text = f"{metric_of(series.metric, series.service)} has been near its limit for as long as it was read."
-                yield Fact(series.service, text, resource, start, faults_shown_by(resource))
+            if (resource := find_nearly_exhausted_resource(series)) in _NEVER_FULL_ON_PURPOSE:
+                text = f"{format_service_metric(series.metric, series.service)} has been near its limit for as long as it was read."
+                yield ComponentFact(series.service, text, resource, start, find_faults_for_sign(resource))
 
     def _faults_of_symptom(self, deviation: Deviation) -> frozenset[FaultKind]:
         """Return the fault that slow or failing requests show. They show none if a dependency might cause them."""
@@ -171,43 +178,47 @@ class Facts:
         is_mostly_failing = whole is not None and deviation.series.values[-1] >= _MIN_FAILING_SHARE * whole
         return frozenset(("service_down",) if deviation.meaning.kind == "errors" and is_mostly_failing else ())
 
-    def _changes(self) -> Iterator[Fact]:
+    def _changes(self) -> Iterator[ComponentFact]:
         for change in self.reading.telemetry.changes:
             if change.service is not None and change.kind in ("deploy", "config"):
-                text = (
-                    f"The change {change.reference} was made at {change.at:%H:%M:%S} UTC: {full_stop(change.summary)}"
-                )
-                yield Fact(change.service, text, "change", change.at.timestamp(), change=change)
+                text = f"The change {change.reference} was made at {change.at:%H:%M:%S} UTC: {add_full_stop(change.summary)}"
+                yield ComponentFact(change.service, text, "change", change.at.timestamp(), change=change)
 
 
-def _without_repetitions(same_sign: list[Fact]) -> list[Fact]:
+def _without_repetitions(same_sign: list[ComponentFact]) -> list[ComponentFact]:
     """Keep the first few measurements. Each defect and each change is a fact of its own."""
     is_measurement = same_sign[0].defect is None and same_sign[0].change is None
     return same_sign[:MAX_FACTS_PER_SIGN] if is_measurement else same_sign
 
 
-def _of_defect(found: DetectedDefect) -> Fact:
+def _of_defect(found: DetectedDefect) -> ComponentFact:
     text = f"{found.subject}: {found.what}"
-    return Fact(found.service, text, "defect", found.since.timestamp(), defect=found.stored)
+    return ComponentFact(found.service, text, "defect", found.since.timestamp(), defect=found.stored)
 
 
-def _of_observation(observation: Observation, service: ServiceName) -> Fact:
+def _of_observation(observation: Observation, service: ServiceName) -> ComponentFact:
     kind = observation.kind
-    is_effect = observation_kind(kind).is_effect
-    return Fact(service, observation.sentence, kind, observation.since, faults_shown_by(kind), is_effect)
+    is_effect = get_observation_kind(kind).is_effect
+    return ComponentFact(service, observation.sentence, kind, observation.since, find_faults_for_sign(kind), is_effect)
 
 
 def _was_running_out_when_last_read(deviation: Deviation) -> bool:
     """Return whether a series ends at its peak. A server without free connections also locks out its exporter."""
     ends_at_peak = deviation.series.values[-1] >= deviation.excursion.extreme
-    return bool(ends_at_peak) and deviation.capacity is not None and own_strength(deviation) >= _MIN_RESOURCE_STRENGTH
+    return (
+        bool(ends_at_peak)
+        and deviation.capacity is not None
+        and measure_own_exhaustion(deviation) >= _MIN_RESOURCE_STRENGTH
+    )
 
 
-def _of_last_reading(deviation: Deviation) -> Fact:
+def _of_last_reading(deviation: Deviation) -> ComponentFact:
     series, resource = deviation.series, deviation.meaning.resource
-    usual, last = (amount(each, series.unit) for each in (deviation.excursion.baseline, float(series.values[-1])))
-    text = f"{metric_of(series.metric, series.service)} had risen from {usual} to {last} when it could last be read."
-    return Fact(series.service, text, resource, deviation.onset, faults_shown_by(resource))
+    usual, last = (
+        format_rounded_amount(each, series.unit) for each in (deviation.excursion.baseline, float(series.values[-1]))
+    )
+    text = f"{format_service_metric(series.metric, series.service)} had risen from {usual} to {last} when it could last be read."
+    return ComponentFact(series.service, text, resource, deviation.onset, find_faults_for_sign(resource))
 
 
 def _sign_of(deviation: Deviation) -> str:
@@ -217,8 +228,8 @@ def _sign_of(deviation: Deviation) -> str:
     if deviation.meaning.kind == "availability" and deviation.meaning.share and deviation.series.values[-1] == 0:
         return "unavailable"  # Every probe fails.
     if deviation.meaning.kind == "traffic":
-        return "demand" if growth_factor(deviation) >= SURGE else ""
-    if own_strength(deviation) >= _MIN_RESOURCE_STRENGTH:
+        return "demand" if compute_growth_factor(deviation) >= SURGE else ""
+    if measure_own_exhaustion(deviation) >= _MIN_RESOURCE_STRENGTH:
         return deviation.meaning.resource
     is_significant = deviation.harmful and deviation.score >= MIN_SIGNIFICANT_STRENGTH
     return "symptom" if is_symptom(deviation) and is_significant else ""

@@ -3,16 +3,16 @@
 import re
 from dataclasses import replace
 
-from incident_commander.core.aws.account import AccountState
-from incident_commander.core.kubernetes import ClusterState, Event
+from incident_commander.core.aws.account import AccountSnapshot
+from incident_commander.core.kubernetes import ClusterState, KubernetesEvent
 from incident_commander.core.telemetry import Change, MetricSeries, Observations
-from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
 from incident_commander.diagnosis.meaning.errors import parse_error
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 from incident_commander.diagnosis.observations.series.rules import MIN_NAMED_ERROR_WEIGHT
 
-from .looked_up import with_looked_up_metrics
+from .looked_up import add_looked_up_metrics
 
 _FROM_LOGS = re.compile(
     r"(?<![a-z])(?:(?:r?sys|nginx)?logs?|logg(?:ed|er|ing)|log(?:back|4j|stash)|loki|promtail|mtail|grok"
@@ -22,12 +22,12 @@ _FROM_LOGS = re.compile(
 """Matches the name or the description of a metric that counts log lines, or that a log shipper computes from them."""
 
 
-def first_hand(telemetry: Observations) -> Observations:
+def select_first_hand_telemetry(telemetry: Observations) -> Observations:
     """Return only the metrics, the states of objects and the changes that were read from their sources.
 
     The alerts are kept without their text, because they date the problem.
     """
-    telemetry = with_looked_up_metrics(telemetry)
+    telemetry = add_looked_up_metrics(telemetry)
     return replace(
         telemetry,
         logs=(),
@@ -46,7 +46,7 @@ def first_hand(telemetry: Observations) -> Observations:
 
 def _read_changes(telemetry: Observations) -> tuple[Change, ...]:
     """Leave out the changes that were posted, and the releases that are known only from a metric's version label."""
-    inferred = {(each.service, each.summary) for each in unreported_releases(replace(telemetry, changes=()))}
+    inferred = {(each.service, each.summary) for each in find_unreported_releases(replace(telemetry, changes=()))}
     return tuple(each for each in telemetry.changes if each.source and (each.service, each.summary) not in inferred)
 
 
@@ -60,15 +60,17 @@ def _is_measured(series: MetricSeries) -> bool:
 
 def _stated_reason(metric: str) -> str | None:
     """Return the kind of observation that would be read from the words of a metric, if there is one."""
-    error = parse_error(" ".join(words_in(metric)))
-    if error is None or error.is_vague or observation_kind(error.kind).weight < MIN_NAMED_ERROR_WEIGHT:
+    error = parse_error(" ".join(split_metric_name(metric)))
+    if error is None or error.is_vague or get_observation_kind(error.kind).weight < MIN_NAMED_ERROR_WEIGHT:
         return None
     return error.kind
 
 
 def _without_events(cluster: ClusterState) -> ClusterState:
-    return replace(cluster, objects={kind: found for kind, found in cluster.objects.items() if kind != Event.kind})
+    return replace(
+        cluster, objects={kind: found for kind, found in cluster.objects.items() if kind != KubernetesEvent.kind}
+    )
 
 
-def _without_reports(account: AccountState) -> AccountState:
+def _without_reports(account: AccountSnapshot) -> AccountSnapshot:
     return replace(account, resources=tuple(each.model_copy(update={"reports": ()}) for each in account.resources))

@@ -7,20 +7,26 @@ from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.fixes.possible_fixes import PossibleFix, PossibleFixes
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.wording import action_text, full_stop, listed, paragraph, words
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.wording import (
+    add_full_stop,
+    describe_action,
+    format_identifier,
+    join_sentences,
+    join_with_and,
+)
 
 from ..agents.case import Case
-from ..agents.diagnosis import alerting_since
+from ..agents.diagnosis import find_first_alert_times
 from ..agents.resolution.planning import PlanningContext
 from ..agents.supported import is_supported
 from ..catalogue import ActionSpec, Catalogue
-from .evidence import justifies
-from .facts import Facts
-from .plans import Candidate, candidates_for
+from .evidence import is_evidence_for_plan
+from .facts import ComponentFacts
+from .plans import CandidatePlan, build_candidate_plans
 
 
-def possible_fixes(
+def list_possible_fixes(
     case: Case, faults: Mapping[int, SuggestedCause], catalogue: Catalogue, *, has_executor: bool
 ) -> PossibleFixes:
     """Return the fixes for the blamed components, including both ends of a link. This runs in a worker process.
@@ -31,14 +37,14 @@ def possible_fixes(
             recorded case, the list has the actions that usually exist for such a component.
     """
     context = PlanningContext(case, Diagnosis(verdict="inconclusive"), catalogue)
-    facts = Facts(case.observations, alerting_since(case))
+    facts = ComponentFacts(case.observations, find_first_alert_times(case))
     fixes: list[PossibleFix] = []
     concerned: list[ServiceName] = []
-    for position, service, fault in _blamed(faults):
-        relieved = _relieved(service, context, is_only_fault=len(faults) == 1)
-        for candidate in candidates_for(service, fault, relieved, context):
+    for position, service, fault in _list_blamed_components(faults):
+        relieved = _find_services_to_relieve(service, context, is_only_fault=len(faults) == 1)
+        for candidate in build_candidate_plans(service, fault, relieved, context):
             spec = catalogue[candidate.action.name]
-            fix = _described(candidate, position, fault, spec, facts)
+            fix = _build_possible_fix(candidate, position, fault, spec, facts)
             if _applies(candidate, spec, case.observations, has_executor=has_executor, is_justified=bool(fix.support)):
                 fixes.append(fix)
                 concerned += (service, *_components_of(candidate))
@@ -46,7 +52,7 @@ def possible_fixes(
     return PossibleFixes(fixes=tuple(fixes), facts=tuple(dict.fromkeys(shown)))
 
 
-def _blamed(faults: Mapping[int, SuggestedCause]) -> Iterator[tuple[int, ServiceName, FaultKind]]:
+def _list_blamed_components(faults: Mapping[int, SuggestedCause]) -> Iterator[tuple[int, ServiceName, FaultKind]]:
     for position, cause in faults.items():
         if cause.is_monitored:
             yield position, cause.service, cause.fault
@@ -54,14 +60,16 @@ def _blamed(faults: Mapping[int, SuggestedCause]) -> Iterator[tuple[int, Service
             yield position, cause.link_to, cause.fault
 
 
-def _relieved(service: ServiceName, context: PlanningContext, *, is_only_fault: bool) -> tuple[ServiceName, ...]:
+def _find_services_to_relieve(
+    service: ServiceName, context: PlanningContext, *, is_only_fault: bool
+) -> tuple[ServiceName, ...]:
     """Return the incident's services that a fix should help. Those that suffer from another fault would fail it."""
     dependents = context.graph.dependents(service)
     return tuple(name for name in context.incident.services if is_only_fault or name in dependents)
 
 
 def _applies(
-    candidate: Candidate, spec: ActionSpec, telemetry: Observations, *, has_executor: bool, is_justified: bool
+    candidate: CandidatePlan, spec: ActionSpec, telemetry: Observations, *, has_executor: bool, is_justified: bool
 ) -> bool:
     """Return whether an action applies to the kind of component that its target is.
 
@@ -82,35 +90,37 @@ def _applies(
     return is_usual and is_supported(action, frozenset(), telemetry)
 
 
-def _components_of(candidate: Candidate) -> tuple[ServiceName, ...]:
+def _components_of(candidate: CandidatePlan) -> tuple[ServiceName, ...]:
     """Return the action's target and, for a cure, the component that the defect is attributed to."""
     owner = candidate.defect.service if candidate.defect else candidate.action.target
     return tuple(dict.fromkeys((candidate.action.target, owner)))
 
 
-def _described(candidate: Candidate, position: int, fault: FaultKind, spec: ActionSpec, facts: Facts) -> PossibleFix:
+def _build_possible_fix(
+    candidate: CandidatePlan, position: int, fault: FaultKind, spec: ActionSpec, facts: ComponentFacts
+) -> PossibleFix:
     target = candidate.action.target
     known = (fact for service in _components_of(candidate) for fact in facts.about(service))
-    rationale = f"{spec.verb} {target} ({spec.summary}). This is meant to end {cause_phrase(fault, target)}."
+    rationale = f"{spec.verb} {target} ({spec.summary}). This is meant to end {format_fault_phrase(fault, target)}."
     return PossibleFix(
         action=candidate.action,
         plan=candidate.plan.updated({"rationale": rationale}),
         cause=position,
-        description=paragraph(
-            full_stop(action_text(candidate.action)),
+        description=join_sentences(
+            add_full_stop(describe_action(candidate.action)),
             spec.description,
             _purpose(candidate, spec),
             *candidate.plan.warnings,
         ),
-        support=tuple(fact.shown for fact in known if justifies(fact, candidate, fault, spec, facts)),
+        support=tuple(fact.shown for fact in known if is_evidence_for_plan(fact, candidate, fault, spec, facts)),
     )
 
 
-def _purpose(candidate: Candidate, spec: ActionSpec) -> str:
+def _purpose(candidate: CandidatePlan, spec: ActionSpec) -> str:
     """Say what an action helps against."""
     if candidate.defect is not None:
-        return f"It is meant for this defect: {full_stop(candidate.defect.title or candidate.defect.what)}"
+        return f"It is meant for this defect: {add_full_stop(candidate.defect.title or candidate.defect.what)}"
     if candidate.change is not None:
         change = candidate.change
-        return f"It helps only if the change at {change.at:%H:%M:%S} caused the fault: {full_stop(change.summary)}"
-    return f"It can help against {listed([words(fault) for fault in spec.addresses])}."
+        return f"It helps only if the change at {change.at:%H:%M:%S} caused the fault: {add_full_stop(change.summary)}"
+    return f"It can help against {join_with_and([format_identifier(fault) for fault in spec.addresses])}."

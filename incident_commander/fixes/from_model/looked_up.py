@@ -8,13 +8,13 @@ import numpy as np
 from incident_commander.core.aws.lookups.results import CloudWatchMetric
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries, Observations
-from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 
 _PERCENT_WORDS = ("utilization", "percent", "percentage")
 """The last words of a metric that is a percentage. CloudWatch does not return the unit with the values."""
 
 
-def with_looked_up_metrics(telemetry: Observations) -> Observations:
+def add_looked_up_metrics(telemetry: Observations) -> Observations:
     """Return the telemetry with the metrics that a model has looked up.
 
     They join a service's standard metrics only if it has some. Otherwise, one normal metric of the model's choice would
@@ -37,7 +37,7 @@ def _looked_up_series(telemetry: Observations) -> Iterator[MetricSeries]:
         points = [point for point in metric.points if point[0] >= telemetry.window.start.timestamp()]
         if len(owners) == 1 and points:
             timestamps, values = np.array(points, dtype=np.float64).T
-            words = words_in(f"{metric.namespace.removeprefix('AWS/')} {metric.name}")
+            words = split_metric_name(f"{metric.namespace.removeprefix('AWS/')} {metric.name}")
             unit = "percent" if words and words[-1] in _PERCENT_WORDS else ""
             description = f"{metric.name} of {metric.namespace} in CloudWatch."
             yield MetricSeries(owners.pop(), "_".join(words), unit, timestamps, values, help=description)

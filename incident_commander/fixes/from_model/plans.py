@@ -7,17 +7,21 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, FaultKind, Hypothesis
 from incident_commander.core.fixes.plan import Action, ActionName, Plan, is_same_fix
 from incident_commander.core.telemetry import Change
-from incident_commander.diagnosis.root_cause.incident_reading import reading_of
-from incident_commander.platforms.hosts.actions.fixes import edits_before_problem, host_defects, suspect_configuration
+from incident_commander.diagnosis.root_cause.incident_reading import build_incident_reading
+from incident_commander.platforms.hosts.actions.fixes import (
+    describe_suspect_configuration,
+    list_edits_before_problem,
+    list_host_defects,
+)
 from incident_commander.platforms.hosts.actions.plans import HostPlanner
 
-from ..agents.plan_warnings import with_warnings
-from ..agents.resolution.action_plans import later_aws_release
-from ..agents.resolution.defect_plans import plans_for_defect
+from ..agents.plan_warnings import add_plan_warnings
+from ..agents.resolution.action_plans import find_later_aws_release
+from ..agents.resolution.defect_plans import build_plans_for_defect
 from ..agents.resolution.planning import PlanningContext
-from ..agents.workloads import running
+from ..agents.workloads import find_running_workload
 from ..catalogue import OutOfBounds
-from ..verification import checks_for_order
+from ..verification import build_order_checks
 
 MAX_ROLLBACKS = 3
 """How many of a component's newest releases can be rolled back. Going back further would undo too much else."""
@@ -26,7 +30,7 @@ _NEED_A_SUBJECT: tuple[ActionName, ...] = ("rollback", "raise_memory")
 
 
 @dataclass(frozen=True, slots=True)
-class Candidate:
+class CandidatePlan:
     """A plan with its action.
 
     Attributes:
@@ -45,15 +49,15 @@ class Candidate:
         return self.action.name in ("rollback", "restore_setting", "restore_file")
 
 
-def candidates_for(
+def build_candidate_plans(
     service: ServiceName, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext
-) -> list[Candidate]:
+) -> list[CandidatePlan]:
     """Return the distinct plans that a model may propose for a component and that can be verified, cures first.
 
     Args:
         relieved: The other services that a fix should help, so that their metrics can verify it.
     """
-    found: list[Candidate] = []
+    found: list[CandidatePlan] = []
     for candidate in (*_cures(service, fault, context), *_on_hosts(service, fault, relieved, context)):
         is_repeated = candidate.action.hosts and any(is_same_fix(candidate.action, each.action) for each in found)
         if not is_repeated:
@@ -63,47 +67,47 @@ def candidates_for(
     rollbacks = () if has_aws_rollback else _rollbacks(service, context)
     for action, change in (*rollbacks, *_other_actions(service, context)):
         if not any(is_same_fix(action, each.action) for each in found):
-            found.append(Candidate(action, _plan(action, fault, relieved, context), change))
+            found.append(CandidatePlan(action, _plan(action, fault, relieved, context), change))
     return [each for each in found if each.plan.checks and not context.catalogue[each.action.name].never_by_model]
 
 
-def _cures(service: ServiceName, fault: FaultKind, context: PlanningContext) -> Iterator[Candidate]:
+def _cures(service: ServiceName, fault: FaultKind, context: PlanningContext) -> Iterator[CandidatePlan]:
     """Yield the cures of the component's own defects, and the cures of other defects that act on the component."""
     cause = Hypothesis(rank=1, service=service, fault=fault, probability=0.0)
-    reading = reading_of(context.telemetry)
-    for defect in (*(each.stored for each in reading.defects), *host_defects(reading)):
+    reading = build_incident_reading(context.telemetry)
+    for defect in (*(each.stored for each in reading.defects), *list_host_defects(reading)):
         if defect.service != service and not defect.cures:
             continue
         references = filter(None, (defect.rollout, defect.change))
         change = next(
             (each for name in references for each in context.telemetry.changes if each.reference == name), None
         )
-        for plan in plans_for_defect(defect, cause, context):
+        for plan in build_plans_for_defect(defect, cause, context):
             if isinstance(plan, Plan) and plan.action and service in (defect.service, plan.action.target):
-                yield Candidate(plan.action, plan, change, defect)
+                yield CandidatePlan(plan.action, plan, change, defect)
 
 
 def _on_hosts(
     service: ServiceName, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext
-) -> Iterator[Candidate]:
+) -> Iterator[CandidatePlan]:
     """Yield the restores and the restart that the component's hosts allow."""
     telemetry = context.telemetry
     planner = HostPlanner(telemetry, context.catalogue, relieved, fault)
     changes = {each.reference: each for each in telemetry.changes}
-    edits = edits_before_problem(service, telemetry)[:MAX_ROLLBACKS]
+    edits = list_edits_before_problem(service, telemetry)[:MAX_ROLLBACKS]
     restores = [(planner.restore(edit), changes[edit.reference]) for edit in edits if edit.reference in changes]
     # `evidence` accepts the restart of a running service only for a metric.
     restarts = [(plan, None) for plan in planner.restarts(service, is_measured=True)]
     for plan, change in (*restores, *restarts):
         if isinstance(plan, Plan) and plan.action:
-            yield Candidate(plan.action, plan, change)
+            yield CandidatePlan(plan.action, plan, change)
 
 
 def _rollbacks(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, Change]]:
     """Yield a rollback of each recent release. One that came after the first symptoms was a response to them."""
     telemetry = context.telemetry
-    first_symptoms = reading_of(telemetry).alert_symptoms
-    workload = running(telemetry.clusters, service)
+    first_symptoms = build_incident_reading(telemetry).alert_symptoms
+    workload = find_running_workload(telemetry.clusters, service)
     deploys = context.signs[service].deploys if service in context.signs else ()
     for change in [each for each in deploys if not first_symptoms.precede(each)][:MAX_ROLLBACKS]:
         reference = workload.reference_from(change.reference) if workload else change.reference
@@ -111,12 +115,12 @@ def _rollbacks(service: ServiceName, context: PlanningContext) -> Iterator[tuple
             action = context.catalogue.action("rollback", service, {"reference": reference})
         except OutOfBounds:
             continue  # A posted reference can be too long or unprintable, and no executor would accept it.
-        if later_aws_release(action, telemetry) is None:
+        if find_later_aws_release(action, telemetry) is None:
             yield action, change
 
 
 def _other_actions(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, None]]:
-    useless = ("restart",) if suspect_configuration(service, context.telemetry) else ()
+    useless = ("restart",) if describe_suspect_configuration(service, context.telemetry) else ()
     for name, spec in context.catalogue.proposed.items():
         if name not in (*_NEED_A_SUBJECT, *useless) and not spec.never_by_model:
             yield context.catalogue.action(name, service), None
@@ -124,7 +128,7 @@ def _other_actions(service: ServiceName, context: PlanningContext) -> Iterator[t
 
 def _plan(action: Action, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext) -> Plan:
     telemetry, spec = context.telemetry, context.catalogue[action.name]
-    checks = checks_for_order(action, spec, telemetry, relieved, context.defects)
+    checks = build_order_checks(action, spec, telemetry, relieved, context.defects)
     plan = Plan(
         action=action,
         addresses=fault,
@@ -133,4 +137,4 @@ def _plan(action: Action, fault: FaultKind, relieved: tuple[ServiceName, ...], c
         checks=checks,
         rationale=spec.summary,
     )
-    return with_warnings(plan, telemetry)
+    return add_plan_warnings(plan, telemetry)

@@ -9,13 +9,18 @@ from incident_commander.core.fixes.policy import PastAction
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.telemetry import ServiceKind
-from incident_commander.core.texts.model_texts import disagreement_text
-from incident_commander.core.texts.wording import as_sentence, counted, date_time, duration
+from incident_commander.core.texts.model_texts import describe_model_disagreement
+from incident_commander.core.texts.wording import (
+    format_clause_as_sentence,
+    format_count,
+    format_duration,
+    format_utc_date_time,
+)
 
 from ..catalogue import ActionSpec, Catalogue
-from .policy import strictest_of
-from .rules import HOUR, free_at, within
-from .trust import DEFAULT_LEVEL, TrustState, decision_at, highest_level
+from .policy import select_strictest_decision
+from .rules import HOUR, format_rate_limit_end, select_recent_actions
+from .trust import DEFAULT_LEVEL, TrustState, get_highest_trust_level, get_trust_decision
 
 RATES_RULE = "catalogue"
 """The rule name that is reported when the catalogue's rate limits determine the decision."""
@@ -38,7 +43,7 @@ _BY_LEVEL: dict[TrustLevel, str] = {
 }
 
 
-def within_rates(
+def apply_rate_limits(
     by_policy: Authorisation, spec: ActionSpec, action: Action, history: Sequence[PastAction], now: datetime
 ) -> Authorisation:
     """Apply the catalogue's rate limits to the policy's decision.
@@ -50,27 +55,27 @@ def within_rates(
         return by_policy
     step = action.name, action.listed_target
     same = [past for past in history if (past.name, past.target) == step and not past.undoes]
-    lately = within(HOUR, same, now)
+    lately = select_recent_actions(HOUR, same, now)
     if len(lately) >= spec.max_per_hour:
         reason = (
-            f"This action ran on {action.target} {counted(len(lately), 'time')} in the last hour, and the limit is "
-            f"{spec.max_per_hour}. It can run again at {free_at(HOUR, lately, spec.max_per_hour)}."
+            f"This action ran on {action.target} {format_count(len(lately), 'time')} in the last hour, and the limit is "
+            f"{spec.max_per_hour}. It can run again at {format_rate_limit_end(HOUR, lately, spec.max_per_hour)}."
         )
         return Authorisation(decision="deny", rule=RATES_RULE, reason=reason)
     cool_down = timedelta(seconds=spec.cool_down_seconds)
-    hot = within(cool_down, same, now)
+    hot = select_recent_actions(cool_down, same, now)
     if not hot:
         return by_policy
     reason = (
-        f"This action ran on {action.target} less than {duration(spec.cool_down_seconds)} ago, so repeating it before "
-        f"{free_at(cool_down, hot, 1)} needs approval."
+        f"This action ran on {action.target} less than {format_duration(spec.cool_down_seconds)} ago, so repeating it before "
+        f"{format_rate_limit_end(cool_down, hot, 1)} needs approval."
     )
     if by_policy.decision == "needs_approval":
         return by_policy.model_copy(update={"reason": f"{by_policy.reason} {reason}"})
     return Authorisation(decision="needs_approval", rule=RATES_RULE, reason=reason, approvers=by_policy.approvers)
 
 
-def with_care_for_proposals(by_policy: Authorisation, spec: ActionSpec) -> Authorisation:
+def restrict_model_proposals(by_policy: Authorisation, spec: ActionSpec) -> Authorisation:
     """Require approval for a plan that a model proposed, and refuse the actions that a model may never propose."""
     if spec.never_by_model:
         return Authorisation(decision="deny", rule=PROPOSED_RULE, reason="A model may never propose this action.")
@@ -80,7 +85,9 @@ def with_care_for_proposals(by_policy: Authorisation, spec: ActionSpec) -> Autho
     return by_policy.updated({"decision": "needs_approval", "rule": PROPOSED_RULE, "reason": reason})
 
 
-def with_care_for_data(permitted: Authorisation, spec: ActionSpec, action: Action, kind: ServiceKind) -> Authorisation:
+def restrict_stateful_actions(
+    permitted: Authorisation, spec: ActionSpec, action: Action, kind: ServiceKind
+) -> Authorisation:
     """Require approval for an action on a workload that stores data.
 
     An older version of the workload may be unable to read the data that a newer version wrote.
@@ -91,7 +98,7 @@ def with_care_for_data(permitted: Authorisation, spec: ActionSpec, action: Actio
     return permitted.updated({"decision": "needs_approval", "reason": reason})
 
 
-def with_care_for_risks(permitted: Authorisation, incident: Incident, names_risks: bool) -> Authorisation:
+def restrict_risk_fixes(permitted: Authorisation, incident: Incident, names_risks: bool) -> Authorisation:
     """Require approval for the fix of a risk, unless a rule of the policy names risks."""
     if incident.risk is None or names_risks or permitted.decision != "allow":
         return permitted.updated({"names_risks": names_risks})
@@ -99,7 +106,7 @@ def with_care_for_risks(permitted: Authorisation, incident: Incident, names_risk
     return permitted.updated({"decision": "needs_approval", "reason": reason})
 
 
-def with_trial_mode(permitted: Authorisation) -> Authorisation:
+def restrict_in_trial_mode(permitted: Authorisation) -> Authorisation:
     """Require approval for a plan that is not denied, because no action runs automatically in trial mode."""
     if permitted.decision == "deny":
         return permitted
@@ -109,13 +116,13 @@ def with_trial_mode(permitted: Authorisation) -> Authorisation:
     return permitted.updated({"decision": "needs_approval", "rule": TRIAL_MODE_RULE, "reason": reason})
 
 
-def remembered_since(catalogue: Catalogue, now: datetime) -> datetime:
+def compute_rate_window_start(catalogue: Catalogue, now: datetime) -> datetime:
     """Return the start of the period in which actions from other incidents count towards the rate limits."""
     longest = max(spec.cool_down_seconds for spec in catalogue.actions.values())
     return now - max(HOUR, timedelta(seconds=longest))
 
 
-def authorised(
+def authorise_plan(
     by_policy: Authorisation, plan: Plan, incident: Incident, standing: TrustState, catalogue: Catalogue
 ) -> Authorisation:
     """Combine the policy's decision with the trust level's decision, and return the stricter one.
@@ -125,15 +132,18 @@ def authorised(
     if plan.action is None:
         return by_policy
     name = plan.action.name
-    highest: TrustLevel = highest_level(name, catalogue) if catalogue.takes_back(plan) else "approve"
+    highest: TrustLevel = get_highest_trust_level(name, catalogue) if catalogue.takes_back(plan) else "approve"
     level = min(standing.level, highest, key=TRUST_LEVELS.index)
-    by_trust = decision_at(level)
-    decision = strictest_of((by_policy.decision, by_trust))
+    by_trust = get_trust_decision(level)
+    decision = select_strictest_decision((by_policy.decision, by_trust))
     reasons = [by_policy.reason] if decision == by_policy.decision else []
     if decision == by_trust and level == highest == "approve":
         reasons.insert(0, "This action always needs approval." if catalogue[name].approval_only else IRREVERSIBLE)
     elif decision == by_trust:
-        reasons += [_BY_LEVEL[level], "" if standing.reason == DEFAULT_LEVEL else as_sentence(standing.reason)]
+        reasons += [
+            _BY_LEVEL[level],
+            "" if standing.reason == DEFAULT_LEVEL else format_clause_as_sentence(standing.reason),
+        ]
     return Authorisation(
         decision=decision,
         rule=by_policy.rule if decision == by_policy.decision else TRUST_RULE,
@@ -144,11 +154,11 @@ def authorised(
     )
 
 
-def with_disagreement(decided: Authorisation, opinion: ModelOpinion | None) -> Authorisation:
+def apply_model_disagreement(decided: Authorisation, opinion: ModelOpinion | None) -> Authorisation:
     """Require approval if a model disagrees with the diagnosis. A model's opinion never permits an action."""
     if decided.decision == "deny" or opinion is None or not opinion.disagrees:
         return decided
-    reason = f"{disagreement_text(opinion)} A person must therefore approve the action."
+    reason = f"{describe_model_disagreement(opinion)} A person must therefore approve the action."
     if decided.decision == "needs_approval":
         return decided.updated({"reason": f"{decided.reason} {reason}", "disagreement": opinion.key})
     return decided.updated(
@@ -156,7 +166,7 @@ def with_disagreement(decided: Authorisation, opinion: ModelOpinion | None) -> A
     )
 
 
-def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, plan: Plan, now: datetime) -> str:
+def explain_missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, plan: Plan, now: datetime) -> str:
     """Return why the plan lacks a valid approval, or an empty string if it is approved or needs no approval."""
     if decided.decision != "needs_approval":
         return ""
@@ -164,11 +174,11 @@ def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, pl
         return "Nobody has approved it."
     if approval.answer != "approved":
         return f"{approval.by} denied it." if approval.answer == "denied" else "The approval request expired."
-    if not covers(approval, plan) or (decided.rule == TRIAL_MODE_RULE and approval.plan != plan.digest):
+    if not covers_plan(approval, plan) or (decided.rule == TRIAL_MODE_RULE and approval.plan != plan.digest):
         about = approval.plan or "an unknown plan"
         return f"The approval by {approval.by} is for {about}, but this plan is {plan.digest}."
     if approval.expires_at is not None and now >= approval.expires_at:
-        return f"The approval by {approval.by} expired at {date_time(approval.expires_at)} UTC."
+        return f"The approval by {approval.by} expired at {format_utc_date_time(approval.expires_at)} UTC."
     if decided.disagreement and approval.despite != decided.disagreement:
         return f"{approval.by} approved it before the model reached this conclusion."
     if decided.approvers and approval.by not in decided.approvers:
@@ -179,7 +189,7 @@ def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, pl
     return ""
 
 
-def covers(approval: ApprovalAnswer, plan: Plan) -> bool:
+def covers_plan(approval: ApprovalAnswer, plan: Plan) -> bool:
     """Return whether an approval is for this plan, or for its class of actions. A plan for hosts needs its own."""
     if approval.plan == plan.digest:
         return True

@@ -25,7 +25,7 @@ def plan_as_listed(plan: Plan, incident: Incident, topology: Topology, environme
     # A proxy whose probe is now known to reach the target is still another service.
     others = {each.name for each in topology.services}.difference(former)
     preferred = () if target in originals else (name for name in originals if name not in others)
-    action = action_as_listed(plan.action, (*preferred, target, *former), environment)
+    action = retarget_to_listed_name(plan.action, (*preferred, target, *former), environment)
     if action.listed_as is None:
         return plan
     warning = f"This changes the resource that is listed for {action.listed_as}, which is a former name of {target}."
@@ -46,7 +46,7 @@ def _without_hosts(plan: Plan, action: Action) -> Plan:
     return plan.updated({"action": bare, "checks": checks, "warnings": (), "rationale": rationale})
 
 
-def action_as_listed(action: Action, names: Iterable[ServiceName], environment: Environment) -> Action:
+def retarget_to_listed_name(action: Action, names: Iterable[ServiceName], environment: Environment) -> Action:
     """Return the action for the first of its target's names that has a resource. It is unchanged if none has."""
     if environment.executor is None:
         return action

@@ -34,18 +34,18 @@ from incident_commander.core.telemetry import ServiceKind, Topology
 from ..catalogue import Catalogue, OutOfBounds
 from .authority import (
     RATES_RULE,
-    authorised,
-    missing_approval,
-    remembered_since,
-    with_care_for_data,
-    with_care_for_proposals,
-    with_care_for_risks,
-    with_disagreement,
-    with_trial_mode,
-    within_rates,
+    apply_model_disagreement,
+    apply_rate_limits,
+    authorise_plan,
+    compute_rate_window_start,
+    explain_missing_approval,
+    restrict_in_trial_mode,
+    restrict_model_proposals,
+    restrict_risk_fixes,
+    restrict_stateful_actions,
 )
-from .kill_switch import stopped_by
-from .register import Entry, Register
+from .kill_switch import describe_kill_switch_block
+from .register import GateTransaction, Register
 
 Verifier = Callable[[Certificate, Plan, Incident], None]
 """A function that raises an exception unless the certificate proves a quorum for exactly this plan and incident."""
@@ -70,29 +70,29 @@ class Site(Protocol):
     def executor(self) -> Executor | None: ...
 
 
-class Refused(Exception):
+class GateRefused(Exception):
     """The gate refused the plan, and nothing was done. The message gives the reason."""
 
 
-class Uncertified(Refused):
+class Uncertified(GateRefused):
     """The certificate is missing, does not prove a quorum for this plan and incident, or is from another
     installation.
     """
 
 
-class Expired(Refused):
+class Expired(GateRefused):
     """The votes have expired, so a new round of voting is needed."""
 
 
-class Stopped(Refused):
+class StoppedByKillSwitch(GateRefused):
     """The kill switch is on."""
 
 
-class RoundUsed(Refused):
+class RoundUsed(GateRefused):
     """The round of voting was already used for another plan, or has been superseded by a newer round."""
 
 
-class Unauthorised(Refused):
+class Unauthorised(GateRefused):
     """Policy, a rate limit or the trust level refused the plan, or a required approval is missing."""
 
 
@@ -100,7 +100,7 @@ class Disputed(Unauthorised):
     """A model disagrees with the diagnosis, and nobody has approved the plan since."""
 
 
-class NothingToDo(Refused):
+class NothingToDo(GateRefused):
     """The plan does not contain the requested action, or no executor is available for the action."""
 
 
@@ -136,7 +136,7 @@ class Gate:
         chooser: _Chooser = "model" if proposed else "person" if ordered else "agents"
         topology = await _known_topology(site, plan.action)
         async with self._register.reading() as entry:
-            stopped = stopped_by(await entry.kill_switch())
+            stopped = describe_kill_switch_block(await entry.kill_switch())
             if stopped and plan.action is not None:
                 return Authorisation(decision="deny", rule="kill-switch", reason=stopped)
             return await self._decided(entry, incident, plan, site, topology, without="", chooser=chooser)
@@ -175,7 +175,9 @@ class Gate:
             if decided.decision == "deny":
                 raise Unauthorised(decided.reason)
             now = await site.clock.now()
-            missing = missing_approval(decided, proof.approval if isinstance(proof, Order) else approval, plan, now)
+            missing = explain_missing_approval(
+                decided, proof.approval if isinstance(proof, Order) else approval, plan, now
+            )
             if missing:
                 raise (Disputed if decided.disagreement else Unauthorised)(f"{decided.reason} {missing}")
             await entry.let_through(idempotency_key, incident, _past(plan.action, incident, now))
@@ -245,7 +247,7 @@ class Gate:
 
     async def _decided(
         self,
-        entry: Entry,
+        entry: GateTransaction,
         incident: Incident,
         plan: Plan,
         site: Site,
@@ -259,7 +261,7 @@ class Gate:
         if plan.action is not None and incident.traits.world == "live" and (reason := self._why_blocked()):
             return Authorisation(decision="deny", rule="broken-policy", reason=reason)
         now = await site.clock.now()
-        history = await entry.history(incident, remembered_since(self._catalogue, now), without)
+        history = await entry.history(incident, compute_rate_window_start(self._catalogue, now), without)
         by_policy = site.policy.authorise(incident, plan, Circumstances(now, topology, history))
         if plan.action is None:
             return by_policy
@@ -268,18 +270,18 @@ class Gate:
         except OutOfBounds as error:
             return Authorisation(decision="deny", rule=RATES_RULE, reason=str(error))
         if chooser == "model":
-            by_policy = with_care_for_proposals(by_policy, self._catalogue[plan.action.name])
-        permitted = within_rates(by_policy, self._catalogue[plan.action.name], plan.action, history, now)
+            by_policy = restrict_model_proposals(by_policy, self._catalogue[plan.action.name])
+        permitted = apply_rate_limits(by_policy, self._catalogue[plan.action.name], plan.action, history, now)
         if chooser != "agents":
             return permitted
         kind = _kind(plan.action, topology)
-        permitted = with_care_for_data(permitted, self._catalogue[plan.action.name], plan.action, kind)
+        permitted = restrict_stateful_actions(permitted, self._catalogue[plan.action.name], plan.action, kind)
         standing = await entry.standing(plan.action.name, incident.traits.world)
-        permitted = authorised(permitted, plan, incident, standing, self._catalogue)
-        permitted = with_care_for_risks(permitted, incident, by_policy.names_risks)
+        permitted = authorise_plan(permitted, plan, incident, standing, self._catalogue)
+        permitted = restrict_risk_fixes(permitted, incident, by_policy.names_risks)
         if incident.traits.world == "live" and await entry.in_trial_mode(now):
-            permitted = with_trial_mode(permitted)
-        return with_disagreement(permitted, await entry.model_opinion(incident))
+            permitted = restrict_in_trial_mode(permitted)
+        return apply_model_disagreement(permitted, await entry.model_opinion(incident))
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:
         try:
@@ -301,7 +303,7 @@ def _chooser(proof: Certificate | Order) -> _Chooser:
     return "person" if proof.proposal is None else "model"
 
 
-async def _check_issued(entry: Entry, certificate: Certificate | Order) -> None:
+async def _check_issued(entry: GateTransaction, certificate: Certificate | Order) -> None:
     """Reject a certificate or an order that this installation did not issue.
 
     Otherwise, someone could build a certificate for a failed round by adding a ballot that had been withheld.
@@ -315,7 +317,7 @@ async def _check_issued(entry: Entry, certificate: Certificate | Order) -> None:
         )
 
 
-async def _check_votes(entry: Entry, certificate: Certificate | Order, now: datetime) -> None:
+async def _check_votes(entry: GateTransaction, certificate: Certificate | Order, now: datetime) -> None:
     """Reject a decision that is not from the newest round of voting, or whose votes have expired.
 
     Both can happen if the process was down after the vote.
@@ -338,11 +340,11 @@ async def _check_votes(entry: Entry, certificate: Certificate | Order, now: date
         )
 
 
-async def _check_round(entry: Entry, incident: Incident, round: int, plan: Plan) -> None:
+async def _check_round(entry: GateTransaction, incident: Incident, round: int, plan: Plan) -> None:
     """Refuse if the kill switch is on, or if the round was used for another plan."""
-    stopped = stopped_by(await entry.kill_switch())
+    stopped = describe_kill_switch_block(await entry.kill_switch())
     if stopped:
-        raise Stopped(f"{stopped}, so no action or rollback can run")
+        raise StoppedByKillSwitch(f"{stopped}, so no action or rollback can run")
     holder = await entry.claim(incident.id, round, plan.digest)
     if holder != plan.digest:
         raise RoundUsed(f"round {round} of incident {incident.id!r} was used for plan {holder}")

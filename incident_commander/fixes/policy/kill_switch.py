@@ -15,7 +15,7 @@ from incident_commander.core.store import Unit
 _NAME = "kill-switch"
 
 
-async def kill_switch(unit: Unit) -> KillSwitch:
+async def read_kill_switch(unit: Unit) -> KillSwitch:
     """Return the state of the kill switch. If the stored value cannot be read, the switch counts as on."""
     try:
         stored = await unit.values.get(_NAME)
@@ -25,7 +25,7 @@ async def kill_switch(unit: Unit) -> KillSwitch:
         return KillSwitch(on=True, by="the store", reason=reason, at=None)
 
 
-async def throw_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: datetime) -> KillSwitch:
+async def set_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: datetime) -> KillSwitch:
     """Turn the kill switch on or off, and record who did it and why. Do nothing if it is already in that state.
 
     Raises:
@@ -33,7 +33,7 @@ async def throw_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: dat
     """
     if not by.strip() or not reason.strip():
         raise ValueError("give a name and a reason for the kill switch: both are recorded")
-    before = await kill_switch(unit)
+    before = await read_kill_switch(unit)
     if before.on == on and before.at is not None:
         return before
     thrown = KillSwitch(on=on, by=by.strip(), reason=reason.strip(), at=now)
@@ -52,6 +52,6 @@ async def throw_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: dat
     return thrown
 
 
-def stopped_by(switch: KillSwitch) -> str:
+def describe_kill_switch_block(switch: KillSwitch) -> str:
     """Return the reason why actions are blocked, or an empty string while the switch is off."""
     return f"the kill switch is on ({switch.by}: {switch.reason})" if switch.on else ""

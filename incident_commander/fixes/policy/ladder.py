@@ -16,7 +16,16 @@ from incident_commander.core.store import Unit
 from incident_commander.core.traits import World
 
 from ..catalogue import Catalogue
-from .trust import COUNTS_AT, DEFAULT_LEVEL, Agreement, BeyondTrust, TrustRules, TrustState, highest_level, why_capped
+from .trust import (
+    COUNTS_AT,
+    DEFAULT_LEVEL,
+    Agreement,
+    BeyondTrust,
+    TrustRules,
+    TrustState,
+    explain_trust_cap,
+    get_highest_trust_level,
+)
 
 SHOWN_CHANGES = 1000
 """The number of recent trust changes that are read to build the history of each class of actions."""
@@ -54,7 +63,7 @@ class Ladder:
         before = await self.standing(unit, action, incident.traits.world)
         if how not in rules.counted or before.level not in COUNTS_AT[how]:
             return None
-        after = before.agreed(rules, highest_level(action, self._catalogue))
+        after = before.agreed(rules, get_highest_trust_level(action, self._catalogue))
         cause: Cause = "agreed" if after.level == before.level else "promoted"
         return await self._record_once(unit, incident, plan, action, cause, before, after, by, reason)
 
@@ -100,10 +109,10 @@ class Ladder:
         """
         if not by.strip() or not reason.strip():
             raise ValueError("give a name and a reason for the level: both are recorded")
-        highest = highest_level(action, self._catalogue)
+        highest = get_highest_trust_level(action, self._catalogue)
         if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
             raise BeyondTrust(
-                f"{action} {why_capped(action, self._catalogue)}, so its level can be at most {highest!r}"
+                f"{action} {explain_trust_cap(action, self._catalogue)}, so its level can be at most {highest!r}"
             )
         before = await self.standing(unit, action, world)
         after = TrustState(level=level, reason=f"The level was set by {by.strip()}: {reason.strip()}")
@@ -124,7 +133,7 @@ class Ladder:
             after = before.failed(rules, evidence)
             cause: Cause = "disagreed" if after.level == before.level else "demoted"
         else:
-            after = before.started(agreements, rules, highest_level(action, self._catalogue), evidence)
+            after = before.started(agreements, rules, get_highest_trust_level(action, self._catalogue), evidence)
             cause = "agreed" if after.level == before.level else "promoted"
         if after == before:
             return None
@@ -145,7 +154,7 @@ class Ladder:
                         action=action,
                         world=world,
                         level=standing.level,
-                        highest=highest_level(action, self._catalogue),
+                        highest=get_highest_trust_level(action, self._catalogue),
                         agreements=standing.agreements,
                         needed=self._rules[world].agreements,
                         reason=standing.reason,

@@ -11,9 +11,9 @@ from incident_commander.core.fixes.plan import Action, Authorisation, Plan
 from incident_commander.core.fixes.policy import Circumstances, Notice
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import Topology
-from incident_commander.core.texts.wording import date_time
+from incident_commander.core.texts.wording import format_utc_date_time
 
-from .rules import DECISIONS, Decision, Freeze, Limits, Maintenance, Rule, related_names
+from .rules import DECISIONS, Decision, Freeze, Limits, Maintenance, Rule, find_related_target_names
 
 _NOTHING = Authorisation(decision="allow", rule="do-nothing", reason="Taking no action needs no permission.")
 
@@ -56,21 +56,25 @@ class FilePolicy(Value):
         action, notices = plan.action, self.notices(circumstances.now)
         freeze = next((notice for notice in notices if notice.stops(action)), None)
         if freeze is not None:
-            return _denied(freeze.id, f"Changes are frozen until {date_time(freeze.until)} UTC ({freeze.reason}).")
+            return _build_denial(
+                freeze.id, f"Changes are frozen until {format_utc_date_time(freeze.until)} UTC ({freeze.reason})."
+            )
         spoken = [(rule, rule.speaks_of(incident, action, circumstances)) for rule in self.rules]
         if not any(speaks for _, speaks in spoken):
             return self._unspoken(action, unsure=[rule for rule, speaks in spoken if speaks is None])
         speaking = [rule for rule, speaks in spoken if speaks is not False]
         strictest = max(speaking, key=lambda rule: DECISIONS.index(rule.decision))
         if strictest.decision == "deny":
-            return _denied(strictest.id, f"The rule {strictest.id!r} in the policy {self.name!r} forbids this action.")
+            return _build_denial(
+                strictest.id, f"The rule {strictest.id!r} in the policy {self.name!r} forbids this action."
+            )
         for rule in speaking:
             exceeded = rule.exceeded(incident, action, circumstances)
             if exceeded:
-                return _denied(rule.id, exceeded)
+                return _build_denial(rule.id, exceeded)
         exceeded = self.limits.exceeded(incident, action, circumstances)
         if exceeded:
-            return _denied("limits", exceeded)
+            return _build_denial("limits", exceeded)
         window = _maintenance_window(incident, action, circumstances, notices)
         granted = self._granted(strictest, speaking, window)
         if granted.decision == "allow" and (original := self._not_allowed_before(incident, action, circumstances)):
@@ -101,7 +105,7 @@ class FilePolicy(Value):
             if doubtful
             else ""
         )
-        return _denied(
+        return _build_denial(
             "default",
             f"No rule in the policy {self.name!r} allows {action.name} on {action.listed_target} at this time."
             f"{unknown} Add a rule to allow it.",
@@ -113,7 +117,7 @@ class FilePolicy(Value):
         permitted = frozenset.intersection(*named) if named else frozenset(self.approvers or ())
         if named and not permitted:
             rules = ", ".join(repr(rule.id) for rule in speaking if rule.approvers is not None)
-            return _denied(
+            return _build_denial(
                 strictest.id, (f"Nobody can approve this action, because the rules {rules} have no approver in common.")
             )
         approvers = tuple(sorted(permitted))
@@ -122,7 +126,7 @@ class FilePolicy(Value):
                 decision="needs_approval",
                 rule=window.id,
                 reason=(
-                    f"A maintenance window is open until {date_time(window.until)} UTC ({window.reason}), so a person "
+                    f"A maintenance window is open until {format_utc_date_time(window.until)} UTC ({window.reason}), so a person "
                     "must approve."
                 ),
                 approvers=approvers,
@@ -147,13 +151,13 @@ class DenyAll:
         """Refuse every action, and say how to configure a policy."""
         if plan.action is None:
             return _NOTHING
-        return _denied(
+        return _build_denial(
             "no-policy",
             "No policy is configured, so no action can run on real systems. Set IC_POLICY_FILE to allow actions.",
         )
 
 
-def strictest_of(decisions: Iterable[Decision]) -> Decision:
+def select_strictest_decision(decisions: Iterable[Decision]) -> Decision:
     return max(decisions, key=DECISIONS.index)
 
 
@@ -163,11 +167,11 @@ def _maintenance_window(
     """Return the open maintenance window for the target or a service of the incident, under any of their names."""
     names = {
         action.listed_target,
-        *related_names(incident, action, circumstances.topology or Topology()),
+        *find_related_target_names(incident, action, circumstances.topology or Topology()),
         *incident.all_names,
     }
     return next((each for each in notices if each.kind == "maintenance" and any(map(each.concerns, names))), None)
 
 
-def _denied(rule: str, reason: str) -> Authorisation:
+def _build_denial(rule: str, reason: str) -> Authorisation:
     return Authorisation(decision="deny", rule=rule, reason=reason)

@@ -17,16 +17,16 @@ from incident_commander.core.fixes.policy import PastAction
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.model_opinions import model_opinions
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.repositories.model_opinions import load_model_opinions
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.traits import World
 
-from .kill_switch import kill_switch
+from .kill_switch import read_kill_switch
 from .ladder import Ladder
 from .trust import TrustState
 
 
-class Entry(Protocol):
+class GateTransaction(Protocol):
     """One transaction of the gate."""
 
     async def kill_switch(self) -> KillSwitch:
@@ -82,11 +82,11 @@ class Entry(Protocol):
 class Register(Protocol):
     """Opens the gate's transactions. Each is committed when its block ends, or rolled back if the block raises."""
 
-    def reading(self) -> AbstractAsyncContextManager[Entry]:
+    def reading(self) -> AbstractAsyncContextManager[GateTransaction]:
         """Open a transaction whose writes are discarded."""
         ...
 
-    def writing(self) -> AbstractAsyncContextManager[Entry]:
+    def writing(self) -> AbstractAsyncContextManager[GateTransaction]:
         """Open an exclusive transaction."""
         ...
 
@@ -103,12 +103,12 @@ class StoredRegister:
         self._ladder = ladder
 
     @asynccontextmanager
-    async def reading(self) -> AsyncIterator[Entry]:
+    async def reading(self) -> AsyncIterator[GateTransaction]:
         async with self._database.read() as unit:
             yield _StoredEntry(unit, self._ladder)
 
     @asynccontextmanager
-    async def writing(self) -> AsyncIterator[Entry]:
+    async def writing(self) -> AsyncIterator[GateTransaction]:
         """Write transactions are serialised across all processes that use the database."""
         async with self._database.write() as unit:
             yield _StoredEntry(unit, self._ladder)
@@ -124,10 +124,10 @@ class _StoredEntry:
         self._ladder = ladder
 
     async def kill_switch(self) -> KillSwitch:
-        return await kill_switch(self._unit)
+        return await read_kill_switch(self._unit)
 
     async def in_trial_mode(self, now: datetime) -> bool:
-        return await active_trial_mode(self._unit, now) is not None
+        return await load_active_trial_mode(self._unit, now) is not None
 
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
         name = f"round/{incident_id}/{round}"
@@ -159,7 +159,7 @@ class _StoredEntry:
         return await self._ladder.standing(self._unit, action, world)
 
     async def model_opinion(self, incident: Incident) -> ModelOpinion | None:
-        return (await model_opinions(self._unit, [incident])).get(incident.id)
+        return (await load_model_opinions(self._unit, [incident])).get(incident.id)
 
     async def let_through(self, key: str, incident: Incident, past: PastAction) -> None:
         await self._unit.passages.add(key, incident.practice_run, past)

@@ -13,7 +13,7 @@ from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.fixes.policy import Circumstances, Notice, PastAction
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import ServiceKind, Topology
-from incident_commander.core.texts.wording import counted, date_time
+from incident_commander.core.texts.wording import format_count, format_utc_date_time
 from incident_commander.core.utilities.hours import HoursList
 
 Decision = Literal["allow", "needs_approval", "deny"]
@@ -73,7 +73,7 @@ class Rule(Value):
         ):
             return False
         topology = circumstances.topology or Topology()
-        related = related_names(incident, action, topology)
+        related = find_related_target_names(incident, action, topology)
         if self._names_units(action):
             return True
         speaks = self._speaks_of_service(action.listed_target, incident, topology, related)
@@ -118,14 +118,14 @@ class Rule(Value):
         here = sum(past.incident_id == incident.id for past in ours)
         if self.max_uses_per_incident is not None and here >= self.max_uses_per_incident:
             return (
-                f"The rule {self.id!r} allows {counted(self.max_uses_per_incident, 'such action')} per incident, and "
+                f"The rule {self.id!r} allows {format_count(self.max_uses_per_incident, 'such action')} per incident, and "
                 f"{here} already ran. A person must take over."
             )
-        lately = within(HOUR, ours, circumstances.now)
+        lately = select_recent_actions(HOUR, ours, circumstances.now)
         if self.max_per_hour is not None and len(lately) >= self.max_per_hour:
             return (
-                f"The rule {self.id!r} allows {counted(self.max_per_hour, 'such action')} per hour, and {len(lately)} "
-                f"already ran. The next can run at {free_at(HOUR, lately, self.max_per_hour)}."
+                f"The rule {self.id!r} allows {format_count(self.max_per_hour, 'such action')} per hour, and {len(lately)} "
+                f"already ran. The next can run at {format_rate_limit_end(HOUR, lately, self.max_per_hour)}."
             )
         return beyond(self.max_dependents, self.max_reach, f"the rule {self.id!r}", action, circumstances)
 
@@ -155,10 +155,10 @@ class Limits(Value):
         here = sum(past.incident_id == incident.id for past in done)
         if self.max_per_incident is not None and here >= self.max_per_incident:
             return (
-                f"The policy allows {counted(self.max_per_incident, 'action')} per incident, and {here} already ran. "
+                f"The policy allows {format_count(self.max_per_incident, 'action')} per incident, and {here} already ran. "
                 "A person must take over."
             )
-        lately = within(HOUR, done, circumstances.now)
+        lately = select_recent_actions(HOUR, done, circumstances.now)
         limited: tuple[tuple[str, int | None, list[PastAction]], ...] = (
             ("actions", self.max_per_hour, lately),
             (
@@ -176,7 +176,7 @@ class Limits(Value):
             if most is not None and len(found) >= most:
                 return (
                     f"The policy limits {what} to {most} per hour, and {len(found)} already ran. The next can run at "
-                    f"{free_at(HOUR, found, most)}."
+                    f"{format_rate_limit_end(HOUR, found, most)}."
                 )
         return beyond(self.max_dependents, self.max_reach, "the policy", action, circumstances)
 
@@ -246,14 +246,14 @@ class Maintenance(Value):
         )
 
 
-def within(span: timedelta, history: Sequence[PastAction], now: datetime) -> list[PastAction]:
+def select_recent_actions(span: timedelta, history: Sequence[PastAction], now: datetime) -> list[PastAction]:
     """Return the actions that ran within `span` before `now`."""
     return [past for past in history if now - past.at < span]
 
 
-def free_at(span: timedelta, actions: Sequence[PastAction], most: int) -> str:
+def format_rate_limit_end(span: timedelta, actions: Sequence[PastAction], most: int) -> str:
     """Return, as text, the time at which the number of actions within `span` drops below `most`."""
-    return f"{date_time(sorted(past.at for past in actions)[-most] + span)} UTC"
+    return f"{format_utc_date_time(sorted(past.at for past in actions)[-most] + span)} UTC"
 
 
 def beyond(
@@ -262,7 +262,7 @@ def beyond(
     """Return why an action's blast radius exceeds a limit, or an empty string if no limit is exceeded."""
     if max_dependents is None and max_reach is None:
         return ""
-    reach: Reach | None = reach_of(action.listed_target, circumstances.topology)
+    reach: BlastRadius | None = reach_of(action.listed_target, circumstances.topology)
     if reach is None:
         return f"It is unknown how many services depend on {action.target}, and {who} limits that number."
     count = len(reach.dependents)
@@ -274,7 +274,7 @@ def beyond(
     return ""
 
 
-def related_names(incident: Incident, action: Action, topology: Topology) -> frozenset[ServiceName]:
+def find_related_target_names(incident: Incident, action: Action, topology: Topology) -> frozenset[ServiceName]:
     """Return the other names that an action's target has or had, because services were joined or split.
 
     For an action on hosts, they include the target's names there.
@@ -285,7 +285,7 @@ def related_names(incident: Incident, action: Action, topology: Topology) -> fro
 
 
 @dataclass(frozen=True, slots=True)
-class Reach:
+class BlastRadius:
     """The blast radius of a service: the services that depend on it, directly or indirectly.
 
     Attributes:
@@ -302,7 +302,7 @@ class Reach:
         return len(self.dependents) / self.others if self.others else 0.0
 
 
-def reach_of(service: ServiceName, topology: Topology | None) -> Reach | None:
+def reach_of(service: ServiceName, topology: Topology | None) -> BlastRadius | None:
     """Return the blast radius of a service, or None if the topology is unknown or does not contain the service."""
     if topology is None or all(each.name != service for each in topology.services):
         return None
@@ -313,4 +313,4 @@ def reach_of(service: ServiceName, topology: Topology | None) -> Reach | None:
         found |= new
         waiting += sorted(new)
     known = {each.name for each in topology.services} | found
-    return Reach(tuple(sorted(found)), len(known) - 1)
+    return BlastRadius(tuple(sorted(found)), len(known) - 1)

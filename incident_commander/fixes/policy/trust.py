@@ -121,17 +121,17 @@ class TrustState(Value):
         return TrustState(level=lower, reason=f"The level was lowered from {self.level}. {why}")
 
 
-def highest_level(action: ActionName, catalogue: Catalogue) -> TrustLevel:
+def get_highest_trust_level(action: ActionName, catalogue: Catalogue) -> TrustLevel:
     """Return the highest level that a class of actions can have."""
     return "auto" if catalogue[action].reversible and not catalogue[action].approval_only else "approve"
 
 
-def why_capped(action: ActionName, catalogue: Catalogue) -> str:
+def explain_trust_cap(action: ActionName, catalogue: Catalogue) -> str:
     """Return why a class of actions cannot have the level `auto`."""
     return "always needs approval" if catalogue[action].approval_only else "cannot be undone"
 
 
-def decision_at(level: TrustLevel) -> Decision:
+def get_trust_decision(level: TrustLevel) -> Decision:
     """Return the decision at this trust level, assuming that the policy allows the plan."""
     decisions: dict[TrustLevel, Decision] = {
         "observe": "deny",
@@ -150,8 +150,8 @@ def load_trust(path: Path, catalogue: Catalogue) -> TrustRules:
     """
     rules = load_toml(path, TrustRules, TrustError)
     for action, level in rules.start.items():
-        highest = highest_level(action, catalogue)
+        highest = get_highest_trust_level(action, catalogue)
         if TRUST_LEVELS.index(level) > TRUST_LEVELS.index(highest):
-            why = why_capped(action, catalogue)
+            why = explain_trust_cap(action, catalogue)
             raise TrustError(f"{path}: start.{action}: it {why}, so its level can be at most {highest!r}")
     return rules

@@ -4,9 +4,9 @@ It does not vote. A plan has recovery checks, which require something to improve
 require that nothing gets worse. `checks` defines both, and `evaluation` decides whether they pass.
 """
 
-from .checks import checks_for, checks_for_cure, checks_for_order, guards_for_risk
-from .evaluation import at_action, judge_checks, kept_already
-from .samples import value_now
+from .checks import build_action_checks, build_aws_fix_checks, build_order_checks, build_risk_guards
+from .evaluation import has_already_recovered, judge_checks, record_check_baselines
+from .samples import compute_current_value
 from .timing import GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
 
 __all__ = [
@@ -14,14 +14,14 @@ __all__ = [
     "HOLD_SECONDS",
     "NAME",
     "RECOVERY_SECONDS",
-    "at_action",
-    "checks_for",
-    "checks_for_cure",
-    "checks_for_order",
-    "guards_for_risk",
+    "build_action_checks",
+    "build_aws_fix_checks",
+    "build_order_checks",
+    "build_risk_guards",
+    "compute_current_value",
+    "has_already_recovered",
     "judge_checks",
-    "kept_already",
-    "value_now",
+    "record_check_baselines",
 ]
 
 NAME = "verification"

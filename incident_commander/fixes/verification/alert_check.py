@@ -5,7 +5,7 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 
 from ..catalogue import ActionSpec
 from .timing import HOLD_SECONDS, RECOVERY_SECONDS
@@ -19,7 +19,7 @@ _MAX_SAMPLE_AGE_SECONDS = 120.0
 """A series whose newest sample is older than this stopped reporting before the action, so it cannot verify the fix."""
 
 
-def alert_check(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> Check | None:
+def build_alert_check(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> Check | None:
     """Return a check that passes when the alert is resolved, or None if no trusted alert rule is suitable.
 
     Args:
@@ -54,7 +54,7 @@ def _related_alerts(services: tuple[ServiceName, ...], spec: ActionSpec, telemet
     trusted = [alert for alert in telemetry.alerts if alert.is_trusted and alert.expression]
     if not trusted:
         return []
-    graph = call_graph(telemetry)
+    graph = build_call_graph(telemetry)
     callers = {caller for service in services for caller in graph.dependents(service)} - set(services)
     of_callers = [alert for alert in trusted if alert.service in callers]
     if spec.works_around:  # it helps the callers, but leaves the target's own problem in place

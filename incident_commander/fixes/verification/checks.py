@@ -8,18 +8,18 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Action, Check
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
 
-from ..agents.cures import cure_for
-from ..agents.workloads import running
+from ..agents.cures import choose_action_for_defect
+from ..agents.workloads import find_running_workload
 from ..catalogue import ActionSpec
-from .guards import MAX_GUARDS, guards_for_action, instance_guards, request_guards
-from .recovery_checks import any_symptom_check, recovery_checks
-from .samples import value_now
-from .workload_checks import workload_guard, workload_recovery_check
+from .guards import MAX_GUARDS, build_action_guards, build_instance_guards, build_request_guards
+from .recovery_checks import build_any_symptom_check, build_recovery_checks
+from .samples import compute_current_value
+from .workload_checks import build_workload_guard, build_workload_recovery_check
 
 
-def checks_for(
+def build_action_checks(
     target: ServiceName,
     spec: ActionSpec,
     deviations: Sequence[Deviation],
@@ -41,20 +41,20 @@ def checks_for(
             for a safety check, the pods are also used for that. The result is empty if the action's success or side
             effects could not be measured. Such an action must not be proposed.
     """
-    checks = recovery_checks((target, *relieves), spec, deviations, telemetry)
-    guards = guards_for_action(target, telemetry)
-    workload = running(telemetry.clusters, target) if spec.patches else None
+    checks = build_recovery_checks((target, *relieves), spec, deviations, telemetry)
+    guards = build_action_guards(target, telemetry)
+    workload = find_running_workload(telemetry.clusters, target) if spec.patches else None
     if workload is not None:
         # Healthy pods prove no fix, and a pod that fails for another reason must not fail a fix that metrics prove.
         pods_must_stay_healthy = workload.is_complete and bool(checks)
         only_pods_show_problem = not workload.is_complete and not checks
         if defect or pods_must_stay_healthy or only_pods_show_problem:
-            checks.append(workload_recovery_check(target, workload, defect, spec))
-        guards = guards or (workload_guard(target, workload),)
+            checks.append(build_workload_recovery_check(target, workload, defect, spec))
+        guards = guards or (build_workload_guard(target, workload),)
     return (*checks, *guards) if checks and guards else ()
 
 
-def checks_for_order(
+def build_order_checks(
     action: Action,
     spec: ActionSpec,
     telemetry: Observations,
@@ -67,12 +67,14 @@ def checks_for_order(
     to check.
     """
     own = [each for each in defects if each.service == action.target]
-    checks = partial(checks_for, action.target, spec, deviations_seen(telemetry), telemetry, relieves)
-    cured = next((each for each in own if cure_for(each) == action.name), None)
+    checks = partial(
+        build_action_checks, action.target, spec, find_significant_deviations(telemetry), telemetry, relieves
+    )
+    cured = next((each for each in own if choose_action_for_defect(each) == action.name), None)
     return checks(cured) or checks(next(iter(own), None))
 
 
-def checks_for_cure(
+def build_aws_fix_checks(
     target: ServiceName, spec: ActionSpec, telemetry: Observations, relieves: tuple[ServiceName, ...]
 ) -> tuple[Check, ...]:
     """Define the checks for the cure of an AWS defect, whose target may have no metrics of its own.
@@ -83,18 +85,22 @@ def checks_for_cure(
     """
     services = tuple(dict.fromkeys((target, *relieves)))
     now = telemetry.window.end
-    deviations = [each for each in deviations_seen(telemetry) if value_now(each.series, now) is not None]
-    checks = recovery_checks(services, spec, deviations, telemetry) or any_symptom_check(services, spec, deviations)
-    nearby_guards = (guard for service in services for guard in request_guards(service, telemetry))
-    guards = guards_for_action(target, telemetry) or tuple(islice(nearby_guards, MAX_GUARDS))
+    deviations = [
+        each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
+    ]
+    checks = build_recovery_checks(services, spec, deviations, telemetry) or build_any_symptom_check(
+        services, spec, deviations
+    )
+    nearby_guards = (guard for service in services for guard in build_request_guards(service, telemetry))
+    guards = build_action_guards(target, telemetry) or tuple(islice(nearby_guards, MAX_GUARDS))
     always_needs_approval = spec.approval_only or not spec.reversible
     return (*checks, *guards) if checks and (guards or always_needs_approval) else ()
 
 
-def guards_for_risk(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
+def build_risk_guards(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
     """Define the safety checks for the fix of a risk, whose target may have no request metrics."""
-    if guards := guards_for_action(target, telemetry):
+    if guards := build_action_guards(target, telemetry):
         return guards
-    if workload := running(telemetry.clusters, target):
-        return (workload_guard(target, workload),)
-    return tuple(instance_guards(target, telemetry))
+    if workload := find_running_workload(telemetry.clusters, target):
+        return (build_workload_guard(target, workload),)
+    return tuple(build_instance_guards(target, telemetry))

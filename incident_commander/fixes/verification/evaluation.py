@@ -7,13 +7,13 @@ from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.telemetry import MetricSeries
 
-from .guards import guard_threshold
-from .metric_watch import MetricWatch, satisfies
-from .samples import MIN_SAMPLES, samples_between, value_now
-from .workload_checks import WorkloadWatch, register_workload_check, workload_has_recovered
+from .guards import compute_guard_threshold
+from .metric_watch import MetricWatch, satisfies_check
+from .samples import MIN_SAMPLES, compute_current_value, select_samples_between
+from .workload_checks import WorkloadWatch, has_workload_recovered, register_workload_check
 
 
-def at_action(
+def record_check_baselines(
     checks: Sequence[Check], series: Sequence[MetricSeries], now: datetime, clusters: Sequence[ClusterState] = ()
 ) -> tuple[Registered, ...]:
     """Register the checks with the values measured immediately before the action.
@@ -30,7 +30,7 @@ def at_action(
     )
 
 
-def kept_already(
+def has_already_recovered(
     checks: Sequence[Check], series: Sequence[MetricSeries], now: datetime, clusters: Sequence[ClusterState] = ()
 ) -> bool:
     """Return whether everything that the action should improve has already recovered."""
@@ -38,7 +38,7 @@ def kept_already(
 
     def has_recovered(check: Check) -> bool:
         if check.workload:
-            return workload_has_recovered(check, clusters, now)
+            return has_workload_recovered(check, clusters, now)
         return _metric_has_recovered(check, by_name.get((check.service, check.metric)), now)
 
     recovery_checks = [check for check in checks if not check.guard]
@@ -89,12 +89,12 @@ def judge_checks(
 
 
 def _register_metric_check(check: Check, series: MetricSeries | None, now: datetime) -> Registered:
-    before = value_now(series, now)
+    before = compute_current_value(series, now)
     if check.guard and series is not None and before is not None:
-        check = check.model_copy(update={"threshold": guard_threshold(series, before)})
+        check = check.model_copy(update={"threshold": compute_guard_threshold(series, before)})
     return Registered(check=check, before=before)
 
 
 def _metric_has_recovered(check: Check, series: MetricSeries | None, now: datetime) -> bool:
-    samples = samples_between(series, now.timestamp() - check.hold_seconds, now.timestamp())
-    return len(samples) >= MIN_SAMPLES and all(satisfies(check, sample.value) for sample in samples)
+    samples = select_samples_between(series, now.timestamp() - check.hold_seconds, now.timestamp())
+    return len(samples) >= MIN_SAMPLES and all(satisfies_check(check, sample.value) for sample in samples)

@@ -7,10 +7,10 @@ from typing import Literal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import MetricSeries, Observations
-from incident_commander.diagnosis.anomalies.deviations import clean
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.anomalies.deviations import clean_series
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
-from .samples import extended_for, samples_between, value_now
+from .samples import compute_current_value, extend_period_for_samples, select_samples_between
 from .timing import GUARD_SECONDS, HOLD_SECONDS
 
 MAX_GUARDS = 2
@@ -25,7 +25,7 @@ _TOLERATED_ERROR_RISE = 0.02
 """The share of requests by which errors may always rise, because a ratio near zero leaves no room for noise."""
 
 
-def guards_for_action(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
+def build_action_guards(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
     """Return the safety checks for an action, which normally watch the edge services.
 
     If the edge services have no suitable metrics, the checks watch the action's target. If the target also has no
@@ -36,65 +36,65 @@ def guards_for_action(target: ServiceName, telemetry: Observations) -> tuple[Che
     behind_edges = sorted({callee for edge in edges for callee in topology.callees(edge)})
     guards = (
         _request_guards_of_all(edges, telemetry)
-        or request_guards(target, telemetry)
+        or build_request_guards(target, telemetry)
         or _replica_guards(target, telemetry)
         or _request_guards_of_all(behind_edges, telemetry)
     )
     return tuple(guards[:MAX_GUARDS])
 
 
-def request_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
+def build_request_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
     """Return safety checks for a service's error ratios, or for its latency if it has no error ratio."""
     metrics = [series for series in telemetry.metrics if series.service == service]
     error_ratios = [series for series in metrics if _is_error_ratio(series)]
-    latencies = [series for series in metrics if meaning_of(series.metric, series.unit).kind == "latency"]
+    latencies = [series for series in metrics if infer_metric_meaning(series.metric, series.unit).kind == "latency"]
     guards = []
     for series in error_ratios or sorted(latencies, key=lambda each: each.metric):
-        current = value_now(series, telemetry.window.end)
+        current = compute_current_value(series, telemetry.window.end)
         if current is not None:
             guards.append(_guard(series, "below", current))
     return guards
 
 
-def error_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
+def build_error_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
     """Return safety checks for those of a service's error ratios that are still being reported."""
     recently = telemetry.window.end.timestamp() - HOLD_SECONDS
     own = (series for series in telemetry.metrics if series.service == service and _is_error_ratio(series))
-    current = {series.metric for series in own if samples_between(series, recently, math.inf)}
-    return [guard for guard in request_guards(service, telemetry) if guard.metric in current]
+    current = {series.metric for series in own if select_samples_between(series, recently, math.inf)}
+    return [guard for guard in build_request_guards(service, telemetry) if guard.metric in current]
 
 
-def instance_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
+def build_instance_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
     """Return safety checks for the number of a service's instances, if any are running."""
     guards = []
     for series in telemetry.metrics:
         if (series.service, series.metric) != (service, "instances"):
             continue
-        if count := value_now(series, telemetry.window.end):
+        if count := compute_current_value(series, telemetry.window.end):
             guards.append(_guard(series, "above", count))
     return guards
 
 
-def guard_threshold(series: MetricSeries, before: float) -> float:
+def compute_guard_threshold(series: MetricSeries, before: float) -> float:
     """Return the threshold of a safety check, given the metric's value before the action."""
     if series.metric == "instances":
         return _MIN_INSTANCE_SHARE * before
     if not _is_error_ratio(series):
         return float(f"{_MAX_LATENCY_FACTOR * before:.4g}")
-    _, values = clean(series.timestamps, series.values)
-    full_scale = meaning_of(series.metric, series.unit).capacity(series.unit, float(values.max())) or 1.0
+    _, values = clean_series(series.timestamps, series.values)
+    full_scale = infer_metric_meaning(series.metric, series.unit).capacity(series.unit, float(values.max())) or 1.0
     tolerated = max(_MAX_ERROR_FACTOR * before, before + _TOLERATED_ERROR_RISE * full_scale)
     return float(f"{min(tolerated, full_scale):.4g}")
 
 
 def _request_guards_of_all(services: Iterable[ServiceName], telemetry: Observations) -> list[Check]:
-    return [guard for service in services for guard in request_guards(service, telemetry)]
+    return [guard for service in services for guard in build_request_guards(service, telemetry)]
 
 
 def _replica_guards(service: ServiceName, telemetry: Observations) -> list[Check]:
     """Return a safety check of the ready replicas, for a workload without request metrics."""
     metrics = {series.metric: series for series in telemetry.metrics if series.service == service}
-    ready = value_now(metrics.get("instances"), telemetry.window.end)
+    ready = compute_current_value(metrics.get("instances"), telemetry.window.end)
     # Without the second metric, instances may be targets that are scraped, which says nothing about their health.
     if ready is None or "unavailable_replicas" not in metrics:
         return []
@@ -106,13 +106,13 @@ def _guard(series: MetricSeries, direction: Literal["above", "below"], current: 
         service=series.service,
         metric=series.metric,
         direction=direction,
-        threshold=guard_threshold(series, current),
-        deadline_seconds=extended_for(series, GUARD_SECONDS),
+        threshold=compute_guard_threshold(series, current),
+        deadline_seconds=extend_period_for_samples(series, GUARD_SECONDS),
         hold_seconds=HOLD_SECONDS,
         guard=True,
     )
 
 
 def _is_error_ratio(series: MetricSeries) -> bool:
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     return meaning.kind == "errors" and meaning.share

@@ -8,13 +8,13 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action, Check
 from incident_commander.core.telemetry import MetricSeries, Observations
-from incident_commander.diagnosis.anomalies.deviations import deviations_seen
+from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
 
 from ..catalogue import ActionSpec
-from .alert_check import alert_check
-from .guards import MAX_GUARDS, error_guards
-from .recovery_checks import any_symptom_check, recovery_checks
-from .samples import extended_for, value_now
+from .alert_check import build_alert_check
+from .guards import MAX_GUARDS, build_error_guards
+from .recovery_checks import build_any_symptom_check, build_recovery_checks
+from .samples import compute_current_value, extend_period_for_samples
 from .timing import HOLD_SECONDS
 
 MAX_START_SECONDS = 180.0
@@ -25,7 +25,7 @@ _UP_OR_DOWN_METRICS = frozenset(("probe_success_ratio", "probe_success", "instan
 """The metrics of blackbox checks and of Prometheus's `up`. With several targets, they are not just 0 or 1."""
 
 
-def checks_on_hosts(
+def build_host_action_checks(
     action: Action, spec: ActionSpec, telemetry: Observations, relieves: tuple[ServiceName, ...], *, is_down: bool
 ) -> tuple[Check, ...]:
     """Return the checks that the symptom ends, that the service keeps running, and that other services do not suffer.
@@ -53,11 +53,15 @@ def checks_on_hosts(
 
 def _symptom_checks(services: tuple[ServiceName, ...], spec: ActionSpec, telemetry: Observations) -> list[Check]:
     """Return the check of the alert's own signal or, if there is none, those of the abnormal metrics."""
-    if of_alert := alert_check(services, spec, telemetry):
+    if of_alert := build_alert_check(services, spec, telemetry):
         return [of_alert]
     now = telemetry.window.end
-    deviations = [each for each in deviations_seen(telemetry) if value_now(each.series, now) is not None]
-    return recovery_checks(services, spec, deviations, telemetry) or any_symptom_check(services, spec, deviations)
+    deviations = [
+        each for each in find_significant_deviations(telemetry) if compute_current_value(each.series, now) is not None
+    ]
+    return build_recovery_checks(services, spec, deviations, telemetry) or build_any_symptom_check(
+        services, spec, deviations
+    )
 
 
 def _with_short_deadline(check: Check, telemetry: Observations) -> Check:
@@ -65,7 +69,9 @@ def _with_short_deadline(check: Check, telemetry: Observations) -> Check:
     series = _up_or_down_series(check, telemetry)
     if series is None:
         return check
-    return check.updated({"deadline_seconds": extended_for(series, MAX_START_SECONDS) + series.reach + HOLD_SECONDS})
+    return check.updated(
+        {"deadline_seconds": extend_period_for_samples(series, MAX_START_SECONDS) + series.reach + HOLD_SECONDS}
+    )
 
 
 def _up_or_down_series(check: Check, telemetry: Observations) -> MetricSeries | None:
@@ -88,4 +94,4 @@ def _guards(services: tuple[ServiceName, ...], telemetry: Observations) -> Itera
     edges = sorted(each.name for each in telemetry.topology.services if each.kind == "edge")
     for service in dict.fromkeys((*edges, *relieved)):
         if service != target:
-            yield from error_guards(service, telemetry)
+            yield from build_error_guards(service, telemetry)

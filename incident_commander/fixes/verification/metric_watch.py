@@ -4,11 +4,11 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
-from incident_commander.core.telemetry import MetricSeries, from_epoch
-from incident_commander.core.texts.wording import check_subject, duration
-from incident_commander.diagnosis.words import amount
+from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
+from incident_commander.core.texts.wording import check_subject, format_duration
+from incident_commander.diagnosis.words import format_rounded_amount
 
-from .samples import extended_for, samples_between
+from .samples import extend_period_for_samples, select_samples_between
 
 _MAX_GAP_SECONDS = 120.0
 """After a longer gap between samples, it is unknown whether a condition held. A few missed scrapes are tolerated."""
@@ -38,16 +38,16 @@ class MetricWatch:
         self._deadline = completed_at + timedelta(seconds=check.deadline_seconds)
         self._now = now
         self._read_error = read_error
-        self._max_gap_seconds = extended_for(series, _MAX_GAP_SECONDS)
-        self._samples = samples_between(series, *self._watched_period())
+        self._max_gap_seconds = extend_period_for_samples(series, _MAX_GAP_SECONDS)
+        self._samples = select_samples_between(series, *self._watched_period())
         self._metric = check_subject(check)
-        self._limit = f"{check.direction} {amount(check.threshold, self._unit)}"
+        self._limit = f"{check.direction} {format_rounded_amount(check.threshold, self._unit)}"
 
     def judge_recovery(self) -> CheckOutcome | None:
         """Evaluate a check of a metric that must improve."""
         state = "running" if self.check.units else self._limit
-        goal = f"{state} for {duration(self.check.hold_seconds)}"
-        if self._has_held(lambda value: satisfies(self.check, value)):
+        goal = f"{state} for {format_duration(self.check.hold_seconds)}"
+        if self._has_held(lambda value: satisfies_check(self.check, value)):
             return self._outcome(True, f"{self._metric} stayed {goal}.")
         if self._alert_metric_has_disappeared():
             return self._outcome(True, f"{self._metric} has disappeared, so its rule no longer fires.")
@@ -55,13 +55,21 @@ class MetricWatch:
             return None
         if reason := self._missing_data(self._deadline):
             return self._outcome(False, reason, has_data=False)
-        last = "" if self.check.units else f" Its last value was {amount(self._samples[-1].value, self._unit)}."
+        last = (
+            ""
+            if self.check.units
+            else f" Its last value was {format_rounded_amount(self._samples[-1].value, self._unit)}."
+        )
         return self._outcome(False, f"{self._metric} did not stay {goal} by {self._deadline:%H:%M:%S} UTC.{last}")
 
     def judge_guard(self, *, is_recovery_pending: bool) -> CheckOutcome | None:
         """Evaluate a metric that must not get worse. Keep watching it while a recovery check is undecided."""
-        if self._has_held(lambda value: not satisfies(self.check, value)):
-            before = "" if self._before is None else f" Before the action it was {amount(self._before, self._unit)}."
+        if self._has_held(lambda value: not satisfies_check(self.check, value)):
+            before = (
+                ""
+                if self._before is None
+                else f" Before the action it was {format_rounded_amount(self._before, self._unit)}."
+            )
             return self._outcome(False, f"{self._metric} got worse and did not stay {self._limit}.{before}")
         if is_recovery_pending or self._now < self._deadline:
             return None
@@ -108,7 +116,7 @@ class MetricWatch:
         last = self._samples[-1].at
         if end.timestamp() - last <= self._max_gap_seconds:
             return ""
-        return f"{self._metric} has no data since {from_epoch(last):%H:%M:%S} UTC{because}."
+        return f"{self._metric} has no data since {convert_epoch_to_utc(last):%H:%M:%S} UTC{because}."
 
     def _outcome(self, met: bool, reason: str, *, has_data: bool = True) -> CheckOutcome:
         return CheckOutcome(
@@ -122,7 +130,7 @@ class MetricWatch:
         )
 
 
-def satisfies(check: Check, value: float) -> bool:
+def satisfies_check(check: Check, value: float) -> bool:
     """Return whether a value is on the healthy side of a check's threshold.
 
     The threshold itself is healthy. Otherwise, errors that were already at 100% would violate their safety check.

@@ -5,15 +5,15 @@ from collections.abc import Iterator, Sequence
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.wording import metric_unit
+from incident_commander.core.texts.wording import infer_metric_unit
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.meaning.lexicon import MetricKind
-from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import stop_of
+from incident_commander.diagnosis.root_cause.lead_rules.stopped_services import find_service_stop
 
 from ..catalogue import ActionSpec
 from ..catalogue import MetricKind as CatalogueKind
-from .alert_check import alert_check
-from .samples import extended_for
+from .alert_check import build_alert_check
+from .samples import extend_period_for_samples
 from .timing import HOLD_SECONDS, RECOVERY_SECONDS
 
 _VERIFIED_BY: dict[CatalogueKind, tuple[MetricKind, ...]] = {
@@ -38,7 +38,7 @@ _MIN_RUNNING_SHARE = 0.5
 """A stopped service has recovered once this share of its usual instances runs. The others may still be starting."""
 
 
-def recovery_checks(
+def build_recovery_checks(
     services: tuple[ServiceName, ...], spec: ActionSpec, deviations: Sequence[Deviation], telemetry: Observations
 ) -> list[Check]:
     """Return the checks of the metrics that an action must improve. The first of the services is its target."""
@@ -46,12 +46,12 @@ def recovery_checks(
     if ("availability", "up") in spec.effects:
         checks = [*_running_again(services[0], spec, telemetry), *checks]
     checks = checks[:_MAX_METRIC_CHECKS]
-    if of_alert := alert_check(services, spec, telemetry):
+    if of_alert := build_alert_check(services, spec, telemetry):
         return [of_alert, *checks]
     return checks
 
 
-def any_symptom_check(
+def build_any_symptom_check(
     services: tuple[ServiceName, ...], spec: ActionSpec, deviations: Sequence[Deviation]
 ) -> list[Check]:
     """Return a check of the services' first ongoing symptom of any kind, or an empty list if they have none."""
@@ -94,13 +94,13 @@ def _rises_on_recovery(deviation: Deviation) -> bool:
 def _recovery_check(deviation: Deviation, spec: ActionSpec) -> Check:
     series = deviation.series
     # The unit is stored only if the metric's name does not imply it.
-    is_unmarked_ratio = series.unit == "ratio" and metric_unit(series.metric) != "ratio"
+    is_unmarked_ratio = series.unit == "ratio" and infer_metric_unit(series.metric) != "ratio"
     return Check(
         service=series.service,
         metric=series.metric,
         direction="below" if deviation.excursion.direction == "up" else "above",
         threshold=float(f"{_recovery_threshold(deviation):.4g}"),
-        deadline_seconds=spec.takes_seconds + extended_for(series, RECOVERY_SECONDS),
+        deadline_seconds=spec.takes_seconds + extend_period_for_samples(series, RECOVERY_SECONDS),
         hold_seconds=HOLD_SECONDS,
         unit="ratio" if is_unmarked_ratio else "",
     )
@@ -122,13 +122,13 @@ def _running_again(target: ServiceName, spec: ActionSpec, telemetry: Observation
     for series in telemetry.metrics:
         if series.service != target:
             continue
-        stop = stop_of(series, telemetry.window.end.timestamp())
+        stop = find_service_stop(series, telemetry.window.end.timestamp())
         if stop is not None:
             yield Check(
                 service=target,
                 metric=series.metric,
                 direction="above",
                 threshold=_MIN_RUNNING_SHARE * stop.usual,
-                deadline_seconds=spec.takes_seconds + extended_for(series, RECOVERY_SECONDS),
+                deadline_seconds=spec.takes_seconds + extend_period_for_samples(series, RECOVERY_SECONDS),
                 hold_seconds=HOLD_SECONDS,
             )

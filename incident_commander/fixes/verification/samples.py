@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.anomalies.deviations import clean_series
 
 MIN_SAMPLES = 3
 """The minimum number of samples before a deadline. Deadlines are extended for metrics that are sampled rarely."""
@@ -18,35 +18,37 @@ _CURRENT_VALUE_SECONDS = 120.0
 """The current value is the median over this period, so that one spike does not set a threshold."""
 
 
-class Sample(NamedTuple):
+class MetricSample(NamedTuple):
     """The value of a metric at a time, which is in seconds since the epoch."""
 
     at: float
     value: float
 
 
-def value_now(series: MetricSeries | None, now: datetime) -> float | None:
+def compute_current_value(series: MetricSeries | None, now: datetime) -> float | None:
     """Return the median of the newest samples, or None if there are no recent samples."""
     if series is None:
         return None
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     is_past = times <= now.timestamp()
     times, values = times[is_past], values[is_past]
-    if times.size == 0 or now.timestamp() - times[-1] > extended_for(series, _MAX_SAMPLE_AGE_SECONDS):
+    if times.size == 0 or now.timestamp() - times[-1] > extend_period_for_samples(series, _MAX_SAMPLE_AGE_SECONDS):
         return None
     return float(np.median(values[times >= times[-1] - _CURRENT_VALUE_SECONDS]))
 
 
-def samples_between(series: MetricSeries | None, after: float, until: float) -> list[Sample]:
+def select_samples_between(series: MetricSeries | None, after: float, until: float) -> list[MetricSample]:
     """Return the samples between two times, which are in seconds since the epoch. Only `until` is included."""
     if series is None:
         return []
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     is_inside = (times > after) & (times <= until)
-    return [Sample(at, value) for at, value in zip(times[is_inside].tolist(), values[is_inside].tolist(), strict=True)]
+    return [
+        MetricSample(at, value) for at, value in zip(times[is_inside].tolist(), values[is_inside].tolist(), strict=True)
+    ]
 
 
-def extended_for(series: MetricSeries | None, seconds: float) -> float:
+def extend_period_for_samples(series: MetricSeries | None, seconds: float) -> float:
     """Return a period in seconds, extended if necessary to contain `MIN_SAMPLES` samples of a metric."""
     if series is None or series.timestamps.size < _MIN_SAMPLES_FOR_INTERVAL:
         return seconds

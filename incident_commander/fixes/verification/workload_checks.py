@@ -12,10 +12,10 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered, WatchedWorkload
 from incident_commander.core.kubernetes import ClusterState, Pod
-from incident_commander.core.texts.wording import counted, duration
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.core.texts.wording import format_count, format_duration
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 
-from ..agents.workloads import Running, last_change, running
+from ..agents.workloads import RunningWorkload, find_last_pod_change, find_running_workload
 from ..catalogue import ActionSpec
 from .timing import GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
 
@@ -35,11 +35,13 @@ _GRACE_PERIOD = timedelta(minutes=8)
 """How long a safety check keeps waiting after its deadline if the cluster cannot be read."""
 
 
-def workload_recovery_check(service: ServiceName, target: Running, defect: Defect | None, spec: ActionSpec) -> Check:
+def build_workload_recovery_check(
+    service: ServiceName, target: RunningWorkload, defect: Defect | None, spec: ActionSpec
+) -> Check:
     """Return a check that all replicas become ready and up to date, without the defect and without restarts."""
     lifetime_seconds = max(target.killed.values(), default=0.0) if defect else 0.0
     hold = min(max(STEADY_SECONDS, _LIFETIME_FACTOR * lifetime_seconds), MAX_STEADY_SECONDS)
-    watched = _watched(target)
+    watched = _build_watched_workload(target)
     return Check(
         service=service,
         metric="ready_replicas",
@@ -51,7 +53,7 @@ def workload_recovery_check(service: ServiceName, target: Running, defect: Defec
     )
 
 
-def workload_guard(service: ServiceName, target: Running) -> Check:
+def build_workload_guard(service: ServiceName, target: RunningWorkload) -> Check:
     """Return a safety check that requires half of the healthy replicas to stay ready."""
     return Check(
         service=service,
@@ -61,7 +63,7 @@ def workload_guard(service: ServiceName, target: Running) -> Check:
         deadline_seconds=GUARD_SECONDS,
         hold_seconds=HOLD_SECONDS,
         guard=True,
-        workload=_watched(target),
+        workload=_build_watched_workload(target),
     )
 
 
@@ -73,7 +75,7 @@ def register_workload_check(check: Check, clusters: Sequence[ClusterState]) -> R
     return Registered(check=check, before=len(target.ready) if target else None)
 
 
-def workload_has_recovered(check: Check, clusters: Sequence[ClusterState], now: datetime) -> bool:
+def has_workload_recovered(check: Check, clusters: Sequence[ClusterState], now: datetime) -> bool:
     """Return whether a check already passes before the action runs.
 
     A defect with no known impact also fails the check, because a harmful defect can appear harmless if no logs were
@@ -115,7 +117,7 @@ class WorkloadWatch:
             return None if self._now < self._deadline else self._missing_workload()
         problem = _remaining_problem(self.check, target, self._now)
         if not problem and self._now >= self._completed_at + self._hold:
-            steady = f"no container has restarted for {duration(self.check.hold_seconds)}"
+            steady = f"no container has restarted for {format_duration(self.check.hold_seconds)}"
             return self._outcome(True, f"{target.name} has {target.workload.readiness}, and {steady}.")
         if self._now < self._deadline:
             return None
@@ -128,10 +130,10 @@ class WorkloadWatch:
         is_late = is_due and self._now >= self._deadline + _GRACE_PERIOD
         if target is None:
             return self._missing_workload() if is_late else None
-        readiness = f"{target.name} has {counted(len(target.ready), 'ready replica')}"
+        readiness = f"{target.name} has {format_count(len(target.ready), 'ready replica')}"
         if len(target.ready) >= self.check.threshold:
             return self._outcome(True, f"{readiness}.") if is_due else None
-        since = max(self._completed_at, last_change(target.pods) or self._completed_at)
+        since = max(self._completed_at, find_last_pod_change(target.pods) or self._completed_at)
         if not is_late and self._now - since < self._hold:
             return None
         return self._outcome(False, f"{readiness}. Before the action it had {self._before or 0:.0f}.")
@@ -154,11 +156,11 @@ class WorkloadWatch:
         )
 
 
-def _watched(target: Running) -> WatchedWorkload:
+def _build_watched_workload(target: RunningWorkload) -> WatchedWorkload:
     return WatchedWorkload(cluster=target.state.name, name=target.name)
 
 
-def _target(check: Check, clusters: Sequence[ClusterState]) -> Running | None:
+def _target(check: Check, clusters: Sequence[ClusterState]) -> RunningWorkload | None:
     """Return the workload that a check watches.
 
     Return None if the workload is not found, or if the snapshot is missing any pods or any objects of the defect's
@@ -167,7 +169,7 @@ def _target(check: Check, clusters: Sequence[ClusterState]) -> Running | None:
     watched = check.workload
     if watched is None:
         return None
-    target = running([each for each in clusters if each.name == watched.cluster], check.service)
+    target = find_running_workload([each for each in clusters if each.name == watched.cluster], check.service)
     if target is None or target.name != watched.name:
         return None
     needed_kinds = {Pod.kind, watched.defective.partition(" ")[0] or Pod.kind}
@@ -175,24 +177,24 @@ def _target(check: Check, clusters: Sequence[ClusterState]) -> Running | None:
     return target if needed_kinds <= complete_kinds else None
 
 
-def _remaining_problem(check: Check, target: Running, now: datetime) -> str:
+def _remaining_problem(check: Check, target: RunningWorkload, now: datetime) -> str:
     """Describe why a check does not currently pass, or return an empty string if it does."""
     if defect := _defect(check, target):
         return defect.what
     if not target.is_complete:
         return f"It has {target.workload.readiness}."
-    if (changed := last_change(target.pods)) and (now - changed).total_seconds() < check.hold_seconds:
+    if (changed := find_last_pod_change(target.pods)) and (now - changed).total_seconds() < check.hold_seconds:
         return f"One of its containers only started or became ready at {changed:%H:%M:%S} UTC."
     return ""
 
 
-def _defect(check: Check, target: Running, *, latent: bool = False) -> Defect | None:
+def _defect(check: Check, target: RunningWorkload, *, latent: bool = False) -> Defect | None:
     fault = check.workload.fault if check.workload else None
-    defects = defects_in(target.state, latent=latent) if fault else ()
+    defects = find_cluster_defects(target.state, latent=latent) if fault else ()
     return next((each for each in defects if (each.service, each.fault) == (check.service, fault)), None)
 
 
-def _half_of_serving(target: Running) -> int:
+def _half_of_serving(target: RunningWorkload) -> int:
     """Return half the number of ready pods, rounded up.
 
     Pods that have restarted are not counted, because they may crash again.

@@ -3,18 +3,18 @@
 from collections.abc import Sequence
 from datetime import datetime
 
-from incident_commander.core.base import Digest, Value, utc_now
+from incident_commander.core.base import Digest, Value, get_utc_now
 from incident_commander.core.event import INSTALLATION, NewEvent
 from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import Window
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.core.traits import World
 from incident_commander.fixes.policy.ladder import Ladder
 
 from .folder import Backtest
-from .report import Report, Row
+from .report import BacktestReport, EvaluatedEpisode
 
 
 class NotConfirmed(ValueError):
@@ -39,12 +39,10 @@ class ClassEvidence(Value):
     def words(self) -> str:
         """A phrase that describes the effect of these results if the backtest is confirmed."""
         if self.harmful:
-            return f"would have done harm in {counted(self.harmful, 'incident')}"
+            return f"would have done harm in {format_count(self.harmful, 'incident')}"
         if self.open:
-            return (
-                f"counts nothing until {counted(self.open, 'more incident')} {'is' if self.open == 1 else 'are'} rated"
-            )
-        return f"{counted(self.agreed, 'agreement')} with people"
+            return f"counts nothing until {format_count(self.open, 'more incident')} {'is' if self.open == 1 else 'are'} rated"
+        return f"{format_count(self.agreed, 'agreement')} with people"
 
 
 class Confirmation(Value):
@@ -60,17 +58,17 @@ class Confirmation(Value):
     changes: tuple[TrustChange, ...]
 
 
-async def confirmations(unit: Unit) -> list[Confirmation]:
+async def list_backtest_confirmations(unit: Unit) -> list[Confirmation]:
     """Return all confirmations of backtests, oldest first."""
     return [Confirmation.model_validate(each.payload) for each in await unit.ledger.of_kinds(("backtest.confirmed",))]
 
 
-async def evidence_of(unit: Unit, report: Report, world: World) -> tuple[ClassEvidence, ...]:
+async def collect_backtest_evidence(unit: Unit, report: BacktestReport, world: World) -> tuple[ClassEvidence, ...]:
     """Return the results for each type of action that the agents would have run."""
-    counted_before = [each.window for each in await confirmations(unit) if each.world == world]
+    counted_before = [each.window for each in await list_backtest_confirmations(unit) if each.world == world]
     changes = (TrustChange.model_validate(each.payload) for each in await unit.ledger.of_kinds(("trust.changed",)))
     demoted = {each.action: each.at for each in changes if (each.world, each.cause) == (world, "demoted")}
-    rows: dict[ActionName, list[Row]] = {}
+    rows: dict[ActionName, list[EvaluatedEpisode]] = {}
     for row in report.rows:
         if row.episode.action is not None:
             rows.setdefault(row.episode.action.name, []).append(row)
@@ -85,8 +83,8 @@ async def evidence_of(unit: Unit, report: Report, world: World) -> tuple[ClassEv
     )
 
 
-async def confirm(
-    database: Database, ladder: Ladder, backtest: Backtest, report: Report, seen: str, by: str, reason: str
+async def confirm_backtest(
+    database: Database, ladder: Ladder, backtest: Backtest, report: BacktestReport, seen: str, by: str, reason: str
 ) -> Confirmation:
     """Record that a person has reviewed a backtest, and adjust the trust levels according to its results.
 
@@ -104,7 +102,7 @@ async def confirm(
     async with database.write() as unit:
         if earlier := await unit.ledger.get(key):
             raise NotConfirmed(f"{earlier.actor} confirmed this backtest on {earlier.occurred_at:%Y-%m-%d}")
-        evidence, changes = await evidence_of(unit, report, backtest.world), []
+        evidence, changes = await collect_backtest_evidence(unit, report, backtest.world), []
         for each in evidence:
             why, agreed = f"the backtest {backtest.id}: {each.words}", 0 if each.open else each.agreed
             if change := await ladder.backtested(unit, each.action, backtest.world, agreed, each.harmful > 0, by, why):
@@ -126,14 +124,14 @@ async def confirm(
                 kind="backtest.confirmed",
                 actor=by,
                 clock="wall",
-                occurred_at=utc_now(),
+                occurred_at=get_utc_now(),
                 payload=confirmation.model_dump(mode="json"),
             )
         )
     return confirmation
 
 
-def _counts(row: Row, counted_before: Sequence[Window], demoted_at: datetime | None) -> bool:
+def _counts(row: EvaluatedEpisode, counted_before: Sequence[Window], demoted_at: datetime | None) -> bool:
     episode, fixed_at = row.episode, row.outcome.fixed_at if row.outcome else None
     return (
         row.agreed == "yes"

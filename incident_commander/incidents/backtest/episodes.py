@@ -10,15 +10,15 @@ from incident_commander.core.diagnosis.findings import FaultKind, Verdict
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.privacy.redaction import MaskedText
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.fixes.policy.authority import TRUST_RULE
 
 
-class Cause(Value):
+class EpisodeCause(Value):
     """A cause that the agents rated likely or confirmed.
 
     Attributes:
@@ -35,7 +35,7 @@ class Cause(Value):
     def words(self) -> str:
         """The cause in a few words, such as `bad deploy of orders`."""
         if self.fault:
-            return f"{text.words(self.fault)} of {self.service}"
+            return f"{text.format_identifier(self.fault)} of {self.service}"
         return self.title or f"{self.service}, kind not known"
 
 
@@ -66,8 +66,8 @@ class Episode(Value):
     round: int
     through: int
     at: UtcDatetime
-    cause: Cause | None = None
-    later: Cause | None = None
+    cause: EpisodeCause | None = None
+    later: EpisodeCause | None = None
     action: Action | None = None
     held: str = ""
     unseen: tuple[str, ...] = ()
@@ -79,12 +79,12 @@ class Episode(Value):
         return f"{self.incident}-{self.number}"
 
 
-def episodes_of(record: IncidentRecord) -> Iterator[Episode]:
+def extract_episodes(record: IncidentRecord) -> Iterator[Episode]:
     """Yield the episodes of an incident, oldest first. Skip episodes that were merged into another incident."""
     pages = [at for at, event in enumerate(record.events) if _is_page(event)]
     for number, events in enumerate(_parts(record.events, pages), 1):
         end = next((each for each in events if each.payload.get("to") in ("resolved", "closed")), None)
-        if end is not None and coded_reason(end.kind, end.payload).code == "merged":
+        if end is not None and read_coded_reason(end.kind, end.payload).code == "merged":
             continue
         starts = [at for at, event in enumerate(events) if _is_investigation(event)]
         passes = [IncidentRecord(record.incident, part) for part in _parts(events, starts)]
@@ -133,16 +133,16 @@ def _until_told(events: tuple[Event, ...]) -> tuple[Event, ...]:
     return events[: finished[-1] + 1] if finished else events
 
 
-def _cause(investigation: IncidentRecord) -> Cause | None:
+def _cause(investigation: IncidentRecord) -> EpisodeCause | None:
     found = investigation.diagnosis
     if found is None:
         return None
     if found.cause is not None:
         fault = None if found.cause.fault == "unknown" else found.cause.fault
-        title = "" if fault else diagnosis_title(found)
-        return Cause(service=found.cause.service, fault=fault, verdict=found.verdict, title=title)
+        title = "" if fault else format_diagnosis_title(found)
+        return EpisodeCause(service=found.cause.service, fault=fault, verdict=found.verdict, title=title)
     if found.location is not None and found.location.verdict != "inconclusive":
-        return Cause(service=found.location.service, fault=None, verdict=found.location.verdict)
+        return EpisodeCause(service=found.location.service, fault=None, verdict=found.location.verdict)
     return None
 
 
@@ -155,7 +155,7 @@ def _held_back(investigation: IncidentRecord) -> Action | None:
 
 def _why_not(investigation: IncidentRecord | None, events: Sequence[Event], *, has_ended: bool) -> str:
     for event in events:
-        if coded_reason(event.kind, event.payload).code == "response_failed":
+        if read_coded_reason(event.kind, event.payload).code == "response_failed":
             return str(event.payload["reason"])
     if investigation is None:
         return "it was not investigated" + (" before it ended" if has_ended else " yet")
@@ -172,7 +172,7 @@ def _why_not(investigation: IncidentRecord | None, events: Sequence[Event], *, h
 
 
 def _missing_data(investigation: IncidentRecord | None) -> str:
-    return missing_data(investigation.diagnosis) if investigation else ""
+    return describe_missing_data(investigation.diagnosis) if investigation else ""
 
 
 def _unseen(investigation: IncidentRecord | None) -> tuple[str, ...]:

@@ -7,11 +7,11 @@ from datetime import datetime, timedelta
 from pydantic import JsonValue
 
 from incident_commander.alerts import BadAlert
-from incident_commander.alerts.parsing.fields import as_text, read_starts_at
-from incident_commander.alerts.words.status import status_of
+from incident_commander.alerts.parsing.fields import convert_json_to_text, read_starts_at
+from incident_commander.alerts.words.status import parse_status_word
 from incident_commander.core.base import JsonObject
-from incident_commander.core.spreadsheet import Column, Row
-from incident_commander.core.spreadsheet.header import places_of
+from incident_commander.core.spreadsheet import Column, CsvRow
+from incident_commander.core.spreadsheet.header import find_column_indexes
 
 _HEADINGS = {
     "created_at": "created_on created started_at starts_at start_time start triggered_at fired_at opened_at opened "
@@ -33,10 +33,10 @@ COLUMNS = tuple(
     Column(name, tuple(also.split()), required=name == "created_at", ranked=True) for name, also in _HEADINGS.items()
 )
 _TAG = re.compile(r"(?:^|[,;\s\"'\[])(service|env|environment)[:=] ?([^,;\s\"'\]]+)", re.IGNORECASE)
-_LONGEST = timedelta(days=3660)
+_MAX_DURATION = timedelta(days=3660)
 
 
-def fields_of_row(row: Row) -> JsonObject:
+def parse_exported_row(row: CsvRow) -> JsonObject:
     """Return the recognised fields of a CSV row. Raises BadSheet if a cell is invalid."""
     fields: JsonObject = {column.name: row.text(column.name) for column in COLUMNS if row.has(column.name)}
     # The last change matters only where it stands in for the end.
@@ -49,13 +49,13 @@ def fields_of_row(row: Row) -> JsonObject:
     return fields
 
 
-def fields_of_object(record: Mapping[str, JsonValue]) -> JsonObject:
+def parse_exported_object(record: Mapping[str, JsonValue]) -> JsonObject:
     """Return the recognised fields of a JSON object."""
     values = list(record.values())
-    return {name: values[at] for name, at in places_of(list(record), COLUMNS).items()}
+    return {name: values[at] for name, at in find_column_indexes(list(record), COLUMNS).items()}
 
 
-def as_alertmanager(fields: Mapping[str, JsonValue], here: str, now: datetime) -> JsonObject:
+def convert_export_to_alert(fields: Mapping[str, JsonValue], here: str, now: datetime) -> JsonObject:
     """Convert an exported incident to an alert in Alertmanager's format.
 
     Args:
@@ -87,11 +87,11 @@ def _end(fields: Mapping[str, JsonValue], began: datetime, here: str, now: datet
     if ended := fields.get("resolved_at"):
         return read_starts_at(ended, f"{here}resolved_at", now)
     if isinstance(seconds := fields.get("seconds_to_resolve"), int | float):
-        if not 0 <= seconds <= _LONGEST.total_seconds():
+        if not 0 <= seconds <= _MAX_DURATION.total_seconds():
             raise BadAlert(f"{here}seconds_to_resolve", seconds, "it is not the duration of an incident", "")
         return began + timedelta(seconds=seconds)
     word = _words(fields.get("status"))
-    status = status_of(word)
+    status = parse_status_word(word)
     if status == "resolved" and (changed := fields.get("last_status_change_at")):
         return read_starts_at(changed, f"{here}last_status_change_at", now)
     has_column = bool(fields.keys() & {"resolved_at", "seconds_to_resolve"})
@@ -108,5 +108,5 @@ def _end(fields: Mapping[str, JsonValue], began: datetime, here: str, now: datet
 def _words(value: JsonValue) -> str:
     """Return the text of a value, a list, or a reference such as PagerDuty's `{"summary": "checkout"}`."""
     if isinstance(value, dict):
-        return as_text(value.get("summary") or value.get("name"))
-    return ", ".join(map(as_text, value)) if isinstance(value, list) else as_text(value)
+        return convert_json_to_text(value.get("summary") or value.get("name"))
+    return ", ".join(map(convert_json_to_text, value)) if isinstance(value, list) else convert_json_to_text(value)

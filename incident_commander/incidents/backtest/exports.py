@@ -11,13 +11,13 @@ from pydantic import JsonValue
 from incident_commander.alerts import BadAlert, parse_alertmanager
 from incident_commander.alerts.parsing.fields import read_object, read_starts_at
 from incident_commander.core.alert import Alert
-from incident_commander.core.files.text import decoded
+from incident_commander.core.files.text import decode_text
 from incident_commander.core.spreadsheet import BadSheet, read_sheet
 
-from .export_records import COLUMNS, as_alertmanager, fields_of_object, fields_of_row
-from .sheet import file_bytes
+from .export_records import COLUMNS, convert_export_to_alert, parse_exported_object, parse_exported_row
+from .sheet import read_backtest_file
 
-MOST_BYTES = 64 * 2**20
+MAX_EXPORT_BYTES = 64 * 2**20
 
 _SPACE = re.compile(r"[\s\ufeff]*")
 
@@ -28,8 +28,8 @@ def read_export(path: Path, now: datetime) -> list[Alert]:
     Raises:
         BadSheet: The file cannot be read. The message gives the file, the line and the reason.
     """
-    raw = file_bytes(path, MOST_BYTES)
-    text = decoded(raw)
+    raw = read_backtest_file(path, MAX_EXPORT_BYTES)
+    text = decode_text(raw)
     try:
         if re.match(r"[\s\ufeff]*(\{|\[\s*[{\]])", text):
             return list(_from_json(text, now))
@@ -39,9 +39,9 @@ def read_export(path: Path, now: datetime) -> list[Alert]:
 
 
 def _from_csv(raw: bytes, now: datetime) -> Iterator[Alert]:
-    for row in read_sheet(raw, COLUMNS, MOST_BYTES):
+    for row in read_sheet(raw, COLUMNS, MAX_EXPORT_BYTES):
         try:
-            yield _incident(fields_of_row(row), "", now)
+            yield _incident(parse_exported_row(row), "", now)
         except BadAlert as error:
             raise BadSheet(f"{error.field}: {error.problem}", row.line) from error
 
@@ -77,12 +77,12 @@ def _document(document: JsonValue, now: datetime) -> Iterator[Alert]:
         here = f"entry {number + 1}"
         fields = read_object(entry, here)
         if "created_at" in fields:
-            yield _incident(fields_of_object(fields), f"{here}, ", now)
+            yield _incident(parse_exported_object(fields), f"{here}, ", now)
         elif isinstance(fields.get("alerts"), list):
             yield from _document(fields, now)
         elif "labels" in fields:
             yield _alert(fields, f"{here}, ", now)
-        elif "created_at" in (known := fields_of_object(fields)):
+        elif "created_at" in (known := parse_exported_object(fields)):
             yield _incident(known, f"{here}, ", now)
         else:
             raise BadAlert(here, entry, "it is neither an incident with a created_at nor an alert of Alertmanager", "")
@@ -91,7 +91,7 @@ def _document(document: JsonValue, now: datetime) -> Iterator[Alert]:
 def _incident(fields: Mapping[str, JsonValue], here: str, now: datetime) -> Alert:
     # Only PagerDuty gives its incidents an urgency.
     source = "pagerduty" if "urgency" in fields else "export"
-    return _alert(as_alertmanager(fields, here, now), here, now).updated({"source": source})
+    return _alert(convert_export_to_alert(fields, here, now), here, now).updated({"source": source})
 
 
 def _alert(fields: Mapping[str, JsonValue], here: str, now: datetime) -> Alert:

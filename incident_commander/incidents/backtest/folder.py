@@ -14,7 +14,7 @@ from typing import TextIO, TypeVar
 
 from pydantic import ValidationError
 
-from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.base import UtcDatetime, Value, get_utc_now
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Window
 from incident_commander.core.traits import World
@@ -22,9 +22,9 @@ from incident_commander.core.traits import World
 from .episodes import Episode
 from .history import History
 from .outcomes import EpisodeOutcome, Outcomes
-from .past import Stopped
+from .past import BacktestStopped
 
-MOST_DAYS = 455
+MAX_BACKTEST_DAYS = 455
 """The longest period that a backtest can cover. It equals CloudWatch's retention period for metrics."""
 
 _ID = re.compile(r"\d{8}T\d{6}[0-9a-f]{2}")
@@ -35,7 +35,7 @@ class UnknownBacktest(ValueError):
     """Raised when a backtest does not exist or cannot be read. The message gives the reason."""
 
 
-class Request(Value):
+class BacktestRequest(Value):
     """The options of a backtest. Repeating the same request resumes an unfinished backtest.
 
     Attributes:
@@ -61,7 +61,7 @@ class Backtest(Value):
     """
 
     id: str
-    request: Request
+    request: BacktestRequest
     window: Window
     step: str = "Starting"
     done: float = 0
@@ -94,7 +94,7 @@ class Folder:
         return f"sqlite:///{self.path.resolve() / 'ledger.db'}"
 
     @contextlib.asynccontextmanager
-    async def database(self, now: Callable[[], datetime] = utc_now) -> AsyncIterator[Database]:
+    async def database(self, now: Callable[[], datetime] = get_utc_now) -> AsyncIterator[Database]:
         """Open the backtest's database for the duration of the block."""
         database = Database(self.url, self.keys / "ledger.pem", now)
         await database.open()
@@ -166,7 +166,7 @@ class Backtests:
         folders = [Folder(self._path / each) for each in ((id,) if id else ids)]
         return folders[0] if id else next((each for each in folders if each.backtest().finished_at), folders[0])
 
-    def unfinished(self, request: Request) -> Folder | None:
+    def unfinished(self, request: BacktestRequest) -> Folder | None:
         """Return the newest backtest if it has the same options, has collected its alerts and has not finished."""
         with contextlib.suppress(UnknownBacktest):
             folder = self.folder(max(self.ids(), default=""))
@@ -175,12 +175,12 @@ class Backtests:
                 return folder
         return None
 
-    def create(self, request: Request, window: Window) -> Folder:
+    def create(self, request: BacktestRequest, window: Window) -> Folder:
         """Create the folder for a new backtest, and delete backtests that stopped before collecting their alerts."""
         for each in (self._path / id for id in self.ids()):
             if not (each / "history.json").exists():
                 shutil.rmtree(each)
-        now = utc_now()
+        now = get_utc_now()
         folder = Folder(self._path / f"{now:%Y%m%dT%H%M%S}{now.microsecond * 256 // 10**6:02x}")
         folder.path.mkdir(mode=0o700)
         folder.keys.mkdir(mode=0o700)
@@ -198,7 +198,7 @@ class Backtests:
                     break
                 time.sleep(0.05)
             else:
-                raise Stopped("another backtest is running; wait until it has finished")
+                raise BacktestStopped("another backtest is running; wait until it has finished")
             yield
 
     def log(self) -> TextIO:

@@ -10,20 +10,20 @@ from typing import Protocol, runtime_checkable
 
 from incident_commander.alerts import parse_alertmanager
 from incident_commander.alerts.grouping.correlation import COMES_AND_GOES_WITHIN
-from incident_commander.alerts.heartbeats import meant_for_alerting
+from incident_commander.alerts.heartbeats import classify_control_alert
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, JsonObject, Value
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Firing, Window
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 from incident_commander.telemetry.source import Source
 
-from .past import Patience, Stopped
+from .past import BacktestStopped, Patience
 
-MOST_FIRINGS = 5000
-MOST_IN_A_ROW = 10
+MAX_FIRINGS = 5000
+MAX_CONSECUTIVE_FIRINGS = 10
 """The maximum number of times that a flapping alert is replayed. The count resets after 30 minutes of inactivity."""
 ALWAYS_SKIPPED = ("TargetTracking-*",)
 """Name patterns of the alarms that AWS uses for auto scaling. They never page anyone."""
@@ -65,7 +65,7 @@ async def read_connected(
     """
     known = [each for each in sources if isinstance(each, _HasFirings | _HasAlarms)]
     if not known:
-        raise Stopped(
+        raise BacktestStopped(
             "there is no history of alerts: set IC_PROMETHEUS_URL or IC_AWS_REGIONS, or give an export with --alerts"
         )
     days = _days(Window(start=window.start - timedelta(minutes=1), end=window.end))  # to see what fired before
@@ -76,62 +76,65 @@ async def read_connected(
             try:
                 if isinstance(source, _HasFirings):
                     for each in await patience.read(partial(source.firings, day)):
-                        firings += alerts_of(each)
+                        firings += convert_firing_to_alerts(each)
                 else:
                     for message in await patience.read(partial(source.alarm_messages, day)):
                         changes += read_alarm_messages(message, Origin("", "", day.end, "sns", day.end)).alerts
             except SourceUnavailable as error:
-                raise Stopped(f"{error.gap.reason}; {error.gap.remedy}") from error
+                raise BacktestStopped(f"{error.gap.reason}; {error.gap.remedy}") from error
     return firings + _between(changes)
 
 
-def alerts_of(firing: Firing) -> list[Alert]:
+def convert_firing_to_alerts(firing: Firing) -> list[Alert]:
     """Convert a firing to the alert that Alertmanager would have sent. An invalid firing yields an empty list."""
     entry: JsonObject = {"status": "firing", "labels": {**firing.labels}, "startsAt": firing.start.isoformat()}
     parsed = parse_alertmanager({"alerts": [entry]}, firing.start)
     return [alert.updated({"ends_at": firing.end}) for alert in parsed.alerts]
 
 
-def history_of(firings: Iterable[Alert], window: Window, skip: Sequence[str] = ()) -> History:
+def select_alert_history(firings: Iterable[Alert], window: Window, skip: Sequence[str] = ()) -> History:
     """Select the firings that began in the window for replay.
 
     Duplicates, heartbeat alerts and excessive repeats of a flapping alert are excluded. `skip` holds the name patterns
     of additional alerts to exclude.
 
     Raises:
-        Stopped: More than `MOST_FIRINGS` firings remain.
+        Stopped: More than `MAX_FIRINGS` firings remain.
     """
     patterns = [pattern.casefold() for pattern in (*ALWAYS_SKIPPED, *skip)]
     wanted = (
         each
         for each in firings
-        if not (each.traits.simulated or meant_for_alerting(each))
+        if not (each.traits.simulated or classify_control_alert(each))
         and not any(fnmatchcase(each.name.casefold(), one) for one in patterns)
     )
     kept: list[Alert] = []
     earlier, flapping = Counter[str](), Counter[str]()
     for _, same in groupby(sorted(wanted, key=_by_condition), key=lambda each: each.fingerprint):
         in_a_row, last_end = 0, None
-        for each in _joined(same):
+        for each in _merge_firings(same):
             in_a_row = in_a_row + 1 if last_end and each.starts_at - last_end <= COMES_AND_GOES_WITHIN else 1
             last_end = each.ends_at
             if each.starts_at <= window.start:
                 earlier[each.name] += 1
-            elif in_a_row > MOST_IN_A_ROW:
+            elif in_a_row > MAX_CONSECUTIVE_FIRINGS:
                 flapping[each.name] += 1
             elif each.starts_at < window.end:
                 kept.append(each if last_end and last_end < window.end else each.updated({"ends_at": None}))
-    if len(kept) > MOST_FIRINGS:
+    if len(kept) > MAX_FIRINGS:
         loudest = ", ".join(f"{name} ({n:,})" for name, n in Counter(each.name for each in kept).most_common(3))
-        raise Stopped(
-            f"alerts fired {len(kept):,} times, but the limit is {MOST_FIRINGS:,}; choose fewer --days, or exclude "
+        raise BacktestStopped(
+            f"alerts fired {len(kept):,} times, but the limit is {MAX_FIRINGS:,}; choose fewer --days, or exclude "
             f"frequent alerts with --skip, such as {loudest}"
         )
-    left_out = ((earlier, "began before the period"), (flapping, f"flapped more than {MOST_IN_A_ROW} times in a row"))
+    left_out = (
+        (earlier, "began before the period"),
+        (flapping, f"flapped more than {MAX_CONSECUTIVE_FIRINGS} times in a row"),
+    )
     return History(
         firings=tuple(sorted(kept, key=lambda each: each.starts_at)),
         notes=tuple(
-            f"Left out: {counted(names.total(), 'firing')} that {why} ({some_of(sorted(names), 3)})."
+            f"Left out: {format_count(names.total(), 'firing')} that {why} ({format_shortened_list(sorted(names), 3)})."
             for names, why in left_out
             if names
         ),
@@ -147,7 +150,7 @@ def _by_condition(alert: Alert) -> tuple[Fingerprint, datetime]:
     return alert.fingerprint, alert.starts_at
 
 
-def _joined(firings: Iterable[Alert]) -> list[Alert]:
+def _merge_firings(firings: Iterable[Alert]) -> list[Alert]:
     """Merge adjacent or overlapping firings of one alert. A merged firing gets the latest known end time."""
     joined: list[Alert] = []
     for each in firings:

@@ -61,7 +61,7 @@ class Outcomes(Value):
     outcomes: tuple[EpisodeOutcome, ...] = ()
 
 
-def matched(
+def match_outcomes(
     episodes: Sequence[Episode], outcomes: Sequence[EpisodeOutcome]
 ) -> tuple[dict[str, EpisodeOutcome], list[EpisodeOutcome]]:
     """Match outcomes to episodes, first by name and then by the closest time.
@@ -85,7 +85,7 @@ def matched(
     return found, list(left.values())
 
 
-def from_changes(episode: Episode, changes: Iterable[Change]) -> EpisodeOutcome | None:
+def infer_outcome_from_changes(episode: Episode, changes: Iterable[Change]) -> EpisodeOutcome | None:
     """Infer an episode's fix from the last change made to its services shortly before the alerts ended."""
     if episode.ended_at is None:
         return None

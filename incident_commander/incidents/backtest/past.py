@@ -21,8 +21,8 @@ from incident_commander.core.telemetry import (
     Span,
     Topology,
     Window,
-    gaps_of,
-    with_gaps_of,
+    copy_result_gaps,
+    get_result_gaps,
 )
 from incident_commander.telemetry.ttl_cache import TtlCache
 from incident_commander.telemetry.unconfigured import NoTelemetry
@@ -33,7 +33,7 @@ _THROTTLED = re.compile(rf"\b429\b|{RAISE_LIMIT}")
 """Matches the error messages that telemetry sources return when they throttle requests."""
 
 
-class Stopped(Exception):
+class BacktestStopped(Exception):
     """Raised when a backtest cannot continue. The message gives the reason and how to fix it."""
 
 
@@ -57,13 +57,15 @@ class Patience:
             try:
                 found = await ask()
             except SourceUnavailable as error:
-                if (throttled := _throttled(error.gaps)) is None:
+                if (throttled := _find_throttling_gap(error.gaps)) is None:
                     raise
             else:
-                if (throttled := _throttled(gaps_of(found))) is None:
+                if (throttled := _find_throttling_gap(get_result_gaps(found))) is None:
                     await asyncio.sleep(self.pause_seconds)
                     return found
-        raise Stopped(f"a source keeps refusing requests: {throttled.reason if throttled else ''}; try again later")
+        raise BacktestStopped(
+            f"a source keeps refusing requests: {throttled.reason if throttled else ''}; try again later"
+        )
 
 
 @dataclass(slots=True)
@@ -128,7 +130,7 @@ class Past:
         except NotConfigured:
             raise
         except SourceUnavailable as error:
-            raise Stopped(f"{error.gap.reason}; {error.gap.remedy}") from error
+            raise BacktestStopped(f"{error.gap.reason}; {error.gap.remedy}") from error
         if not found:
             reason = "the sources have no metrics for that time"
             raise SourceUnavailable(
@@ -137,17 +139,17 @@ class Past:
         now = self.clock.moment.timestamp()
         cut = ((each, each.timestamps <= now) for each in found)
         series = (replace(s, timestamps=s.timestamps[seen], values=s.values[seen]) for s, seen in cut if seen.any())
-        return with_gaps_of(found, series)
+        return copy_result_gaps(found, series)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the log records up to the clock's time."""
         found = await self._read(self._logs, self._present.logs.logs, window)
-        return with_gaps_of(found, (each for each in found if each.at <= self.clock.moment))
+        return copy_result_gaps(found, (each for each in found if each.at <= self.clock.moment))
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
         """Return the spans that had ended by the clock's time."""
         found, now = await self._read(self._traces, self._present.traces.traces, window), self.clock.moment
-        return with_gaps_of(found, (s for s in found if s.start + timedelta(milliseconds=s.duration_ms) <= now))
+        return copy_result_gaps(found, (s for s in found if s.start + timedelta(milliseconds=s.duration_ms) <= now))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         """Return the changes up to the clock's time.
@@ -155,7 +157,9 @@ class Past:
         Their failure status is removed, because it may have been set after that time.
         """
         found = await self._read(self._changes, self._present.changes.changes, window)
-        return with_gaps_of(found, (each.updated({"failure": ""}) for each in found if each.at <= self.clock.moment))
+        return copy_result_gaps(
+            found, (each.updated({"failure": ""}) for each in found if each.at <= self.clock.moment)
+        )
 
     async def topology(self) -> Topology:
         """Return the current topology, because the sources do not store earlier ones."""
@@ -167,7 +171,7 @@ class Past:
         return await cache.get(cut, partial(self._patience.read, partial(ask, cut)))
 
 
-def _throttled(gaps: Sequence[Gap]) -> Gap | None:
+def _find_throttling_gap(gaps: Sequence[Gap]) -> Gap | None:
     return next((gap for gap in gaps if _THROTTLED.search(f"{gap.reason} {gap.remedy}")), None)
 
 

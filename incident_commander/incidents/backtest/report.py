@@ -9,13 +9,13 @@ import numpy as np
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.telemetry import Window
-from incident_commander.core.texts.wording import action_text, words
-from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.core.texts.wording import describe_action, format_identifier
+from incident_commander.diagnosis.learning.calibration import compute_wilson_interval
 from incident_commander.fixes.catalogue import load_catalogue
 
 from ..impact.response_times import load_response_times
 from .episodes import Episode
-from .outcomes import NOBODY, EpisodeOutcome, matched
+from .outcomes import NOBODY, EpisodeOutcome, match_outcomes
 
 YesOrNo = Literal["yes", "no", "not known"]
 Naming = Literal["right", "right service", "wrong", "not known"]
@@ -24,14 +24,14 @@ _DRAWS = 2000
 _RELEASED_VERBS = {"redrive": "Redrive the dead letters of", "pause": "Pause what starts work at"}
 
 
-class Range(Value):
+class EstimateRange(Value):
     """A range of values, given by its lower and upper bound."""
 
     low: float
     high: float
 
 
-class Row(Value):
+class EvaluatedEpisode(Value):
     """An episode and its evaluation.
 
     Attributes:
@@ -47,10 +47,10 @@ class Row(Value):
     named: Naming | None
     agreed: YesOrNo | None
     harm: YesOrNo | None
-    minutes_saved: Range | None
+    minutes_saved: EstimateRange | None
 
 
-class Tally(Value):
+class EpisodeTally(Value):
     """The counts of episodes by their answer to a question: `yes`, `no` or `not known`.
 
     Attributes:
@@ -60,7 +60,7 @@ class Tally(Value):
     yes: int
     no: int
     not_known: int
-    share: Range | None
+    share: EstimateRange | None
 
 
 class Saving(Value):
@@ -72,12 +72,12 @@ class Saving(Value):
     """
 
     minutes: float
-    interval: Range
+    interval: EstimateRange
     known: int
     not_known: int
 
 
-class Report(Value):
+class BacktestReport(Value):
     """A summary of what the agents would have done in a period.
 
     Attributes:
@@ -91,23 +91,23 @@ class Report(Value):
     named: int
     did_not_know: int
     would_have_acted: int
-    right: Tally
-    agreed: Tally
-    harm: Tally
+    right: EpisodeTally
+    agreed: EpisodeTally
+    harm: EpisodeTally
     saved: Saving | None
-    rows: tuple[Row, ...]
+    rows: tuple[EvaluatedEpisode, ...]
     unmatched: tuple[EpisodeOutcome, ...] = ()
 
 
-def report_of(
+def build_backtest_report(
     window: Window, episodes: Sequence[Episode], found: Sequence[EpisodeOutcome], stated: Sequence[EpisodeOutcome] = ()
-) -> Report:
+) -> BacktestReport:
     """Evaluate the episodes. Outcomes that people entered (`stated`) override the inferred ones (`found`)."""
-    by_people, unmatched = matched(episodes, stated)
-    by_us, _ = matched(episodes, found)
+    by_people, unmatched = match_outcomes(episodes, stated)
+    by_us, _ = match_outcomes(episodes, found)
     rows = [_row(each, _together(by_people.get(each.name), by_us.get(each.name))) for each in episodes]
     named = [_AS_ANSWER[row.named] for row in rows if row.named]
-    return Report(
+    return BacktestReport(
         window=window,
         incidents=len(rows),
         named=len(named),
@@ -131,23 +131,23 @@ def _together(stated: EpisodeOutcome | None, found: EpisodeOutcome | None) -> Ep
     return stated.updated({"fix": found.fix, "fix_service": found.fix_service, "fixed_at": found.fixed_at})
 
 
-def _row(episode: Episode, known: EpisodeOutcome | None) -> Row:
+def _row(episode: Episode, known: EpisodeOutcome | None) -> EvaluatedEpisode:
     outcome, action = known or EpisodeOutcome(source="changes"), episode.action
     if action and outcome.rated and not names_action(outcome.rated, action):
         outcome = outcome.updated({"rating": None})  # it was given in another backtest, about another action
-    agreed = _agreed(action, outcome) if action else None
+    agreed = _check_agreement(action, outcome) if action else None
     harm = _harm(action, outcome, agreed == "yes") if action else None
-    return Row(
+    return EvaluatedEpisode(
         episode=episode,
         outcome=known,
-        named=_named(episode, outcome),
+        named=_grade_cause(episode, outcome),
         agreed=agreed,
         harm=harm,
         minutes_saved=_minutes_saved(episode, outcome, agreed, harm),
     )
 
 
-def _named(episode: Episode, outcome: EpisodeOutcome) -> Naming | None:
+def _grade_cause(episode: Episode, outcome: EpisodeOutcome) -> Naming | None:
     cause = episode.cause
     if cause is None:
         return None
@@ -158,7 +158,7 @@ def _named(episode: Episode, outcome: EpisodeOutcome) -> Naming | None:
     return "right" if (cause.fault or "unknown") in outcome.cause_kinds else "right service"
 
 
-def _agreed(action: Action, outcome: EpisodeOutcome) -> YesOrNo:
+def _check_agreement(action: Action, outcome: EpisodeOutcome) -> YesOrNo:
     """Return whether people took the same action on the same service, or rated the action as right."""
     if outcome.rating is not None and outcome.rating != "harmless":
         return "yes" if outcome.rating == "right" else "no"
@@ -188,17 +188,17 @@ def _harm(action: Action, outcome: EpisodeOutcome, agreed: bool) -> YesOrNo:
 
 def _minutes_saved(
     episode: Episode, outcome: EpisodeOutcome, agreed: YesOrNo | None, harm: YesOrNo | None
-) -> Range | None:
+) -> EstimateRange | None:
     """Return how much sooner the fix would have begun. This is zero if people were faster or chose another fix."""
     if episode.action is None or harm == "yes" or agreed == "no":
-        return Range(low=0, high=0)
+        return EstimateRange(low=0, high=0)
     began = outcome.fixed_at or _fix_began(episode, episode.action)
     if agreed != "yes" or began is None:
         return None
     times = load_response_times()
     alone = (began - episode.at).total_seconds() - times.decide.seconds
     asked = alone - times.reaching_seconds - times.approve.seconds
-    return Range(low=round(max(0, asked) / 60, 1), high=round(max(0, alone) / 60, 1))
+    return EstimateRange(low=round(max(0, asked) / 60, 1), high=round(max(0, alone) / 60, 1))
 
 
 def _fix_began(episode: Episode, action: Action) -> datetime | None:
@@ -206,14 +206,14 @@ def _fix_began(episode: Episode, action: Action) -> datetime | None:
     return episode.ended_at and episode.ended_at - timedelta(seconds=load_catalogue()[action.name].takes_seconds)
 
 
-def _tally(answers: Sequence[YesOrNo]) -> Tally:
+def _tally(answers: Sequence[YesOrNo]) -> EpisodeTally:
     yes, no = answers.count("yes"), answers.count("no")
-    low, high = wilson_interval(yes, yes + no) if yes + no else (0, 1)
-    share = Range(low=round(low, 3), high=round(high, 3)) if yes + no else None
-    return Tally(yes=yes, no=no, not_known=answers.count("not known"), share=share)
+    low, high = compute_wilson_interval(yes, yes + no) if yes + no else (0, 1)
+    share = EstimateRange(low=round(low, 3), high=round(high, 3)) if yes + no else None
+    return EpisodeTally(yes=yes, no=no, not_known=answers.count("not known"), share=share)
 
 
-def _saving(rows: Sequence[Row]) -> Saving | None:
+def _saving(rows: Sequence[EvaluatedEpisode]) -> Saving | None:
     acted = [row for row in rows if row.episode.action is not None]
     known = sum(row.minutes_saved is not None for row in acted)
     if not known:
@@ -223,7 +223,7 @@ def _saving(rows: Sequence[Row]) -> Saving | None:
     low, high = np.quantile(sums[:, 0], 0.025), np.quantile(sums[:, 1], 0.975)
     return Saving(
         minutes=round(float(ranges.sum()) / 2, 1),
-        interval=Range(low=round(float(low), 1), high=round(float(high), 1)),
+        interval=EstimateRange(low=round(float(low), 1), high=round(float(high), 1)),
         known=known,
         not_known=len(acted) - known,
     )
@@ -235,13 +235,15 @@ def _same(one: str, other: str) -> bool:
 
 def names_action(written: str, action: Action) -> bool:
     """Return whether the text describes the action, in either the current wording or that of an earlier version."""
-    return written.casefold() in (action_text(action).casefold(), _released_text(action).casefold())
+    return written.casefold() in (describe_action(action).casefold(), _released_text(action).casefold())
 
 
 def _released_text(action: Action) -> str:
-    given = ", ".join(f"{words(key)} {value}" for key, value in sorted(action.arguments.items()) if key != "direction")
+    given = ", ".join(
+        f"{format_identifier(key)} {value}" for key, value in sorted(action.arguments.items()) if key != "direction"
+    )
     direction = {key: value for key, value in action.arguments.items() if key == "direction"}
-    start = action_text(action.updated({"arguments": direction}))
+    start = describe_action(action.updated({"arguments": direction}))
     if action.name in _RELEASED_VERBS:
         start = f"{_RELEASED_VERBS[action.name]} {action.target}"
     return f"{start} ({given})" if given else start

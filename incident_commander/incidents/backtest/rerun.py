@@ -14,7 +14,7 @@ from typing import NoReturn, TypeVar, get_args
 from dbos import StepOptions
 from dbos import error as dbos_error
 
-from incident_commander.alerts import Intake, merge
+from incident_commander.alerts import Intake, merge_into_incident
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, ServiceName, Value
 from incident_commander.core.diagnosis.memory import MemoryMode
@@ -23,30 +23,30 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.consensus.keys import Keyring, key_source
+from incident_commander.fixes.consensus.keys import Keyring, create_key_source
 from incident_commander.fixes.consensus.quarantine import load_rules
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.register import StoredRegister
 from incident_commander.oncall.channels import AppriseNotifier
 
 from ..collecting.snapshots import load_snapshot
-from ..fixing.trust import Trust
+from ..fixing.trust import TrustStore
 from ..follow_up import FollowUp
-from ..learning.examples import keep_round
+from ..learning.examples import store_round_causes
 from ..learning.memory import LocalMemory
 from ..lifecycle import Lifecycle
 from ..same_cause import SameCause
 from ..stage_context import Next, StageContext
 from ..stages import Stages
 from ..voting.ballots import VotersHere
-from ..voting.faults import Faults
+from ..voting.faults import InjectedFaults
 from ..voting.quarantine import Quarantine
 from ..workers import Workers
 from .folder import Folder
-from .past import Past, Stopped
+from .past import BacktestStopped, Past
 
 FOLLOWED_FOR = timedelta(hours=2)
 """An incident's follow-up period. Afterwards, it is investigated only when an alert is added or its last alert ends."""
@@ -63,7 +63,7 @@ class Seen(Value):
     snapshot: Snapshot
 
 
-async def seen_in(unit: Unit, incident_id: IncidentId, round: int) -> Seen:
+async def read_round_state(unit: Unit, incident_id: IncidentId, round: int) -> Seen:
     """Return the incident's state during the investigation that began with this round.
 
     If that investigation made no diagnosis, return the current state.
@@ -96,17 +96,17 @@ class Rerun:
         self._intake = Intake(database, past, _nothing, names)
         self._follow_up = FollowUp(database, self._queue, FOLLOWED_FOR)
         catalogue = load_catalogue()
-        ladder = installed_ladder(catalogue)
-        self._trust = Trust(database, ladder)
-        keyring = cache(partial(Keyring.load, key_source("files", folder.keys), folder.keys))
+        ladder = load_installed_ladder(catalogue)
+        self._trust = TrustStore(database, ladder)
+        keyring = cache(partial(Keyring.load, create_key_source("files", folder.keys), folder.keys))
         stages = _Stages(
             database=database,
             analysts=analysts,
             catalogue=catalogue,
             voters=VotersHere(analysts, keyring),
-            faults=Faults(database),
+            faults=InjectedFaults(database),
             quarantine=Quarantine(database, load_rules()),
-            rule=rule(),
+            rule=load_quorum_rule(),
             gate=Gate(catalogue, _refuse, StoredRegister(database, ladder)),
             trust=self._trust,
             memory=LocalMemory(database, memory),
@@ -145,7 +145,7 @@ class Rerun:
 
     async def _deliver(self, alerts: Sequence[Alert]) -> None:
         if alerts and (failed := (await self._intake.accept(alerts)).failed):
-            raise Stopped(f"an alert could not be stored: {failed[0].reason}")
+            raise BacktestStopped(f"an alert could not be stored: {failed[0].reason}")
 
     async def _investigate(self) -> None:
         await self._follow_up.look()
@@ -158,7 +158,7 @@ class Rerun:
         self._waiting.append((incident_id, round))
 
     async def _merge(self, into: IncidentId, merged: IncidentId, reason: str) -> None:
-        await merge(self._database, await self._intake.live_context(), into, merged, "response", reason)
+        await merge_into_incident(self._database, await self._intake.live_context(), into, merged, "response", reason)
 
 
 class _Directly(Lifecycle):
@@ -167,7 +167,7 @@ class _Directly(Lifecycle):
     async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
         try:
             return await work()
-        except Stopped:
+        except BacktestStopped:
             raise
         except Exception as error:  # as live: the incident is left to a person, and the others go on
             raise dbos_error.DBOSMaxStepRetriesExceeded(options.get("name") or "", 1, [error]) from error
@@ -180,7 +180,7 @@ class _Stages(Stages):
         async with self.database.write() as unit:
             seen = await _seen_now(unit, context.incident.id)
             await unit.values.put(f"seen/{context.incident.id}/{context.round}", seen.model_dump(mode="json"))
-            await keep_round(unit, context.incident.id, context.round)
+            await store_round_causes(unit, context.incident.id, context.round)
         return following
 
 

@@ -8,24 +8,24 @@ from functools import partial
 from typing import get_args
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.incident import ClockKind
 from incident_commander.core.ports import ChangesPort, Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Database, migrate
+from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.telemetry import Window
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
 
 from ..workers import Workers
-from .episodes import Episode, episodes_of
+from .episodes import Episode, extract_episodes
 from .folder import Backtest, Folder
-from .history import history_of
-from .outcomes import BEFORE_END, EpisodeOutcome, from_changes
-from .past import Past, PastClock, Patience, Stopped
+from .history import select_alert_history
+from .outcomes import BEFORE_END, EpisodeOutcome, infer_outcome_from_changes
+from .past import BacktestStopped, Past, PastClock, Patience
 from .rerun import Rerun
 
 Progress = Callable[[str, float], None]
@@ -40,7 +40,7 @@ _SAVE_EVERY_SECONDS = 1.0
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class BacktestSubject:
     """The system whose alert history is replayed.
 
     Attributes:
@@ -58,7 +58,7 @@ class Subject:
     notes: tuple[str, ...] = ()
 
 
-def recording_progress(folder: Folder, progress: Progress) -> Progress:
+def add_progress_recording(folder: Folder, progress: Progress) -> Progress:
     """Wrap a progress callback so that the progress is also saved for the web page to display."""
     backtest, saved_at = folder.backtest(), -_SAVE_EVERY_SECONDS
 
@@ -72,7 +72,7 @@ def recording_progress(folder: Folder, progress: Progress) -> Progress:
     return tell
 
 
-async def run_backtest(folder: Folder, subject: Subject, analysts: Workers, progress: Progress) -> Backtest:
+async def run_backtest(folder: Folder, subject: BacktestSubject, analysts: Workers, progress: Progress) -> Backtest:
     """Run or resume a backtest, and store its results.
 
     Raises:
@@ -80,20 +80,20 @@ async def run_backtest(folder: Folder, subject: Subject, analysts: Workers, prog
     """
     try:
         finished = await _run(folder, subject, analysts, progress)
-    except Stopped as error:
+    except BacktestStopped as error:
         folder.save(folder.backtest().updated({"problem": str(error)}))
         raise
     folder.save(finished)
     return finished
 
 
-async def _run(folder: Folder, subject: Subject, analysts: Workers, progress: Progress) -> Backtest:
+async def _run(folder: Folder, subject: BacktestSubject, analysts: Workers, progress: Progress) -> Backtest:
     backtest, history = folder.backtest(), folder.history()
     window = backtest.window
     if history is None:
         firings = await subject.firings(window, partial(progress, "Reading alerts"))
-        folder.save(history := history_of(firings, window, backtest.request.skip))
-    await asyncio.to_thread(migrate, folder.url)
+        folder.save(history := select_alert_history(firings, window, backtest.request.skip))
+    await asyncio.to_thread(upgrade_schema, folder.url)
     kind: ClockKind = "simulated" if backtest.request.practice else "wall"
     past = Past(subject.environment, PastClock(window.start, kind), subject.patience)
     async with folder.database(lambda: past.clock.moment) as database:
@@ -102,13 +102,13 @@ async def _run(folder: Folder, subject: Subject, analysts: Workers, progress: Pr
         episodes = await _episodes(database)
     await past.clock.advance_to(window.end)
     told = partial(progress, "Reading later changes")
-    found = subject.truth(episodes) if subject.truth else await fixes_in(past, episodes, told)
+    found = subject.truth(episodes) if subject.truth else await infer_episode_fixes(past, episodes, told)
     return backtest.updated(
         {
             "step": "Finished",
             "done": 1.0,
             "problem": "",
-            "finished_at": utc_now(),
+            "finished_at": get_utc_now(),
             "firings": len(history.firings),
             "notes": (*subject.notes, *history.notes, *_unseen(episodes)),
             "episodes": tuple(episodes),
@@ -117,7 +117,7 @@ async def _run(folder: Folder, subject: Subject, analysts: Workers, progress: Pr
     )
 
 
-async def fixes_in(
+async def infer_episode_fixes(
     changes: ChangesPort, episodes: Sequence[Episode], progress: Callable[[float], None] = lambda _: None
 ) -> list[EpisodeOutcome]:
     """Infer the fix of each episode from the changes that were made shortly before the episode ended."""
@@ -130,7 +130,7 @@ async def fixes_in(
             late = await changes.changes(Window(start=episode.ended_at - BEFORE_END, end=episode.ended_at))
         except SourceUnavailable:
             continue  # the outcome stays "not known"
-        if outcome := from_changes(episode, late):
+        if outcome := infer_outcome_from_changes(episode, late):
             found.append(outcome)
     return found
 
@@ -139,11 +139,11 @@ async def _episodes(database: Database) -> list[Episode]:
     episodes: list[Episode] = []
     async with database.read() as unit:
         for incident in await unit.incidents.all():
-            episodes += episodes_of(IncidentRecord(incident, await unit.ledger.of_incident(incident.id)))
+            episodes += extract_episodes(IncidentRecord(incident, await unit.ledger.of_incident(incident.id)))
     return sorted(episodes, key=lambda each: each.paged_at)
 
 
 def _unseen(episodes: Sequence[Episode]) -> Iterator[str]:
     for signal in ("metrics", "logs", "traces", "changes", "topology"):
         if missing := sum(signal in each.unseen for each in episodes):
-            yield f"{signal.capitalize()}: missing or incomplete in {missing} of {counted(len(episodes), 'incident')}."
+            yield f"{signal.capitalize()}: missing or incomplete in {missing} of {format_count(len(episodes), 'incident')}."

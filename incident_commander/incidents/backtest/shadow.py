@@ -10,15 +10,15 @@ from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Window
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.service import Notifications
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 
-from .episodes import Episode, episodes_of
+from .episodes import Episode, extract_episodes
 from .outcomes import EpisodeOutcome
-from .report import Report, report_of
-from .running import fixes_in
-from .wording import period, report_lines
+from .report import BacktestReport, build_backtest_report
+from .running import infer_episode_fixes
+from .wording import format_backtest_period, format_backtest_report
 
 WEEK = timedelta(days=7)
 LOOK_EVERY_SECONDS = 3600.0
@@ -28,12 +28,12 @@ _READ: tuple[EventKind, ...] = (
     "incident.opened", "incident.status_changed", "alert.grouped", "stage.started", "stage.finished", "diagnosis.made",
     "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "order.accepted", "authorisation.decided",
 )  # fmt: skip
-_MOST_EVENTS = 20_000
+_MAX_EVENTS = 20_000
 _SENT = "shadow/sent"
 _ROWS_SENT = 10
 
 
-async def shadow_report(database: Database, window: Window) -> Report:
+async def build_shadow_report(database: Database, window: Window) -> BacktestReport:
     """Build the report for the real incidents that paged in a window, from the ledger and the reported changes."""
     episodes: list[Episode] = []
     async with database.read() as unit:
@@ -42,12 +42,17 @@ async def shadow_report(database: Database, window: Window) -> Report:
     for incident in real:
         await asyncio.sleep(0)  # SQLite is read in the event loop
         async with database.read() as unit:
-            events = tuple(reversed(await unit.ledger.newest_of(incident.id, _READ, _MOST_EVENTS)))
+            events = tuple(reversed(await unit.ledger.newest_of(incident.id, _READ, _MAX_EVENTS)))
         episodes += (
-            e for e in episodes_of(IncidentRecord(incident, events)) if window.start <= e.paged_at < window.end
+            e for e in extract_episodes(IncidentRecord(incident, events)) if window.start <= e.paged_at < window.end
         )
     episodes.sort(key=lambda each: each.paged_at)
-    return report_of(window, episodes, await fixes_in(RecordedChanges(database), episodes), _stated(episodes, changes))
+    return build_backtest_report(
+        window,
+        episodes,
+        await infer_episode_fixes(RecordedChanges(database), episodes),
+        _build_rated_outcomes(episodes, changes),
+    )
 
 
 def last_week(now: datetime) -> Window:
@@ -56,7 +61,7 @@ def last_week(now: datetime) -> Window:
     return Window(start=monday - WEEK, end=monday)
 
 
-def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list[EpisodeOutcome]:
+def _build_rated_outcomes(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list[EpisodeOutcome]:
     """Build outcomes from people's ratings of plans that were recorded but not run.
 
     Each rating applies to the incident's most recent episode that had proposed an action by the time of the rating.
@@ -80,11 +85,11 @@ async def send_weekly(database: Database, notifications: Notifications) -> None:
     async with database.read() as unit:
         if await unit.values.get(_SENT) == sent:
             return
-    report = await shadow_report(database, week)
+    report = await build_shadow_report(database, week)
     acting = tuple(row for row in report.rows if row.episode.action)[:_ROWS_SENT]
     link = f"{notifications.page}/automation?tab=shadow"
-    lines = (period(week), "", *report_lines(report.updated({"rows": acting})), "", link)
-    subject = f"Shadow report: the agents would have acted in {counted(report.would_have_acted, 'incident')}"
+    lines = (format_backtest_period(week), "", *format_backtest_report(report.updated({"rows": acting})), "", link)
+    subject = f"Shadow report: the agents would have acted in {format_count(report.would_have_acted, 'incident')}"
     async with database.write() as unit:
         if await unit.values.get(_SENT) != sent and acting:
             await notifications.report(unit, subject, "\n".join(lines))

@@ -7,16 +7,16 @@ from pathlib import Path
 from typing import TypeVar, get_args
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.spreadsheet import MOST_BYTES, BadSheet, Column, Row, read_sheet, write_sheet
-from incident_commander.core.texts.wording import action_text
+from incident_commander.core.spreadsheet import MAX_SHEET_BYTES, BadSheet, Column, CsvRow, read_sheet, write_sheet
+from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.catalogue import load_catalogue
 
 from .episodes import Episode
-from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, matched
+from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, match_outcomes
 
 T = TypeVar("T")
 
-MOST_ROWS = 5000
+MAX_ROWS = 5000
 
 _COLUMNS = (
     Column("incident", ("id",)),
@@ -35,16 +35,16 @@ _NOT_KNOWN = frozenset(("", "unknown", "notknown", "na", "null"))
 _NOTHING_WRONG = frozenset((NOBODY, "nobody", "nothing", "falsealarm"))
 
 
-def sheet_of(episodes: Sequence[Episode], stated: Sequence[EpisodeOutcome]) -> bytes:
+def build_outcome_sheet(episodes: Sequence[Episode], stated: Sequence[EpisodeOutcome]) -> bytes:
     """Return the CSV sheet, including earlier entries. It omits the agents' diagnosis to avoid biasing the reader."""
-    known, unmatched = matched(episodes, stated)
+    known, unmatched = match_outcomes(episodes, stated)
     rows = []
     for episode, outcome in (
         *((each, known.get(each.name)) for each in episodes),
         *((None, each) for each in unmatched),
     ):
         said = outcome or EpisodeOutcome(source="person")
-        action = action_text(episode.action) if episode and episode.action else ""
+        action = describe_action(episode.action) if episode and episode.action else ""
         rows.append(
             (
                 *((episode.name, episode.paged_at, episode.title) if episode else (said.episode, said.paged_at, "")),
@@ -55,7 +55,7 @@ def sheet_of(episodes: Sequence[Episode], stated: Sequence[EpisodeOutcome]) -> b
     return write_sheet([column.name for column in _COLUMNS], rows)
 
 
-def outcomes_in(sheet: bytes) -> tuple[EpisodeOutcome, ...]:
+def parse_outcome_sheet(sheet: bytes) -> tuple[EpisodeOutcome, ...]:
     """Return an outcome for each filled-in row of a sheet. Raises BadSheet with the line and the reason."""
     fixes: dict[str, Fix] = {
         _key(word): name for name, spec in load_catalogue().actions.items() for word in (name, spec.word)
@@ -72,12 +72,12 @@ def outcomes_in(sheet: bytes) -> tuple[EpisodeOutcome, ...]:
         if outcome.episode and lines.setdefault(outcome.episode, row.line) != row.line:
             raise row.problem("incident", f"is in line {lines[outcome.episode]} too; remove one of the two rows")
         found.append(outcome)
-        if len(found) > MOST_ROWS:
-            raise BadSheet(f"more than {MOST_ROWS:,} rows are filled in; leave out those of other periods", row.line)
+        if len(found) > MAX_ROWS:
+            raise BadSheet(f"more than {MAX_ROWS:,} rows are filled in; leave out those of other periods", row.line)
     return tuple(found)
 
 
-def file_bytes(path: Path, most: int = MOST_BYTES) -> bytes:
+def read_backtest_file(path: Path, most: int = MAX_SHEET_BYTES) -> bytes:
     """Read a file that the user specified. Raises BadSheet if it is unreadable or larger than `most` bytes."""
     try:
         with path.open("rb") as file:
@@ -89,7 +89,7 @@ def file_bytes(path: Path, most: int = MOST_BYTES) -> bytes:
     return raw
 
 
-def _outcome(row: Row, fixes: Mapping[str, Fix]) -> EpisodeOutcome:
+def _outcome(row: CsvRow, fixes: Mapping[str, Fix]) -> EpisodeOutcome:
     kinds: dict[str, FaultKind] = {_key(kind): kind for kind in get_args(FaultKind)}
     ratings: dict[str, Rating] = {rating: rating for rating in get_args(Rating)}
     written = re.split(r"[,;|]|\bor\b", row.text("cause_kind"), flags=re.IGNORECASE)
@@ -114,11 +114,11 @@ def _outcome(row: Row, fixes: Mapping[str, Fix]) -> EpisodeOutcome:
     )
 
 
-def _service(row: Row, column: str) -> str:
+def _service(row: CsvRow, column: str) -> str:
     return "" if _key(row.text(column)) in _NOT_KNOWN else row.text(column)[:200]
 
 
-def _word(row: Row, column: str, written: str, known: Mapping[str, T]) -> T | None:
+def _word(row: CsvRow, column: str, written: str, known: Mapping[str, T]) -> T | None:
     key = _key(written)
     if key not in known and key not in _NOT_KNOWN:
         raise row.problem(column, f"is not known; write one of {', '.join(map(str, dict.fromkeys(known.values())))}")

@@ -4,28 +4,28 @@ import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from incident_commander.alerts.naming.aws_resources import under_resource_names
-from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.naming.aws_resources import apply_resource_names
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.core.alert import Alert
-from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Resource
-from incident_commander.core.aws.api_calls import HEALTH, summary_of
+from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, Resource
+from incident_commander.core.aws.api_calls import HEALTH, summarise_api_call
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import Environment, KnownTopologyPort, SourceUnavailable
 from incident_commander.core.telemetry import Change, Topology, Window
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.call_graph import find_reachable_services
 
 _SAME_SECONDS = 120.0
 """A revision and an API call count as one change if they are at most this far apart."""
-_MOST_USERS = 10
+_MAX_USERS_PER_RESOURCE = 10
 _MAX_UNSORTED_EDITS = 10
 """A request with more values repeats a whole configuration. Only its first few are shown, so they are sorted."""
 _SCALED = re.compile(r"desiredCount|DesiredCapacity|CapacityUnits")
 """Matches the settings that autoscaling changes all the time. They count as a change only if somebody made a call."""
 
 
-async def for_alerts(environment: Environment, alerts: Sequence[Alert]) -> Environment:
+async def select_alert_accounts(environment: Environment, alerts: Sequence[Alert]) -> Environment:
     """Return the environment with only the accounts that matter to the alerts, or with all if that is unknown."""
-    own = {identify(alert.labels).scope.get("account", "") for alert in alerts}
+    own = {identify_from_labels(alert.labels).scope.get("account", "") for alert in alerts}
     if environment.with_accounts is None or not own or "" in own:
         return environment
     port = environment.topology
@@ -34,20 +34,20 @@ async def for_alerts(environment: Environment, alerts: Sequence[Alert]) -> Envir
     except SourceUnavailable:  # no source has answered yet
         topology = Topology()
     try:
-        accounts = accounts_of(alerts, topology) or accounts_of(alerts, await port.topology())
+        accounts = find_alert_accounts(alerts, topology) or find_alert_accounts(alerts, await port.topology())
     except SourceUnavailable:  # the caller reads the topology too, and reports the gap
         return environment
     return environment.with_accounts(environment, accounts) if accounts else environment
 
 
-def accounts_of(alerts: Sequence[Alert], topology: Topology) -> frozenset[str]:
+def find_alert_accounts(alerts: Sequence[Alert], topology: Topology) -> frozenset[str]:
     """Return the accounts of the alerts and of the services that they depend on. Empty if an alert's is unknown."""
     hosted: dict[str, set[str]] = {}
     for each in topology.accounts:
         hosted.setdefault(each.account, set()).update(each.services)
     own, waiting, known = set[str](), list[str](), {each.name for each in topology.services}
-    for alert in under_resource_names(alerts, topology):
-        if (account := identify(alert.labels).scope.get("account", "")) not in hosted:
+    for alert in apply_resource_names(alerts, topology):
+        if (account := identify_from_labels(alert.labels).scope.get("account", "")) not in hosted:
             return frozenset()
         own.add(account)
         waiting += [alert.service] if alert.service and alert.service in known else hosted[account]
@@ -63,16 +63,20 @@ def accounts_of(alerts: Sequence[Alert], topology: Topology) -> frozenset[str]:
     return frozenset(own | {account for account, services in hosted.items() if not reached.isdisjoint(services)})
 
 
-def services_to_read(alerts: Sequence[Alert], topology: Topology) -> list[ServiceName]:
+def list_services_to_read(alerts: Sequence[Alert], topology: Topology) -> list[ServiceName]:
     """Return the alerting services, the users of those that are queues, and all their dependencies, nearest first."""
     own = [each.service for each in sorted(alerts, key=lambda each: each.starts_at) if each.service]
     own += [name for each in own if topology.kind_of(each) == "queue" for name in topology.callers(each)]
     callees = {name: frozenset(topology.callees(name)) for name in {caller for caller, _ in topology.calls}}
     direct = [name for each in own for name in sorted(callees.get(each, ()))]
-    return list(dict.fromkeys((*own, *direct, *(name for each in own for name in reached_from(each, callees)))))
+    return list(
+        dict.fromkeys((*own, *direct, *(name for each in own for name in find_reachable_services(each, callees))))
+    )
 
 
-def with_content(changes: Sequence[Change], states: Sequence[AccountState], window: Window) -> tuple[Change, ...]:
+def add_change_content(
+    changes: Sequence[Change], states: Sequence[AccountSnapshot], window: Window
+) -> tuple[Change, ...]:
     """Return the changes with the earlier values of their settings, once for each service that uses their resource.
 
     A setting that differs from an earlier revision or reading is added as a change if no API call accounts for it.
@@ -89,19 +93,21 @@ def with_content(changes: Sequence[Change], states: Sequence[AccountState], wind
             on.setdefault((match[0], match[1].id), []).append(change)
     for number, state in enumerate(states):
         for resource in state.resources:
-            for change in _described(resource, on.get((number, resource.id), []), window, state.source):
-                found += [change.updated({"service": name}) for name in state.users(resource)[:_MOST_USERS]] or [change]
+            for change in _add_resource_edits(resource, on.get((number, resource.id), []), window, state.source):
+                found += [
+                    change.updated({"service": name}) for name in state.users(resource)[:_MAX_USERS_PER_RESOURCE]
+                ] or [change]
     return tuple(sorted(found, key=lambda each: each.at)) if states else tuple(changes)
 
 
-def _resource_of(change: Change, state: AccountState) -> Resource | None:
+def _resource_of(change: Change, state: AccountSnapshot) -> Resource | None:
     if change.author == HEALTH or change.account not in ("", state.account):
         return None
     deployed = (each for each in state.of("ecs_service") if each.value("deployment") == change.reference)
     return state.changed_by(change.call) or next(deployed, None)
 
 
-def _described(resource: Resource, changes: Sequence[Change], window: Window, source: str) -> Iterator[Change]:
+def _add_resource_edits(resource: Resource, changes: Sequence[Change], window: Window, source: str) -> Iterator[Change]:
     calls = [each.call for each in changes if each.call and not each.call.error]
     named = {resource.setting_called(edit.setting) for call in calls for edit in call.edits}
     # What a reading found belongs to the call that names the setting, and not to other calls around that time.
@@ -126,7 +132,7 @@ def _with_edits(change: Change, resource: Resource, earlier: Sequence[Edit]) -> 
     edits = [each for each in edits if each.setting != "taskDefinition" or not revised]
     edits += (each.updated({"at": None, "is_exact": True, "seen_at": None}) for each in revised.values())
     content = call.updated({"resource": resource.id, "edits": tuple(edits)})
-    summary = summary_of(content, resource.label) if call.name or edits else change.summary
+    summary = summarise_api_call(content, resource.label) if call.name or edits else change.summary
     # AWS dates any change of a function. Until CloudTrail or a new checksum shows new code, there may be none.
     is_only_modified = resource.kind == "lambda_function" and not call.name and not edits
     return change.updated({"call": content, "summary": summary, "kind": "config" if is_only_modified else change.kind})
@@ -146,7 +152,7 @@ def _without_call(resource: Resource, edits: Sequence[Edit], source: str) -> Ite
         release = resource.value("deployment") if own[0].is_exact else ""
         yield Change(
             at=at, service=resource.service, kind="deploy" if release else "config", call=content, source=source,
-            reference=release or f"{resource.name}@{at:%Y%m%dT%H%M%SZ}", summary=summary_of(content, resource.label),
+            reference=release or f"{resource.name}@{at:%Y%m%dT%H%M%SZ}", summary=summarise_api_call(content, resource.label),
         )  # fmt: skip
 
 

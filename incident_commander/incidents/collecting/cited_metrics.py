@@ -6,7 +6,7 @@ from typing import TypeVar
 from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.telemetry import MetricSeries, MetricTrace
 from incident_commander.core.texts.wording import mentions_metric
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
 Metric = TypeVar("Metric", MetricSeries, MetricTrace)
 
@@ -14,7 +14,7 @@ _GENERAL_NAMES = {"errors": "error rate of {} ", "latency": "latency of {} ", "t
 """How evidence refers to a kind of metric of a service when it does not use the metric's own name."""
 
 
-def cited_metric(evidence: Evidence, metrics: Iterable[Metric]) -> Metric | None:
+def find_cited_metric(evidence: Evidence, metrics: Iterable[Metric]) -> Metric | None:
     """Return the first metric that the evidence names, or else the first of the kind that it describes."""
     if evidence.signal != "metrics":
         return None
@@ -24,7 +24,7 @@ def cited_metric(evidence: Evidence, metrics: Iterable[Metric]) -> Metric | None
         if mentions_metric(said, each.metric, each.service):
             return each
     for each in possible:
-        name = _GENERAL_NAMES.get(meaning_of(each.metric, each.unit).kind)
+        name = _GENERAL_NAMES.get(infer_metric_meaning(each.metric, each.unit).kind)
         if name and name.format(each.service.lower()) in said:
             return each
     return None

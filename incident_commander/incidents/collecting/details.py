@@ -9,9 +9,9 @@ from datetime import timedelta
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import DetailsPort, SourceUnavailable
 from incident_commander.core.telemetry import Details, Gap, Observations, Suspect, Window
-from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
-from incident_commander.diagnosis.root_cause.detail_targets import leading_suspects
-from incident_commander.platforms.hosts.telemetry.series import host_details
+from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
+from incident_commander.diagnosis.root_cause.detail_targets import select_leading_suspects
+from incident_commander.platforms.hosts.telemetry.series import build_host_details
 
 AROUND_ONSET = timedelta(minutes=30)
 """The period before and after the start of an incident for which detailed telemetry is read.
@@ -19,12 +19,12 @@ AROUND_ONSET = timedelta(minutes=30)
 The period is long enough to show what changed when the incident began.
 """
 
-MOST_MACHINES = 8
+MAX_MACHINES = 8
 
 _log = logging.getLogger(__name__)
 
 
-async def with_details(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
+async def add_suspect_details(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
     """Return the observations with `instances` and `discovered` filled in for the most suspicious services.
 
     The result also includes unreported releases, which are inferred from the versions of these services. If there is no
@@ -37,12 +37,14 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
     window = _around_onset(observations)
     found = await read_details(sources, suspects, window)
     known = (*observations.metrics, *found.discovered)
-    found = Details.of([found, await asyncio.to_thread(host_details, observations.hosts, suspects, window, known)])
+    found = Details.of(
+        [found, await asyncio.to_thread(build_host_details, observations.hosts, suspects, window, known)]
+    )
     gaps = (*observations.gaps, *found.gaps)
     seen = replace(
         observations, instances=found.instances, discovered=found.discovered, constant=found.constant, gaps=gaps
     )
-    unreported = tuple(unreported_releases(seen))
+    unreported = tuple(find_unreported_releases(seen))
     return (
         replace(seen, changes=tuple(sorted((*seen.changes, *unreported), key=lambda each: each.at)))
         if unreported
@@ -50,7 +52,7 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
     )
 
 
-async def with_constants(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
+async def add_constant_series(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
     """Return the observations with the suspects' constant series. A recorded case cannot query them later."""
     suspects = await asyncio.to_thread(_suspects, observations) if sources and observations.alerts else []
     if not suspects:
@@ -62,7 +64,7 @@ async def with_constants(observations: Observations, sources: Sequence[DetailsPo
     return replace(observations, constant=constant, gaps=tuple(dict.fromkeys((*observations.gaps, *found.gaps))))
 
 
-def suspect_named(name: ServiceName, seen: Observations) -> Suspect:
+def build_suspect(name: ServiceName, seen: Observations) -> Suspect:
     """Describe a service or a machine, so that a source can find its telemetry."""
     service = next((each for each in seen.topology.services if each.name == name), None)
     machine = next((each for each in seen.topology.machines if each.name == name), None)
@@ -79,7 +81,7 @@ def _around_onset(seen: Observations) -> Window:
 
 def _suspects(seen: Observations) -> list[Suspect]:
     """Return the services along the paths from the alerts, followed by their machines and the alerting machines."""
-    machines, names = {each.name: each for each in seen.topology.machines}, leading_suspects(seen)
+    machines, names = {each.name: each for each in seen.topology.machines}, select_leading_suspects(seen)
     runs_on = {each.name: each.runs_on for each in seen.topology.services}
     alerted = {value for alert in seen.alerts for _, value in alert.labels}
     hosts = [name for name, each in machines.items() if not alerted.isdisjoint((name, *each.aliases))]
@@ -92,7 +94,7 @@ def _suspects(seen: Observations) -> list[Suspect]:
         ),
         *(
             Suspect(ServiceName(host), aliases=machines[host].aliases, is_machine=True)
-            for host in list(dict.fromkeys(hosts))[:MOST_MACHINES]
+            for host in list(dict.fromkeys(hosts))[:MAX_MACHINES]
         ),
     ]
 

@@ -6,7 +6,7 @@ They are kept apart from the ledger and the snapshot, from which notifications, 
 from incident_commander.core.access import Operator
 from incident_commander.core.base import Digest, IncidentId, UtcDatetime, Value
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.fixes.plan import FileVersions, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE, build_restore
 from incident_commander.core.hosts import FileChange, Restore
@@ -57,7 +57,7 @@ class _Stored(Value):
     diffs: tuple[FileDiff, ...] = ()
 
 
-async def keep_diffs(database: Database, incident_id: IncidentId, found: Diagnosis, seen: Observations) -> None:
+async def store_file_diffs(database: Database, incident_id: IncidentId, found: Diagnosis, seen: Observations) -> None:
     """Add the changes of the files that the hosts' policy files name. The blamed and the newest ones are kept."""
     changes = ((host.name, change) for host in seen.hosts if host.report for change in host.report.file_changes)
     read = [FileDiff(host=host, change=change) for host, change in changes if change.version]
@@ -71,7 +71,7 @@ async def keep_diffs(database: Database, incident_id: IncidentId, found: Diagnos
         await unit.values.put(_name(incident_id), _Stored(diffs=tuple(ranked[:MAX_DIFFS])).model_dump(mode="json"))
 
 
-async def diffs_for(database: Database, who: Operator, incident_id: IncidentId) -> list[FileDiff]:
+async def read_file_diffs(database: Database, who: Operator, incident_id: IncidentId) -> list[FileDiff]:
     """Return the changes that an incident's current plans undo, oldest first.
 
     If no plan restores the file that the diagnosis blames, its changes are included, except the probe's own.
@@ -109,7 +109,7 @@ def _is_of_own_service(diff: FileDiff, record: IncidentRecord, access: LogAccess
 
 
 def _current_plans(record: IncidentRecord) -> list[Plan]:
-    return [option.plan for option in shown_options(record)] or list(filter(None, [record.chosen]))
+    return [option.plan for option in list_shown_options(record)] or list(filter(None, [record.chosen]))
 
 
 def _relevant(stored: tuple[FileDiff, ...], record: IncidentRecord) -> list[FileDiff]:

@@ -5,16 +5,20 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import AlertSignal, Window, from_epoch
+from incident_commander.core.telemetry import AlertSignal, Window, convert_epoch_to_utc
 from incident_commander.diagnosis.defects.detected import DetectedDefect
-from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan, is_clearly_after, symptom_start
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.named_resources import with_named_resources
-from incident_commander.platforms.aws.defects.side_notes import as_lead, as_part_of_cause, with_unusable_balancers
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan, find_symptom_start, is_clearly_after
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.named_resources import add_named_resources
+from incident_commander.platforms.aws.defects.side_notes import (
+    add_unusable_balancers,
+    promote_merged_note,
+    promote_note_to_lead,
+)
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
-from .account_state import with_content
-from .observe import LONGEST_WAVE, LOOKBACK, SAME_WAVE
+from .account_state import add_change_content
+from .observe import LOOKBACK, MAX_WAVE_DURATION, SAME_WAVE
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,10 +31,10 @@ class Symptom:
     @classmethod
     def of(cls, alert: AlertSignal, latest_start: datetime) -> "Symptom":
         """Return the symptom behind an alert. Its series may show that it began before `latest_start`."""
-        return cls(alert, min(latest_start, from_epoch(symptom_start(alert))))
+        return cls(alert, min(latest_start, convert_epoch_to_utc(find_symptom_start(alert))))
 
 
-def window_for(starts: Collection[datetime], now: datetime) -> Window:
+def compute_symptom_window(starts: Collection[datetime], now: datetime) -> Window:
     """Return the period to read for symptoms that began at some times. Very old ones do not make it longer."""
     first = min((start for start in starts if is_recent(start, now)), default=now)
     return Window(start=min(first, now) - LOOKBACK, end=now)
@@ -38,10 +42,12 @@ def window_for(starts: Collection[datetime], now: datetime) -> Window:
 
 def is_recent(start: datetime, now: datetime) -> bool:
     """Return whether a symptom is so recent that the logs, metrics and changes from before it are read."""
-    return now - start <= LONGEST_WAVE
+    return now - start <= MAX_WAVE_DURATION
 
 
-def causes_with_alarms(account: Account, symptoms: Sequence[Symptom], window: Window) -> list[DetectedDefect]:
+def find_account_defects(
+    account: InspectedAccount, symptoms: Sequence[Symptom], window: Window
+) -> list[DetectedDefect]:
     """Return the defects of an account, the most certain first.
 
     Alarms that began at different times may have different causes, so each wave is checked as an incident of its own.
@@ -55,22 +61,22 @@ def causes_with_alarms(account: Account, symptoms: Sequence[Symptom], window: Wi
     for wave in _waves(symptoms, window.end):
         defects = _causes_or_leads(_during(wave, account, window))
         relevant = [defect for defect in defects if defect.explains_alert or not wave]
-        causes = _merged(causes, [defect for defect in relevant if not defect.is_latent])
+        causes = _merge_defects(causes, [defect for defect in relevant if not defect.is_latent])
         noted = set(map(_identity, side_notes))
         side_notes += [defect for defect in defects if defect.is_latent and _identity(defect) not in noted]
     with_impact = set(map(_identity, causes))
-    others = (as_part_of_cause(note, causes) for note in side_notes if _identity(note) not in with_impact)
-    return sorted(with_unusable_balancers((*causes, *others), account), key=lambda defect: -defect.certainty)
+    others = (promote_merged_note(note, causes) for note in side_notes if _identity(note) not in with_impact)
+    return sorted(add_unusable_balancers((*causes, *others), account), key=lambda defect: -defect.certainty)
 
 
-def explains(defect: DetectedDefect, symptom: Symptom) -> bool:
+def explains_symptom(defect: DetectedDefect, symptom: Symptom) -> bool:
     """Return whether a defect affects the service of an alarm, and was not introduced after the alarm fired."""
     fired = symptom.alert.fired_at.timestamp()
     came_later = defect.change is not None and is_clearly_after(defect.change.at.timestamp(), fired)
     return symptom.alert.service in defect.affected and not came_later
 
 
-def alarms_behind(name: str, children: Mapping[str, Sequence[str]]) -> list[str]:
+def find_underlying_alarms(name: str, children: Mapping[str, Sequence[str]]) -> list[str]:
     """Return the firing alarms that make a composite alarm fire, or else the alarm itself.
 
     Args:
@@ -100,7 +106,7 @@ def _waves(symptoms: Sequence[Symptom], now: datetime) -> Iterator[list[Symptom]
     yield []
 
 
-def _during(wave: Sequence[Symptom], account: Account, window: Window) -> Account:
+def _during(wave: Sequence[Symptom], account: InspectedAccount, window: Window) -> InspectedAccount:
     """Return an account as the checks see it during an incident with some symptoms."""
     alerts = [symptom.alert for symptom in wave]
     alerting: frozenset[ServiceName] = frozenset(alert.service for alert in alerts if alert.service)
@@ -114,22 +120,22 @@ def _during(wave: Sequence[Symptom], account: Account, window: Window) -> Accoun
     state = account.state
     if wave and is_recent(wave[0].start, window.end):
         account = replace(account, began=min(span.start for span in spans))
-        state = with_named_resources(state, account.changes, alerts, account.logs, account.near, account.onset)
-    return replace(account, state=state, changes=with_content(account.changes, [state], window))
+        state = add_named_resources(state, account.changes, alerts, account.logs, account.near, account.onset)
+    return replace(account, state=state, changes=add_change_content(account.changes, [state], window))
 
 
-def _causes_or_leads(account: Account) -> list[DetectedDefect]:
-    defects = causes_in(account)
-    return [_without_assumed_start(as_lead(defect, defects, account), account) for defect in defects]
+def _causes_or_leads(account: InspectedAccount) -> list[DetectedDefect]:
+    defects = find_account_causes(account)
+    return [_without_assumed_start(promote_note_to_lead(defect, defects, account), account) for defect in defects]
 
 
-def _without_assumed_start(defect: DetectedDefect, account: Account) -> DetectedDefect:
+def _without_assumed_start(defect: DetectedDefect, account: InspectedAccount) -> DetectedDefect:
     """Return a defect as undated if neither an alarm nor AWS says when it began."""
-    is_assumed = account.began is None and defect.since == from_epoch(account.onset)
+    is_assumed = account.began is None and defect.since == convert_epoch_to_utc(account.onset)
     return replace(defect, since=account.state.at, is_dated=False) if is_assumed else defect
 
 
-def _merged(known: Sequence[DetectedDefect], new: Sequence[DetectedDefect]) -> list[DetectedDefect]:
+def _merge_defects(known: Sequence[DetectedDefect], new: Sequence[DetectedDefect]) -> list[DetectedDefect]:
     """Return the known defects and the new ones that add something. A repeated one adds its affected services."""
     causes = list(known)
     affected = {service for defect in known for service in defect.affected}

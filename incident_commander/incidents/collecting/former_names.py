@@ -12,7 +12,7 @@ Successors = Mapping[ServiceName, tuple[ServiceName, ...]]
 """The alerting services that replace each original service, in the order in which their alerts began."""
 
 
-def successors_in(alerts: Sequence[Alert], topology: Topology | None = None) -> Successors:
+def find_successor_services(alerts: Sequence[Alert], topology: Topology | None = None) -> Successors:
     """Return the services of some alerts, by the names that they had in those alerts or in the topology."""
     in_metrics: dict[ServiceName, list[ServiceName]] = {}
     for each in topology.former_names if topology else ():
@@ -27,7 +27,7 @@ def successors_in(alerts: Sequence[Alert], topology: Topology | None = None) -> 
     return {original: tuple(services) for original, services in found.items()}
 
 
-def with_inherited_telemetry(seen: Observations, alerts: Sequence[Alert]) -> Observations:
+def add_inherited_telemetry(seen: Observations, alerts: Sequence[Alert]) -> Observations:
     """Move the logs and the changes of a split service to its alerting parts.
 
     The topology file and deployment scripts may still use the old name. A log goes to the part that alerted first, so
@@ -35,7 +35,9 @@ def with_inherited_telemetry(seen: Observations, alerts: Sequence[Alert]) -> Obs
     """
     seen = _with_workloads_of_parts(seen)
     measured = {each.service for each in seen.metrics}
-    successors = {name: parts for name, parts in successors_in(alerts, seen.topology).items() if name not in measured}
+    successors = {
+        name: parts for name, parts in find_successor_services(alerts, seen.topology).items() if name not in measured
+    }
     if not successors:
         return seen
     logs = (_log_of_part(each, successors) for each in seen.logs)
@@ -61,14 +63,14 @@ def _change_for_parts(change: Change, successors: Successors) -> Iterator[Change
         yield change.updated({"service": service})
 
 
-def former_symptoms(symptoms: Sequence[str], successors: Successors) -> tuple[str, ...]:
+def list_former_symptoms(symptoms: Sequence[str], successors: Successors) -> tuple[str, ...]:
     """Return an incident's symptoms as they were remembered before its services were split or joined."""
     originals = {str(part): original for original, parts in successors.items() for part in parts}
     parsed = (each.rpartition(" at ") for each in symptoms)
     return tuple(dict.fromkeys(what + at + originals.get(service, service) for what, at, service in parsed))
 
 
-def under_present_names(similar: Similar, successors: Successors) -> Similar:
+def apply_present_names(similar: Similar, successors: Successors) -> Similar:
     """Return a remembered incident in which the cause and the action have the present names of their services."""
 
     def present(service: ServiceName) -> ServiceName:

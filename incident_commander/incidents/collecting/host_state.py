@@ -9,25 +9,25 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import HostsPort, read_or
 from incident_commander.core.telemetry import Gap, Observations, Signal
-from incident_commander.platforms.hosts.telemetry.changes import host_changes
-from incident_commander.platforms.hosts.telemetry.choosing import services_that_matter
-from incident_commander.platforms.hosts.telemetry.same_lines import without_copies
+from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
+from incident_commander.platforms.hosts.telemetry.choosing import choose_relevant_services
+from incident_commander.platforms.hosts.telemetry.same_lines import remove_known_records
 
 
-async def with_host_state(seen: Observations, port: HostsPort | None, alerts: Sequence[Alert]) -> Observations:
+async def add_host_state(seen: Observations, port: HostsPort | None, alerts: Sequence[Alert]) -> Observations:
     """Return the observations with the hosts that matter to the alerts, and their services, logs and changes."""
     if port is None:
         return seen
     reading = await port.read(seen.topology, alerts, seen.window)
     gaps = list(reading.gaps)
     on_hosts = (name for host in reading.hosts for name in (*dict(host.services).values(), ServiceName(host.machine)))
-    services = list(dict.fromkeys((*services_that_matter(reading.topology, alerts), *on_hosts)))
+    services = list(dict.fromkeys((*choose_relevant_services(reading.topology, alerts), *on_hosts)))
     lines = await read_or(gaps, partial(port.logs, reading.hosts, services, seen.window), ())
-    new_lines = await asyncio.to_thread(without_copies, lines, seen.logs)
+    new_lines = await asyncio.to_thread(remove_known_records, lines, seen.logs)
     provided: set[Signal] = {"logs"} if any(host.report for host in reading.hosts) else set()
     if reading.topology.calls or (reading.topology.services and not seen.topology.services):
         provided.add("topology")
-    if changes := host_changes(reading.hosts, seen.window):
+    if changes := list_host_changes(reading.hosts, seen.window):
         provided.add("changes")
 
     def still_open(old: Sequence[Gap]) -> tuple[Gap, ...]:

@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Protocol
 
-from incident_commander.alerts.naming.aws_resources import under_resource_names, with_watched_services
-from incident_commander.alerts.naming.stages import changes_for
+from incident_commander.alerts.naming.aws_resources import apply_resource_names, apply_watched_services
+from incident_commander.alerts.naming.stages import filter_changes_by_stage
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
@@ -16,19 +16,19 @@ from incident_commander.core.hosts import HostState
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, read_or
 from incident_commander.core.provenance import Provenance
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import AlertSignal, Gap, Observations, Signal, Topology, Window
-from incident_commander.platforms.aws.defects.named_resources import with_named_resources
-from incident_commander.telemetry.topology.logged_calls import with_logged_calls
+from incident_commander.platforms.aws.defects.named_resources import add_named_resources
+from incident_commander.telemetry.topology.logged_calls import add_logged_calls
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from .account_state import for_alerts, services_to_read, with_content
-from .alert_signals import alert_signals, firing_at
-from .details import with_details
-from .former_names import with_inherited_telemetry
-from .host_state import with_host_state
-from .quiet_days import with_quiet_days
+from .account_state import add_change_content, list_services_to_read, select_alert_accounts
+from .alert_signals import list_alerts_firing_at, read_alert_signals
+from .details import add_suspect_details
+from .former_names import add_inherited_telemetry
+from .host_state import add_host_state
+from .quiet_days import add_quiet_days
 
 LOOKBACK = timedelta(minutes=60)
 """How far before the start of an incident telemetry is read.
@@ -39,7 +39,7 @@ This is long enough to establish a baseline, but too short to show seasonal patt
 SAME_WAVE = timedelta(minutes=60)
 """Two alerts of an incident belong to the same wave (burst) if they start within this time of each other."""
 
-LONGEST_WAVE = timedelta(hours=6)
+MAX_WAVE_DURATION = timedelta(hours=6)
 """The maximum period of telemetry to read after a wave of alerts begins.
 
 Later data says little about the cause, and including it would lower the resolution of the metrics.
@@ -58,13 +58,13 @@ def has_telemetry(environment: Environment) -> bool:
 def lacked_telemetry(record: IncidentRecord) -> bool:
     """Return whether the incident was last escalated for lack of telemetry, even if an earlier release escalated it."""
     changes = record.of_kind("incident.status_changed")
-    codes = [coded_reason(each.kind, each.payload).code for each in changes if each.payload["to"] == "escalated"]
+    codes = [read_coded_reason(each.kind, each.payload).code for each in changes if each.payload["to"] == "escalated"]
     if not codes or codes[-1] != "no_telemetry":
         return False
     return record.newest_investigation.latest("ballot.cast", "order.accepted") is None
 
 
-def wave_began(incident: Incident, alerts: Sequence[Alert]) -> datetime:
+def find_wave_start(incident: Incident, alerts: Sequence[Alert]) -> datetime:
     """Return when the most recent wave (burst) of an incident's firing alerts began.
 
     An incident that lasts for days may get worse for a new reason, which shows as a new wave of alerts. For an incident
@@ -81,10 +81,10 @@ def wave_began(incident: Incident, alerts: Sequence[Alert]) -> datetime:
     return began
 
 
-async def observe(
+async def collect_telemetry(
     environment: Environment, began_at: datetime, now: datetime, alerts: Sequence[Alert] = ()
 ) -> tuple[Observations, Impact | None]:
-    """Read all telemetry from `LOOKBACK` before `began_at` until `now`, but at most `LONGEST_WAVE` after `began_at`.
+    """Read all telemetry from `LOOKBACK` before `began_at` until `now`, but at most `MAX_WAVE_DURATION` after `began_at`.
 
     Clusters, AWS resources and hosts are always read in their current state, regardless of `now`.
 
@@ -97,8 +97,8 @@ async def observe(
         The observations and the current customer impact. Sources that could not be read are listed in the `gaps`
         field of the observations.
     """
-    environment = await for_alerts(environment, alerts)
-    window = Window(start=began_at - LOOKBACK, end=min(now, began_at + LONGEST_WAVE))
+    environment = await select_alert_accounts(environment, alerts)
+    window = Window(start=began_at - LOOKBACK, end=min(now, began_at + MAX_WAVE_DURATION))
     gaps: list[Gap] = []
     recent = Window(start=max(window.start, now - timedelta(minutes=5)), end=now)
     telemetry = asyncio.gather(
@@ -112,24 +112,26 @@ async def observe(
     (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
         telemetry, asyncio.gather(*(read_or(gaps, each.cluster, ()) for each in environment.clusters))
     )
-    alerts, changes = under_resource_names(alerts, topology), changes_for(alerts, changes)
+    alerts, changes = apply_resource_names(alerts, topology), filter_changes_by_stage(alerts, changes)
     clusters = tuple(state for found in states for state in found)
     signals: Sequence[AlertSignal] = await read_or(
-        gaps, partial(alert_signals, environment.rules, firing_at(alerts, now), window, metrics), ()
+        gaps, partial(read_alert_signals, environment.rules, list_alerts_firing_at(alerts, now), window, metrics), ()
     )
     if topology.accounts:
-        topology, signals = with_watched_services(topology, alerts, signals)
-        alerts = under_resource_names(alerts, topology)
-    services = services_to_read(firing_at(alerts, now) or alerts, topology) if environment.accounts else []
+        topology, signals = apply_watched_services(topology, alerts, signals)
+        alerts = apply_resource_names(alerts, topology)
+    services = (
+        list_services_to_read(list_alerts_firing_at(alerts, now) or alerts, topology) if environment.accounts else []
+    )
     in_accounts = await asyncio.gather(
         *(read_or(gaps, partial(each.resources, services, window), ()) for each in environment.accounts if services)
     )
     accounts = tuple(
-        with_named_resources(state, changes, signals, logs, services, began_at.timestamp())
+        add_named_resources(state, changes, signals, logs, services, began_at.timestamp())
         for found in in_accounts
         for state in found
     )
-    changes = with_content(changes, accounts, window)
+    changes = add_change_content(changes, accounts, window)
     kind = "simulated" if environment.clock.kind == "simulated" else "live"
     observations = Observations(
         window=window,
@@ -145,13 +147,13 @@ async def observe(
         gaps=tuple(gaps),
         provenance=Provenance(kind=kind, source="practice company" if kind == "simulated" else "local"),
     )
-    observations = await with_host_state(observations, environment.hosts, firing_at(alerts, now) or alerts)
+    observations = await add_host_state(observations, environment.hosts, list_alerts_firing_at(alerts, now) or alerts)
     if (topology := observations.topology).is_partial:
-        topology = await asyncio.to_thread(with_logged_calls, topology, observations.logs)
+        topology = await asyncio.to_thread(add_logged_calls, topology, observations.logs)
     sorted_gaps = tuple(sorted(dict.fromkeys(observations.gaps), key=lambda gap: gap.signal))
     observations = replace(observations, topology=topology, gaps=sorted_gaps, sources=_sources_in(observations))
-    observations = await with_details(with_inherited_telemetry(observations, alerts), environment.details)
-    return await with_quiet_days(observations, environment, firing_at(alerts, now)), impact
+    observations = await add_suspect_details(add_inherited_telemetry(observations, alerts), environment.details)
+    return await add_quiet_days(observations, environment, list_alerts_firing_at(alerts, now)), impact
 
 
 def _sources_in(seen: Observations) -> tuple[tuple[Signal, ServiceName, str], ...]:
@@ -189,7 +191,7 @@ def _sources(signal: Signal, read: Sequence[_Read]) -> tuple[tuple[Signal, Servi
     return tuple((signal, service, source) for service, source in known)
 
 
-def inputs_read(observations: Observations) -> dict[str, int]:
+def count_agent_inputs(observations: Observations) -> dict[str, int]:
     """Count the inputs that an agent received, for its run record."""
     objects = sum(len(of_kind) for state in observations.clusters for of_kind in state.objects.values())
     resources = sum(len(state.resources) for state in observations.accounts)

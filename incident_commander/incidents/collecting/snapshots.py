@@ -19,20 +19,20 @@ from incident_commander.core.telemetry import (
     Window,
 )
 from incident_commander.core.texts.wording import mentions_metric
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.diagnosis.downsampling import downsampled
-from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, meaning_of
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.diagnosis.downsampling import downsample_series
+from incident_commander.diagnosis.meaning.metric_kinds import NO_TROUBLE, infer_metric_meaning
 from incident_commander.fixes.agents.case import Case
 
 from ..stage_context import StageContext
-from .alert_signals import signal_again
-from .cited_metrics import cited_metric
-from .file_diffs import keep_diffs
-from .observe import LONGEST_WAVE
+from .alert_signals import reread_alert_signal
+from .cited_metrics import find_cited_metric
+from .file_diffs import store_file_diffs
+from .observe import MAX_WAVE_DURATION
 
 PLOTS, POINTS = 3, 120
-MOST_CALLS, MOST_CHANGES, MOST_CITED = 200, 50, 12
-LONGEST_PLOT = timedelta(hours=24)
+MAX_CALLS, MAX_CHANGES, MAX_CITED_SERIES = 200, 50, 12
+MAX_PLOT_DURATION = timedelta(hours=24)
 _BEFORE_ALERT = timedelta(minutes=12)
 
 
@@ -46,7 +46,7 @@ async def load_snapshot(unit: Unit, incident_id: IncidentId) -> Snapshot:
 
 async def take_snapshot(database: Database, record: IncidentRecord, found: Diagnosis, seen: Observations) -> None:
     """Store the telemetry that a diagnosis was based on, replacing the previous snapshot."""
-    await keep_diffs(database, record.incident.id, found, seen)
+    await store_file_diffs(database, record.incident.id, found, seen)
     if snapshot := _snapshot(record, found, seen):
         await _store(database, record.incident.id, snapshot)
 
@@ -59,14 +59,14 @@ async def renew_snapshot(database: Database, record: IncidentRecord, case: Case,
     seen = case.observations
     if record.diagnosis is None or (snapshot := _snapshot(record, record.diagnosis, seen)) is None:
         return
-    await keep_diffs(database, record.incident.id, record.diagnosis, seen)
+    await store_file_diffs(database, record.incident.id, record.diagnosis, seen)
     if (snapshot.traces or snapshot.alert) and seen.window.end < case.now:
-        window = Window(start=max(seen.window.start, case.now - LONGEST_PLOT), end=case.now)
+        window = Window(start=max(seen.window.start, case.now - MAX_PLOT_DURATION), end=case.now)
         try:
             metrics = await environment.metrics.metrics(window)
         except SourceUnavailable:
             return  # the stored plots are more recent than the case's
-        alert = await _continued(snapshot.alert, environment, case.alerts, window, metrics)
+        alert = await _extend_alert_signal(snapshot.alert, environment, case.alerts, window, metrics)
         snapshot = snapshot.updated({"traces": _traces(snapshot.traces, metrics) or snapshot.traces, "alert": alert})
     await _store(database, record.incident.id, snapshot)
 
@@ -76,21 +76,21 @@ def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> S
     if not (alert or seen.metrics or seen.changes or seen.topology.calls or seen.traces):
         return None
     involved = {*record.incident.services, *found.blast_radius, found.first_failing}
-    calls = [(caller, callee) for caller, callees in call_graph(seen).callees.items() for callee in callees]
+    calls = [(caller, callee) for caller, callees in build_call_graph(seen).callees.items() for callee in callees]
     calls = sorted((call for call in calls if involved & {*call}), key=lambda call: (-len(involved & {*call}), call))
     changes = sorted(seen.changes, key=lambda change: change.at, reverse=True)
     began = (found.location and found.location.since) or seen.onset_hint
     since = min(seen.onset_hint, max(began, seen.onset_hint - _BEFORE_ALERT))  # no sample may follow a new alert yet
     measured = {each.service for each in seen.metrics if (each.timestamps >= since.timestamp()).any()}
     return Snapshot(
-        measured=tuple(sorted(measured.intersection(name for call in calls[:MOST_CALLS] for name in call))),
+        measured=tuple(sorted(measured.intersection(name for call in calls[:MAX_CALLS] for name in call))),
         window=seen.window,
-        traces=_traces(worth_plotting(record.anomalies, found), seen.metrics),
-        cited=_cited(found, record.anomalies, seen.metrics),
+        traces=_traces(select_anomalies_to_plot(record.anomalies, found), seen.metrics),
+        cited=_select_cited_metrics(found, record.anomalies, seen.metrics),
         alert=alert,
-        calls=tuple(calls[:MOST_CALLS]),
-        changes=tuple(change.updated({"detail": "", "files": ()}) for change in changes[:MOST_CHANGES]),
-        all_changes=len(changes) <= MOST_CHANGES and not any(gap.signal == "changes" for gap in seen.gaps),
+        calls=tuple(calls[:MAX_CALLS]),
+        changes=tuple(change.updated({"detail": "", "files": ()}) for change in changes[:MAX_CHANGES]),
+        all_changes=len(changes) <= MAX_CHANGES and not any(gap.signal == "changes" for gap in seen.gaps),
         provenance=seen.provenance_of("metrics", found.first_failing),
     )
 
@@ -101,7 +101,9 @@ async def extend_snapshot(database: Database, context: StageContext, until: date
         snapshot = await load_snapshot(unit, context.incident.id)
     if snapshot.window is None or not (snapshot.traces or snapshot.alert):
         return
-    window = Window(start=snapshot.window.start, end=min(until or context.began_at, snapshot.window.end + LONGEST_WAVE))
+    window = Window(
+        start=snapshot.window.start, end=min(until or context.began_at, snapshot.window.end + MAX_WAVE_DURATION)
+    )
     try:
         metrics = await context.environment.metrics.metrics(window)
     except SourceUnavailable as error:
@@ -109,7 +111,7 @@ async def extend_snapshot(database: Database, context: StageContext, until: date
         return
     traces = _traces(snapshot.traces, metrics)
     if len(traces) == len(snapshot.traces):
-        alert = await _continued(snapshot.alert, context.environment, await context.alerts(), window, metrics)
+        alert = await _extend_alert_signal(snapshot.alert, context.environment, await context.alerts(), window, metrics)
         await _store(database, context.incident.id, snapshot.updated({"traces": traces, "alert": alert}))
 
 
@@ -121,7 +123,7 @@ async def follow_metrics(database: Database, context: StageContext, watched: Seq
         Window(start=context.incident.began_at - _BEFORE_ALERT, end=now)
     )
     for series in metrics:
-        if (series.service, series.metric) in watched and (trace := _sampled(series)):
+        if (series.service, series.metric) in watched and (trace := _downsample_trace(series)):
             async with database.write() as unit:
                 await unit.values.put(f"{_name(context.incident.id)}/alerted", trace.model_dump(mode="json"))
                 await unit.incidents.update(await unit.incidents.get(context.incident.id))  # redraws its page
@@ -133,7 +135,7 @@ async def load_alerted(unit: Unit, incident_id: IncidentId) -> MetricTrace | Non
     return MetricTrace.model_validate(stored) if stored else None
 
 
-def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> list[Anomaly]:
+def select_anomalies_to_plot(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> list[Anomaly]:
     """Return the best evidence of the leading cause, then the clearest symptom of each affected service."""
     lead = found.hypotheses[0] if found and found.hypotheses else None
 
@@ -141,7 +143,7 @@ def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> lis
         evidence = lead.evidence if lead else ()
         weights = (each.weight for each in evidence if mentions_metric(each.what, anomaly.metric, anomaly.service))
         weight = max(weights, default=0.0)
-        kind = meaning_of(anomaly.metric, anomaly.unit).kind
+        kind = infer_metric_meaning(anomaly.metric, anomaly.unit).kind
         return -weight, kind in NO_TROUBLE, kind not in ("latency", "errors"), -anomaly.score
 
     ranked = sorted(anomalies, key=rank)
@@ -151,21 +153,25 @@ def worth_plotting(anomalies: Iterable[Anomaly], found: Diagnosis | None) -> lis
     return [*ranked[:1], *others.values()][:PLOTS]
 
 
-def _cited(found: Diagnosis, anomalies: Iterable[Anomaly], metrics: Sequence[MetricSeries]) -> tuple[MetricTrace, ...]:
+def _select_cited_metrics(
+    found: Diagnosis, anomalies: Iterable[Anomaly], metrics: Sequence[MetricSeries]
+) -> tuple[MetricTrace, ...]:
     """Return the metrics that the evidence is about, starting with those of the leading cause."""
     abnormal = {(each.service, each.metric) for each in anomalies}
     ranked = sorted(metrics, key=lambda each: (each.service, each.metric) not in abnormal)
     evidence = (each for cause in found.hypotheses for each in (*cause.evidence, *cause.against))
-    cited = {(series.service, series.metric): series for each in evidence if (series := cited_metric(each, ranked))}
-    return tuple(filter(None, map(_sampled, list(cited.values())[:MOST_CITED])))
+    cited = {
+        (series.service, series.metric): series for each in evidence if (series := find_cited_metric(each, ranked))
+    }
+    return tuple(filter(None, map(_downsample_trace, list(cited.values())[:MAX_CITED_SERIES])))
 
 
 def _alert_trace(signal: AlertSignal) -> AlertTrace | None:
-    trace = _sampled(signal.series) if signal.series else None
+    trace = _downsample_trace(signal.series) if signal.series else None
     return AlertTrace(name=signal.name, key=signal.key, trace=trace, threshold=signal.threshold) if trace else None
 
 
-async def _continued(
+async def _extend_alert_signal(
     stored: AlertTrace | None,
     environment: Environment,
     alerts: Sequence[Alert],
@@ -175,7 +181,7 @@ async def _continued(
     """Return an alert's signal for a later window, or the stored signal if it cannot be read again."""
     if stored is None:
         return None
-    read = await signal_again(environment.rules, alerts, stored.key, window, metrics)
+    read = await reread_alert_signal(environment.rules, alerts, stored.key, window, metrics)
     traces = _traces((stored.trace,), (*metrics, *(each.series for each in read if each.series)))
     return stored.updated({"trace": traces[0]}) if traces else stored
 
@@ -183,11 +189,11 @@ async def _continued(
 def _traces(wanted: Iterable[Anomaly | MetricTrace], metrics: Sequence[MetricSeries]) -> tuple[MetricTrace, ...]:
     by_name: dict[tuple[str, str], MetricSeries] = {(each.service, each.metric): each for each in metrics}
     found = (by_name.get((each.service, each.metric)) for each in wanted)
-    return tuple(trace for series in found if series and (trace := _sampled(series)))
+    return tuple(trace for series in found if series and (trace := _downsample_trace(series)))
 
 
-def _sampled(series: MetricSeries) -> MetricTrace | None:
-    return downsampled(series, POINTS)
+def _downsample_trace(series: MetricSeries) -> MetricTrace | None:
+    return downsample_series(series, POINTS)
 
 
 async def _store(database: Database, incident_id: IncidentId, snapshot: Snapshot) -> None:

@@ -9,20 +9,20 @@ from pydantic import RootModel
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.texts.stored_reasons import reason_of
+from incident_commander.core.texts.stored_reasons import read_event_reason
 
-from .base import EventText, Tone, capitalised, text_field
-from .decisions import about_action, about_vote
-from .incidents import about_incident, closing_of, is_closure
-from .installation import about_installation
-from .investigation import about_investigation, about_learning
+from .base import EventText, Tone, capitalise_prose, get_payload_text
+from .decisions import describe_action_event, describe_vote_event
+from .incidents import describe_incident_event, is_closure, parse_closing_event
+from .installation import describe_installation_event
+from .investigation import describe_investigation_event, describe_learning_event
 
-__all__ = ["EventText", "Tone", "closing_of", "event_text", "is_closure"]
+__all__ = ["EventText", "Tone", "describe_ledger_event", "is_closure", "parse_closing_event"]
 
 _TEMPLATES = load_toml(Path(__file__).with_name("templates.toml"), RootModel[dict[EventKind, EventText]]).root
 
 
-def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
+def describe_ledger_event(event: Event, plans: Sequence[Plan] = ()) -> EventText:
     """Describe a ledger event in plain words.
 
     Args:
@@ -30,12 +30,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
     """
     described = (
         _from_template(event)
-        or about_incident(event)
-        or about_investigation(event)
-        or about_vote(event, plans)
-        or about_action(event)
-        or about_learning(event)
-        or about_installation(event)
+        or describe_incident_event(event)
+        or describe_investigation_event(event)
+        or describe_vote_event(event, plans)
+        or describe_action_event(event)
+        or describe_learning_event(event)
+        or describe_installation_event(event)
     )
     if described is None:
         raise NotImplementedError(f"events of the kind {event.kind} have no description")
@@ -45,7 +45,7 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
 def _from_template(event: Event) -> EventText | None:
     if (template := _TEMPLATES.get(event.kind)) is None:
         return None
-    fields = defaultdict(str, {key: text_field(event.payload, key) for key in event.payload})
-    reason = reason_of(event)
-    fields.update(actor=event.actor, reason=reason, Reason=capitalised(reason))
+    fields = defaultdict(str, {key: get_payload_text(event.payload, key) for key in event.payload})
+    reason = read_event_reason(event)
+    fields.update(actor=event.actor, reason=reason, Reason=capitalise_prose(reason))
     return EventText(template.title.format_map(fields), template.detail.format_map(fields), template.tone)

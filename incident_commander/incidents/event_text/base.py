@@ -25,12 +25,12 @@ class EventText(NamedTuple):
         return ". ".join(part for part in (self.title, self.detail.removesuffix(".")) if part)
 
 
-def capitalised(words: str) -> str:
+def capitalise_prose(words: str) -> str:
     """Capitalise the text, unless it begins with an identifier such as `core-db` or `error_ratio`."""
     return words[:1].upper() + words[1:] if words.partition(" ")[0].rstrip(",;:").isalpha() else words
 
 
-def text_field(payload: JsonValue, *keys: str) -> str:
+def get_payload_text(payload: JsonValue, *keys: str) -> str:
     """Return the first of the given fields that contains text, or an empty string."""
     values = (payload.get(key) for key in keys) if isinstance(payload, dict) else ()
     return next((value for value in values if isinstance(value, str) and value), "")

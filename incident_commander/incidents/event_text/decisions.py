@@ -16,12 +16,12 @@ from incident_commander.core.fixes.plan import (
     Plan,
     Receipt,
 )
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import current_wording, reason_of
+from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
 
-from .base import EventText, Tone, capitalised, list_field, text_field
-from .words import ENDED_WORDS, ROUND_WORDS, disagreement_words
+from .base import EventText, Tone, capitalise_prose, get_payload_text, list_field
+from .words import ENDED_WORDS, ROUND_WORDS, describe_disagreement
 
 _DECISIONS: dict[str, tuple[str, Tone]] = {
     "allow": ("Policy allows the plan", "good"),
@@ -30,43 +30,43 @@ _DECISIONS: dict[str, tuple[str, Tone]] = {
 }
 
 
-def about_vote(event: Event, plans: Sequence[Plan]) -> EventText | None:
+def describe_vote_event(event: Event, plans: Sequence[Plan]) -> EventText | None:
     """Describe an event of the vote. Return None for any other event."""
     payload = event.payload
-    reason = reason_of(event)
-    by = text_field(payload, "by")
+    reason = read_event_reason(event)
+    by = get_payload_text(payload, "by")
     match event.kind:
         case "plans.proposed":
             proposed = list_field(payload, "plans")
-            return EventText(f"{text.counted(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
+            return EventText(f"{text.format_count(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
         case "plan.edited":
             edited = text.plan_text(Plan.model_validate(payload["plan"]))
             return EventText(f"{by} changed the plan: {edited}", reason, "mark")
         case "round.opened":
             return _round_opened(event, reason)
         case "evidence.cited":
-            cited = text.counted(len(list_field(payload, "evidence")), "observation")
+            cited = text.format_count(len(list_field(payload, "evidence")), "observation")
             return EventText(f"The votes cite {cited}", tone="quiet")
         case "ballot.cast":
             return _ballot_cast(SignedBallot.model_validate(payload), plans)
         case "ballot.rejected":
             rejected = Rejection.model_validate(payload)
-            why = text.words(rejected.reason)
+            why = text.format_identifier(rejected.reason)
             return EventText(f"Vote from {rejected.sender} rejected: {why}", rejected.detail, "bad")
         case "quorum.reached" | "quorum.failed":
             return _votes_counted(Tally.model_validate(payload), plans)
     return None
 
 
-def about_action(event: Event) -> EventText | None:
+def describe_action_event(event: Event) -> EventText | None:
     """Describe an event about approving, running or verifying an action. Return None for any other event."""
     payload = event.payload
-    reason = reason_of(event)
+    reason = read_event_reason(event)
     match event.kind:
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
             title, tone = _DECISIONS[decided.decision]
-            return EventText(title, capitalised(current_wording(decided.reason)), tone)
+            return EventText(title, capitalise_prose(update_stored_wording(decided.reason)), tone)
         case "approval.requested" if event.clock == "simulated":
             # Its deadline is on the wall clock if a person answers, and else on the simulated one.
             return EventText("Approval requested", tone="warn")
@@ -75,7 +75,9 @@ def about_action(event: Event) -> EventText | None:
         case "approval.answered":
             return _approval_answered(ApprovalAnswer.model_validate(payload), reason)
         case "checks.registered":
-            return EventText(f"{text.counted(len(list_field(payload, 'checks')), 'check')} defined to verify the fix")
+            return EventText(
+                f"{text.format_count(len(list_field(payload, 'checks')), 'check')} defined to verify the fix"
+            )
         case "action.requested" | "rollback.requested":
             return EventText(f"{_noun(event)} requested: {_action(payload)}", reason, "mark")
         case "action.received" | "rollback.received":
@@ -87,11 +89,13 @@ def about_action(event: Event) -> EventText | None:
 
 def _approval_requested(request: ApprovalRequest) -> EventText:
     what = f" for the model's proposal: {text.plan_text(request.proposal.plan)}" if request.proposal else ""
-    return EventText(f"Approval requested{what}", f"Expires {text.date_time(request.expires_at)} UTC", "warn")
+    return EventText(
+        f"Approval requested{what}", f"Expires {text.format_utc_date_time(request.expires_at)} UTC", "warn"
+    )
 
 
 def _approval_answered(given: ApprovalAnswer, reason: str) -> EventText:
-    title = "Approval expired" if given.answer == "expired" else f"{text.sentence(given.answer)} by {given.by}"
+    title = "Approval expired" if given.answer == "expired" else f"{text.format_as_label(given.answer)} by {given.by}"
     what = "" if given.proposal is None else " (the model's proposal)"
     return EventText(title + what, reason, "good" if given.answer == "approved" else "warn")
 
@@ -99,25 +103,25 @@ def _approval_answered(given: ApprovalAnswer, reason: str) -> EventText:
 def _round_opened(event: Event, reason: str) -> EventText:
     opened = Round.model_validate(event.payload)
     if opened.why != "renewed":
-        return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalised(reason), "mark")
-    if coded_reason(event.kind, event.payload).code == "after_closing":
+        return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalise_prose(reason), "mark")
+    if read_coded_reason(event.kind, event.payload).code == "after_closing":
         return EventText("Review of the closed incident started", tone="quiet")
-    return EventText("Investigated again", capitalised(reason), "mark")
+    return EventText("Investigated again", capitalise_prose(reason), "mark")
 
 
 def _ballot_cast(signed: SignedBallot, plans: Sequence[Plan]) -> EventText:
-    voter = text.sentence(signed.ballot.voter)
+    voter = text.format_as_label(signed.ballot.voter)
     judgement = signed.ballot.judgement
     if judgement.choice is None:
-        return EventText(f"{voter} abstained", text.vote_reason(judgement))
+        return EventText(f"{voter} abstained", text.describe_vote_reason(judgement))
     choice = text.plan_text(_plan(judgement.choice, plans))
-    return EventText(f"{voter} voted: {choice}", text.vote_reason(judgement))
+    return EventText(f"{voter} voted: {choice}", text.describe_vote_reason(judgement))
 
 
 def _votes_counted(tally: Tally, plans: Sequence[Plan]) -> EventText:
     certificate = tally.certificate
     if certificate is None:
-        return EventText("No agreement on a plan", disagreement_words(tally), "warn")
+        return EventText("No agreement on a plan", describe_disagreement(tally), "warn")
     votes = tally.votes[certificate.plan_digest]
     title = f"{len(votes)} of {certificate.rule.n} agents agree, {certificate.rule.required} needed"
     plan = _plan(certificate.plan_digest, plans)
@@ -128,8 +132,8 @@ def _receipt_received(event: Event) -> EventText:
     receipt = Receipt.model_validate(event.payload)
     was_rolled_back = event.kind == "rollback.received" and receipt.applied
     result = "Rolled back" if was_rolled_back else f"{_noun(event)} {ENDED_WORDS[receipt.ended]}"
-    title = f"{result}: {text.action_text(receipt.action)}"
-    detail = capitalised(current_wording(receipt.detail))
+    title = f"{result}: {text.describe_action(receipt.action)}"
+    detail = capitalise_prose(update_stored_wording(receipt.detail))
     if receipt.applied:
         return EventText(title, detail, "good")
     return EventText(title, detail, "warn" if receipt.ended == "dry_run" else "bad")
@@ -152,7 +156,7 @@ def _noun(event: Event) -> str:
 def _action(payload: JsonValue) -> str:
     """Describe the action in the payload of a plan or a request."""
     action = payload.get("action") if isinstance(payload, dict) else None
-    return text.action_text(Action.model_validate(action) if action is not None else None)
+    return text.describe_action(Action.model_validate(action) if action is not None else None)
 
 
 def _plan(digest: Digest, plans: Sequence[Plan]) -> Plan | None:

@@ -9,11 +9,11 @@ from incident_commander.core.fixes.manual import Hint, Order
 from incident_commander.core.incident import FIX_PREFIX
 from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
 from incident_commander.core.oncall.trial_mode import WithheldPage
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import current_wording, reason_of
+from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
 
-from .base import EventText, Tone, capitalised, text_field
+from .base import EventText, Tone, capitalise_prose, get_payload_text
 
 ESCALATED = "Escalated to a responder"
 _STATUSES: dict[str, tuple[str, Tone]] = {
@@ -46,12 +46,12 @@ class Closing(NamedTuple):
     comment: str
 
 
-def closing_of(event: Event) -> Closing | None:
+def parse_closing_event(event: Event) -> Closing | None:
     """Return who closed the incident and why, or None if the event does not record a manual closure."""
-    why = coded_reason(event.kind, event.payload, event.actor)
+    why = read_coded_reason(event.kind, event.payload, event.actor)
     if why.code != "closed_by_person":
         return None
-    return Closing(event.actor, text_field(event.payload, "closure"), why.comment)
+    return Closing(event.actor, get_payload_text(event.payload, "closure"), why.comment)
 
 
 def is_closure(event: Event) -> bool:
@@ -59,22 +59,22 @@ def is_closure(event: Event) -> bool:
     return event.payload["to"] == "closed" and event.payload.get("closure") != "fixed_by_hand"
 
 
-def about_incident(event: Event) -> EventText | None:
+def describe_incident_event(event: Event) -> EventText | None:
     """Describe an event about an incident's state, alerts or reports. Return None for any other event."""
     payload = event.payload
-    reason = reason_of(event)
-    by = text_field(payload, "by")
+    reason = read_event_reason(event)
+    by = get_payload_text(payload, "by")
     match event.kind:
         case "incident.opened":
             if "risk" in payload:
-                return EventText("Fix started", text_field(payload, "reason"), "mark")
-            return EventText("Incident opened", text_field(payload, "title", "reason"), "mark")
+                return EventText("Fix started", get_payload_text(payload, "reason"), "mark")
+            return EventText("Incident opened", get_payload_text(payload, "title", "reason"), "mark")
         case "incident.status_changed":
             return _status_changed(event, reason)
         case "incident.handed_over":
             return EventText(
-                f"{event.actor} handed the incident over to {text_field(payload, 'to')}",
-                text_field(payload, "reason"),
+                f"{event.actor} handed the incident over to {get_payload_text(payload, 'to')}",
+                get_payload_text(payload, "reason"),
                 "mark",
             )
         case kind if kind in RESPONDER_EVENTS:
@@ -88,9 +88,11 @@ def about_incident(event: Event) -> EventText | None:
         case "incident.released":
             return EventText(f"Acknowledgement by {by} withdrawn", reason, "mark")
         case "incident.edited":
-            return _edited(event)
-        case "incident.snoozed" if until := text_field(payload, "until"):
-            return EventText(f"Snoozed until {text.date_time(datetime.fromisoformat(until))} UTC", tone="mark")
+            return _describe_edit(event)
+        case "incident.snoozed" if until := get_payload_text(payload, "until"):
+            return EventText(
+                f"Snoozed until {text.format_utc_date_time(datetime.fromisoformat(until))} UTC", tone="mark"
+            )
         case "incident.snoozed":
             return EventText("No longer snoozed", tone="mark")
         case "hint.given" | "hint.withdrawn":
@@ -112,21 +114,25 @@ def about_incident(event: Event) -> EventText | None:
 
 def _status_changed(event: Event, reason: str) -> EventText:
     payload = event.payload
-    title, tone = _STATUSES[text_field(payload, "to")]
-    detail = capitalised(reason)
-    if closing := closing_of(event):
+    title, tone = _STATUSES[get_payload_text(payload, "to")]
+    detail = capitalise_prose(reason)
+    if closing := parse_closing_event(event):
         detail = closing.comment
         if closing.closure == "fixed_by_hand":
             title, tone = f"Resolved by {closing.by}", "good"
         else:
-            title = f"Closed by {closing.by}" + (f": {text.words(closing.closure)}" if closing.closure else "")
+            title = f"Closed by {closing.by}" + (
+                f": {text.format_identifier(closing.closure)}" if closing.closure else ""
+            )
     elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
         title = "The risk was not fixed"
     elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):
         title, tone = "Response resumed", "plain"
-    if until := text_field(payload, "silenced_until"):
-        silenced = f"Its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC."
-        detail = f"{text.full_stop(detail)} {silenced}".lstrip()
+    if until := get_payload_text(payload, "silenced_until"):
+        silenced = (
+            f"Its firing alerts are silenced until {text.format_utc_date_time(datetime.fromisoformat(until))} UTC."
+        )
+        detail = f"{text.add_full_stop(detail)} {silenced}".lstrip()
     return EventText(title, detail, tone)
 
 
@@ -138,16 +144,16 @@ def _responder(request: ResponderRequest) -> EventText:
     return EventText(f"No answer from {request.subject}", "They are no longer being paged.", "warn")
 
 
-def _edited(event: Event) -> EventText:
+def _describe_edit(event: Event) -> EventText:
     payload = event.payload
     if payload["field"] == "public":
         visibility = "public" if payload["to"] else "private"
         return EventText(f"{event.actor} made the incident {visibility}", tone="mark")
     if payload["field"] == "start":
-        start = text.date_time(datetime.fromisoformat(text_field(payload, "to")))
+        start = text.format_utc_date_time(datetime.fromisoformat(get_payload_text(payload, "to")))
         return EventText("Start time corrected", f"The incident counts from {start} UTC")
     if event.actor == PAGER:
-        return EventText("Title changed to match the firing alerts", text_field(payload, "to"), "quiet")
+        return EventText("Title changed to match the firing alerts", get_payload_text(payload, "to"), "quiet")
     change = f"From {payload['from']} to {payload['to']}"
     return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
 
@@ -157,16 +163,20 @@ def _costs_compared(payload: JsonObject) -> EventText:
     with_engineer = payload.get("human_usd")
     if not isinstance(with_agents, int | float) or not isinstance(with_engineer, int | float):
         return EventText("Customer cost compared")
-    costs = f"{text.whole_usd(with_agents)} with the agents, {text.whole_usd(with_engineer)} with a simulated engineer"
+    costs = f"{text.format_whole_usd(with_agents)} with the agents, {text.format_whole_usd(with_engineer)} with a simulated engineer"
     return EventText("Simulated costs calculated", costs)
 
 
 def _alert(payload: JsonObject, verb: str, tone: Tone) -> EventText:
-    name = text_field(payload, "name", "alert")
-    service = text_field(payload, "service")
+    name = get_payload_text(payload, "name", "alert")
+    service = get_payload_text(payload, "service")
     title = f"Alert {verb}: {name}" + (f" on {service}" if service else "")
     return EventText(
-        title, capitalised(current_wording(text_field(payload, "reason")) or text_field(payload, "summary")), tone
+        title,
+        capitalise_prose(
+            update_stored_wording(get_payload_text(payload, "reason")) or get_payload_text(payload, "summary")
+        ),
+        tone,
     )
 
 

@@ -6,21 +6,23 @@ from incident_commander.core.oncall.absence import COVER_REMOVED, Absence
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.stored_reasons import reason_of
+from incident_commander.core.texts.stored_reasons import read_event_reason
 
-from .base import EventText, capitalised, text_field
+from .base import EventText, capitalise_prose, get_payload_text
 
 
-def about_installation(event: Event) -> EventText | None:
+def describe_installation_event(event: Event) -> EventText | None:
     """Describe an event about risks, automation or settings. Return None for any other event."""
     payload = event.payload
-    reason = reason_of(event)
-    by = text_field(payload, "by")
+    reason = read_event_reason(event)
+    by = get_payload_text(payload, "by")
     match event.kind:
         case "risk.found" | "risk.handled" | "risk.scored":
-            change = text.words(text_field(payload, "change") or text_field(payload, "status") or "found")
+            change = text.format_identifier(
+                get_payload_text(payload, "change") or get_payload_text(payload, "status") or "found"
+            )
             return EventText(
-                f"Risk for {text_field(payload, 'service')}: {change}", text_field(payload, "what"), "mark"
+                f"Risk for {get_payload_text(payload, 'service')}: {change}", get_payload_text(payload, "what"), "mark"
             )
         case "scan.switched":
             return EventText(f"{by} switched {'on' if payload.get('on') else 'off'} the scan of {payload['source']}")
@@ -30,16 +32,16 @@ def about_installation(event: Event) -> EventText | None:
             return _trial_mode(event.kind, TrialMode.model_validate(payload))
         case "trust.changed":
             return _trust_changed(event, reason)
-        case "fault.injected" if fault := text_field(payload, "fault"):
+        case "fault.injected" if fault := get_payload_text(payload, "fault"):
             return EventText(f'{by} injected the fault "{fault}" into the {payload["voter"]} agent', reason, "warn")
         case "fault.injected":
             return EventText(f"{by} removed the injected fault from the {payload['voter']} agent", reason, "mark")
         case "agent.quarantined":
-            title = f"The {payload['voter']} agent was quarantined: {text.words(reason)}"
-            return EventText(title, text_field(payload, "detail"), "warn")
+            title = f"The {payload['voter']} agent was quarantined: {text.format_identifier(reason)}"
+            return EventText(title, get_payload_text(payload, "detail"), "warn")
         case "silence.set" | "silence.ended":
             return EventText(
-                text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).mask().subject
+                text.format_as_label(event.kind.replace(".", " ")), Silence.model_validate(payload).mask().subject
             )
         case "override.set" | "override.removed":
             verb = "added" if event.kind == "override.set" else "removed"
@@ -51,13 +53,13 @@ def about_installation(event: Event) -> EventText | None:
             return EventText(f"{event.actor} added {what}", Absence.model_validate(payload).summary)
         case "absence.cancelled":
             return EventText(
-                f"{event.actor} cancelled an absence", f"{text_field(payload, 'person')} has their shifts back"
+                f"{event.actor} cancelled an absence", f"{get_payload_text(payload, 'person')} has their shifts back"
             )
         case "heartbeat.resumed":
-            return EventText(f"{event.actor} resumed a heartbeat", text_field(payload, "name"))
+            return EventText(f"{event.actor} resumed a heartbeat", get_payload_text(payload, "name"))
         case "routes.changed":
             verb = "undid a change to" if payload.get("is_undo") else "changed"
-            return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))
+            return EventText(f"{event.actor} {verb} the on-call setup", get_payload_text(payload, "changes"))
     return None
 
 
@@ -69,7 +71,9 @@ def _trial_mode(kind: EventKind, trial: TrialMode) -> EventText:
 
 
 def _trust_changed(event: Event, reason: str) -> EventText:
-    action, before, after = (text.words(text_field(event.payload, key)) for key in ("action", "before", "after"))
+    action, before, after = (
+        text.format_identifier(get_payload_text(event.payload, key)) for key in ("action", "before", "after")
+    )
     if before == after:
-        return EventText(f'Track record of "{action}" updated', capitalised(reason), "quiet")
-    return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalised(reason), "warn")
+        return EventText(f'Track record of "{action}" updated', capitalise_prose(reason), "quiet")
+    return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalise_prose(reason), "warn")

@@ -7,29 +7,35 @@ from incident_commander.core.diagnosis.findings import Diagnosis, Prediction
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.diagnosis.memory import Correction, Recalled, Remembered
 from incident_commander.core.event import AgentRun, Event
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.requests import AiAnswers, Passage, Suspicion
 from incident_commander.core.llm.usage import ReasoningTask
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import evidence_statement, place_text
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import conclusion_text, without_untrusted_name
-from incident_commander.core.texts.stored_reasons import current_wording, reason_of
-from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.core.texts.diagnosis_texts import describe_failing_service, format_evidence_sentence
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import describe_model_conclusion, remove_untrusted_name
+from incident_commander.core.texts.stored_reasons import read_event_reason, update_stored_wording
+from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 
-from .base import EventText, capitalised, list_field, text_field
-from .words import fault_words, label_action, label_words, prediction_words, stage_words
+from .base import EventText, capitalise_prose, get_payload_text, list_field
+from .words import (
+    describe_cause_label,
+    describe_label_action,
+    describe_prediction,
+    describe_service_fault,
+    format_stage_name,
+)
 
 _PREDICTION_OUTCOMES = {"hit": "came true", "miss": "did not come true", "unscored": "could not be checked"}
 
 
-def about_investigation(event: Event) -> EventText | None:
+def describe_investigation_event(event: Event) -> EventText | None:
     """Describe an event of the investigation. Return None for any other event."""
     payload = event.payload
     match event.kind:
         case "stage.started":
-            return EventText(f"{stage_words(text_field(payload, 'stage'))} started", tone="quiet")
+            return EventText(f"{format_stage_name(get_payload_text(payload, 'stage'))} started", tone="quiet")
         case "stage.finished":
             return _stage_finished(payload)
         case "agent.ran":
@@ -37,7 +43,7 @@ def about_investigation(event: Event) -> EventText | None:
         case "counsel.given":
             return _ai_services_asked(AiAnswers.model_validate(payload))
         case "model.step":
-            return EventText(Step.model_validate(payload["step"]).title, tone="quiet")
+            return EventText(ConversationStep.model_validate(payload["step"]).title, tone="quiet")
         case "model.finished":
             return _model_finished(ModelInvestigation.model_validate(payload))
         case "memory.recalled":
@@ -53,48 +59,48 @@ def about_investigation(event: Event) -> EventText | None:
     return None
 
 
-def about_learning(event: Event) -> EventText | None:
+def describe_learning_event(event: Event) -> EventText | None:
     """Describe a change to the incident memory or to a stated cause. Return None for any other event."""
     payload = event.payload
-    reason = reason_of(event)
-    by = text_field(payload, "by")
+    reason = read_event_reason(event)
+    by = get_payload_text(payload, "by")
     match event.kind:
         case "outcome.remembered":
             remembered = Remembered.model_validate(payload)
             resolution = remembered.outcome.resolution or "no action was taken"
-            return EventText(f"Outcome stored in memory: {remembered.proof}", capitalised(resolution), "quiet")
+            return EventText(f"Outcome stored in memory: {remembered.proof}", capitalise_prose(resolution), "quiet")
         case "memory.corrected":
             correction = Correction.model_validate(payload)
             cause = "nothing was wrong"
             if correction.cause is not None:
-                cause = fault_words(correction.cause.fault, correction.cause.service)
+                cause = describe_service_fault(correction.cause.fault, correction.cause.service)
             return EventText(f"{by} corrected the cause of {correction.incident_id}: {cause}", reason, "mark")
         case "cause.labelled":
             label = CauseLabel.model_validate(payload)
-            return EventText(f"{by} {label_action(label)}: {label_words(label)}", reason, "mark")
+            return EventText(f"{by} {describe_label_action(label)}: {describe_cause_label(label)}", reason, "mark")
     return None
 
 
 def _stage_finished(payload: JsonObject) -> EventText:
-    stage = stage_words(text_field(payload, "stage"))
-    if error := text_field(payload, "error"):
+    stage = format_stage_name(get_payload_text(payload, "stage"))
+    if error := get_payload_text(payload, "error"):
         return EventText(f"{stage} failed and was skipped", error, "bad")
     wall_ms = payload.get("wall_ms")
     clock_seconds = payload.get("clock_seconds")
     parts = []
     if isinstance(wall_ms, int | float):
-        parts.append(f"computed in {text.milliseconds(wall_ms)}")
+        parts.append(f"computed in {text.format_milliseconds(wall_ms)}")
     if isinstance(clock_seconds, int | float) and clock_seconds:
-        parts.append(f"{text.duration(clock_seconds)} on the incident's clock")
-    return EventText(f"{stage} finished", capitalised(", ".join(parts)), "quiet")
+        parts.append(f"{text.format_duration(clock_seconds)} on the incident's clock")
+    return EventText(f"{stage} finished", capitalise_prose(", ".join(parts)), "quiet")
 
 
 def _agent_ran(run: AgentRun) -> EventText:
     if run.error:
-        return EventText(f"{text.sentence(run.agent)} agent failed", run.error, "bad")
+        return EventText(f"{text.format_as_label(run.agent)} agent failed", run.error, "bad")
     inputs = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
-    confidence = f", confidence {text.share(run.confidence)}" if run.confidence is not None else ""
-    title = f"{text.sentence(run.agent)} agent ran in {text.milliseconds(run.duration_ms)}{confidence}"
+    confidence = f", confidence {text.format_probability(run.confidence)}" if run.confidence is not None else ""
+    title = f"{text.format_as_label(run.agent)} agent ran in {text.format_milliseconds(run.duration_ms)}{confidence}"
     return EventText(title, f"Read {inputs}" if inputs else "", "quiet")
 
 
@@ -107,10 +113,10 @@ def _ai_services_asked(answers: AiAnswers) -> EventText:
 
 def _model_finished(investigation: ModelInvestigation) -> EventText:
     if investigation.conclusion is not None:
-        suggestions = [without_untrusted_name(each) for each in investigation.suggestions]
-        title = conclusion_text(investigation.conclusion, suggestions).removesuffix(".")
+        suggestions = [remove_untrusted_name(each) for each in investigation.suggestions]
+        title = describe_model_conclusion(investigation.conclusion, suggestions).removesuffix(".")
         return EventText(title, investigation.ended, "mark" if investigation.is_decided else "plain")
-    causes = text.listed([cause_phrase(each.fault, each.service) for each in investigation.suggestions])
+    causes = text.join_with_and([format_fault_phrase(each.fault, each.service) for each in investigation.suggestions])
     title = f"Suggested by the model: {causes}" if causes else "The model finished without a suggestion"
     return EventText(title, investigation.ended)
 
@@ -118,7 +124,7 @@ def _model_finished(investigation: ModelInvestigation) -> EventText:
 def _memory_recalled(recalled: Recalled) -> EventText:
     sentences = [each.evidence.what for each in recalled.testimony]
     sentences += [each.evidence.what for each in recalled.experience]
-    title = f"{text.counted(len(recalled.similar), 'similar incident')} found in memory"
+    title = f"{text.format_count(len(recalled.similar), 'similar incident')} found in memory"
     return EventText(title, ". ".join(sentences) or "Their causes are unknown")
 
 
@@ -126,25 +132,27 @@ def _anomalies_detected(payload: JsonObject) -> EventText:
     anomalies = list_field(payload, "anomalies")
     if not anomalies:
         return EventText("No abnormal metrics found")
-    services = sorted({text_field(anomaly, "service") for anomaly in anomalies})
-    return EventText(f"{text.counted(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}")
+    services = sorted({get_payload_text(anomaly, "service") for anomaly in anomalies})
+    return EventText(
+        f"{text.format_count(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}"
+    )
 
 
 def _diagnosis_made(diagnosis: Diagnosis) -> EventText:
-    evidence = evidence_statement(diagnosis)
+    evidence = format_evidence_sentence(diagnosis)
     if cause := diagnosis.cause:
         return EventText(
-            f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)} ({text.share(cause.probability)})",
+            f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)})",
             evidence or f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
             "mark",
         )
-    advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
-    title = place_text(diagnosis.place) if diagnosis.place else capitalised_title(diagnosis)
-    return EventText(title, text.paragraph(missing_data(diagnosis), evidence, advice), "warn")
+    advice = f"Next step: {update_stored_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
+    title = describe_failing_service(diagnosis.place) if diagnosis.place else format_capitalised_title(diagnosis)
+    return EventText(title, text.join_sentences(describe_missing_data(diagnosis), evidence, advice), "warn")
 
 
 def _predictions_scored(payload: JsonObject) -> EventText:
-    outcomes = [text_field(outcome, "outcome") for outcome in list_field(payload, "outcomes")]
+    outcomes = [get_payload_text(outcome, "outcome") for outcome in list_field(payload, "outcomes")]
     counts = [f"{outcomes.count(key)} {phrase}" for key, phrase in _PREDICTION_OUTCOMES.items() if key in outcomes]
     if not counts:
         return EventText("No predictions to check", tone="quiet")
@@ -156,9 +164,12 @@ def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
     if not predictions:
         return EventText("No predictions made", tone="quiet")
     first = max(predictions, key=lambda prediction: prediction.probability)
-    within = f"within {text.time_between(event.occurred_at, first.by)} ({text.share(first.probability)})"
+    within = (
+        f"within {text.format_time_between(event.occurred_at, first.by)} ({text.format_probability(first.probability)})"
+    )
     return EventText(
-        f"{text.counted(len(predictions), 'prediction')} made", f"If nobody acts: {prediction_words(first)} {within}"
+        f"{text.format_count(len(predictions), 'prediction')} made",
+        f"If nobody acts: {describe_prediction(first)} {within}",
     )
 
 
@@ -190,16 +201,16 @@ def ai_answers_text(answers: AiAnswers) -> str:
     if answers.trouble:
         parts.append(f"some could not be asked: {answers.trouble}")
     if not parts and (asked := dict.fromkeys(str(each.service) for each in answers.usage if each.is_stand_in)):
-        return f"Requests were made for {text.listed(list(asked))}, but no real service answered"
+        return f"Requests were made for {text.join_with_and(list(asked))}, but no real service answered"
     return "; ".join(parts)
 
 
 def _suspects(suspicions: Sequence[Suspicion]) -> str:
-    return ", ".join(f"{each.service}: {text.words(each.fault)}" for each in suspicions) or "nothing"
+    return ", ".join(f"{each.service}: {text.format_identifier(each.fault)}" for each in suspicions) or "nothing"
 
 
 def _passages(passages: Sequence[Passage]) -> str:
-    return text.counted(len(passages), "passage")
+    return text.format_count(len(passages), "passage")
 
 
 def _answered_by(answers: AiAnswers, task: ReasoningTask, agent: str = "") -> str:

@@ -13,7 +13,7 @@ _PAIRS = ("labels", "attributes", "other")
 """The fields that hold (name, value) pairs, in which a secret can be recognised by its name."""
 
 
-def without_any_secret(case: T) -> T:
+def hide_case_secrets(case: T) -> T:
     """Return a copy with each secret replaced by `HIDDEN`. Every field is visited, so new fields are covered too."""
 
     def visit(value: object, name: str = "") -> object:

@@ -4,7 +4,15 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 from typing import TypeVar
 
-from incident_commander.core.hosts import Disk, Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
+from incident_commander.core.hosts import (
+    Disk,
+    HostReport,
+    HostService,
+    HostState,
+    ObservedEndpoint,
+    ProbeEvent,
+    ServiceEvent,
+)
 
 _READING_TIME = timedelta(seconds=10)
 """A diagnosis has its reports within this time of its start, so it still sees what happens until then."""
@@ -17,11 +25,11 @@ _STATE_AFTER = {
 }
 _STATE_BEFORE = {"started": "stopped", "resumed": "paused"}
 
-E = TypeVar("E", bound=Event)
-P = TypeVar("P", bound=Endpoint)
+E = TypeVar("E", bound=ProbeEvent)
+P = TypeVar("P", bound=ObservedEndpoint)
 
 
-def host_as_of(host: HostState, at: datetime) -> HostState:
+def rewind_host_state(host: HostState, at: datetime) -> HostState:
     """Return a host without what happened after a time, such as the fix of the incident.
 
     The probe keeps no history of limits, certificates, the files that fill a disk, or the connections of each port.

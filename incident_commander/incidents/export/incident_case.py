@@ -6,32 +6,32 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.aws.lookups.results import AwsLookup, nearest_to
+from incident_commander.core.aws.lookups.results import AwsLookup, select_nearest_lookups
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.telemetry import AlertSignal, Gap, Observations, from_epoch
+from incident_commander.core.telemetry import AlertSignal, Gap, Observations, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
 from incident_commander.telemetry.case_folder.labelled import GroundTruth
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..collecting.account_state import for_alerts
-from ..collecting.details import with_constants
-from ..collecting.observe import has_telemetry, observe, wave_began
-from ..learning.labels import LABEL_EVENTS, labels_in
-from ..learning.memory import said_of
-from .case_secrets import without_any_secret
-from .host_history import host_as_of
+from ..collecting.account_state import select_alert_accounts
+from ..collecting.details import add_constant_series
+from ..collecting.observe import collect_telemetry, find_wave_start, has_telemetry
+from ..learning.labels import LABEL_EVENTS, find_current_labels
+from ..learning.memory import read_memory_corrections
+from .case_secrets import hide_case_secrets
+from .host_history import rewind_host_state
 
 Moment = datetime | Literal["first", "last"]
 """A point in time, or `first` or `last` for the time of an incident's first or last diagnosis."""
 
-_SHORTEST_BASELINE = timedelta(minutes=30)
+_MIN_BASELINE_DURATION = timedelta(minutes=30)
 """The minimum amount of telemetry that is expected before an alert.
 
 An hour of data is requested, so a shorter period suggests that the data has expired.
@@ -45,7 +45,7 @@ class NotExportable(Exception):
     """Raised when an incident cannot be exported. The message says why and what to do."""
 
 
-async def incident_case(
+async def collect_incident_case(
     record: IncidentRecord, environment: Environment, moment: Moment = "last", lookups: Sequence[AwsLookup] = ()
 ) -> CaseFolder:
     """Collect an incident's alerts and telemetry in the same way as a live diagnosis does.
@@ -73,18 +73,18 @@ async def incident_case(
     if environment.clusters and (is_late or await _has_changed(record, environment, at)):
         reason = "Kubernetes keeps no earlier states of its objects, and their present state may differ"
         environment = replace(environment, clusters=(NoTelemetry(reason, _EXPORT_NOW),))
-    observations, impact = await observe(environment, wave_began(record.incident, alerts), at, alerts)
+    observations, impact = await collect_telemetry(environment, find_wave_start(record.incident, alerts), at, alerts)
     if observations.accounts and (is_late or _is_fixed(_defect_then(record, at), observations)):
         gap = Gap(signal="account", reason="AWS keeps no earlier states of its resources", remedy=_EXPORT_NOW)
         observations = replace(observations, accounts=(), gaps=(*observations.gaps, gap))
-    observations = replace(observations, hosts=tuple(host_as_of(each, at) for each in observations.hosts))
+    observations = replace(observations, hosts=tuple(rewind_host_state(each, at) for each in observations.hosts))
     reports = [each.report for each in observations.hosts if each.report]
     read = observations.metrics, observations.logs, observations.traces, observations.clusters, reports
     if not (any(read) or _signals(observations)):
         raise NotExportable(_why_nothing(environment, observations))
-    observations = await with_constants(observations, (await for_alerts(environment, alerts)).details)
-    observations = replace(observations, aws_lookups=nearest_to(at, lookups))
-    return without_any_secret(CaseFolder(_case_alert(observations.alerts[0], alerts), observations, impact, at))
+    observations = await add_constant_series(observations, (await select_alert_accounts(environment, alerts)).details)
+    observations = replace(observations, aws_lookups=select_nearest_lookups(at, lookups))
+    return hide_case_secrets(CaseFolder(_case_alert(observations.alerts[0], alerts), observations, impact, at))
 
 
 async def _has_changed(record: IncidentRecord, environment: Environment, at: datetime) -> bool:
@@ -98,7 +98,9 @@ async def _has_changed(record: IncidentRecord, environment: Environment, at: dat
         states = [state for port in environment.clusters for state in await port.cluster()]
     except SourceUnavailable:
         return False  # the reading that follows reports it as a gap
-    found = (each for state in states for latent in (False, True) for each in defects_in(state, latent=latent))
+    found = (
+        each for state in states for latent in (False, True) for each in find_cluster_defects(state, latent=latent)
+    )
     return all((each.object, each.check) != (defect.object, defect.check) for each in found)
 
 
@@ -116,23 +118,23 @@ def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
     return all((each.object, each.check) != (defect.object, defect.check) for each in found)
 
 
-def shortcomings(case: CaseFolder) -> list[str]:
+def describe_missing_case_data(case: CaseFolder) -> list[str]:
     """Return a sentence for each kind of data that is missing from the case."""
     seen = case.observations
     found = [f"Missing {gap.signal}: {gap.reason}." for gap in seen.gaps if gap.signal != "impact"]
     first = min((each.timestamps[0] for each in seen.metrics if each.timestamps.size), default=None)
     if first is None:
         found.insert(0, "The sources have no service metrics for this time. They may have deleted them since.")
-    elif (began := from_epoch(float(first))) > seen.onset_hint - _SHORTEST_BASELINE:
+    elif (began := convert_epoch_to_utc(float(first))) > seen.onset_hint - _MIN_BASELINE_DURATION:
         found.insert(0, f"The metrics begin only at {_utc(began)}. The sources may have deleted older data since.")
     return found
 
 
-async def stated_cause(unit: Unit, incident_id: IncidentId) -> GroundTruth | None:
+async def read_stated_cause(unit: Unit, incident_id: IncidentId) -> GroundTruth | None:
     """Return the cause that a person has confirmed or corrected, or None if nobody has done so."""
-    if label := labels_in(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident_id):
+    if label := find_current_labels(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident_id):
         return _ground_truth(label)
-    corrections, _ = await said_of(unit)  # earlier releases stored corrections without a label
+    corrections, _ = await read_memory_corrections(unit)  # earlier releases stored corrections without a label
     if incident_id not in corrections:
         return None
     if (cause := corrections[incident_id].cause) is None:

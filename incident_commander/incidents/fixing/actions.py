@@ -10,9 +10,9 @@ from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, Ended, Plan, Receipt
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.fixes.catalogue import OutOfBounds
-from incident_commander.fixes.policy.gate import Disputed, Gate, Refused
+from incident_commander.fixes.policy.gate import Disputed, Gate, GateRefused
 
 from ..stage_context import StageContext
 
@@ -60,7 +60,7 @@ class Acted:
     disputed: bool = False
 
 
-async def act(
+async def run_plan_action(
     context: StageContext,
     gate: Gate,
     plan: Plan,
@@ -78,7 +78,7 @@ async def act(
     return await _once(context, "action", plan, idempotency_key, through)
 
 
-async def roll_back(
+async def roll_back_action(
     context: StageContext,
     gate: Gate,
     plan: Plan,
@@ -117,15 +117,15 @@ async def _once(
         try:
             known = await executor.received(key) if executor is not None else None
             receipt = known or await through()
-        except (ActionFailed, Refused, OutOfBounds) as error:
+        except (ActionFailed, GateRefused, OutOfBounds) as error:
             who = "executor" if isinstance(error, ActionFailed) else "gate"
             await context.note(_REFUSED[step], who, {"plan": plan.digest, "reason": str(error)})
-            return Acted(False, f"The {step} was refused: {full_stop(str(error))}", isinstance(error, Disputed))
+            return Acted(False, f"The {step} was refused: {add_full_stop(str(error))}", isinstance(error, Disputed))
         except OutcomeUnknown as error:
             pause = next(pauses, None)
             if pause is None:
                 await context.note(_UNKNOWN[step], "executor", {"plan": plan.digest, "reason": str(error)})
-                return Acted(done=False, said=f"{_SAID[step]['unknown']} Details: {full_stop(str(error))}")
+                return Acted(done=False, said=f"{_SAID[step]['unknown']} Details: {add_full_stop(str(error))}")
             await clock.advance_to(await clock.now() + pause)
         else:
             break
@@ -133,4 +133,6 @@ async def _once(
     if clock.kind != "wall":  # a real action is complete when it has a receipt
         await clock.advance_to(receipt.completed_at)
     said = _SAID[step][receipt.ended]
-    return Acted(done=receipt.applied, said=said if receipt.applied else f"{said} Details: {full_stop(receipt.detail)}")
+    return Acted(
+        done=receipt.applied, said=said if receipt.applied else f"{said} Details: {add_full_stop(receipt.detail)}"
+    )

@@ -6,32 +6,38 @@ from datetime import UTC, datetime, timedelta
 from typing import Literal
 
 from incident_commander.core.base import Digest, IncidentId
-from incident_commander.core.fixes.approval_options import Option, agents_option, is_about, open_options, shown_options
+from incident_commander.core.fixes.approval_options import (
+    ApprovalOption,
+    find_agents_option,
+    is_about,
+    list_shown_options,
+    open_options,
+)
 from incident_commander.core.fixes.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
 from incident_commander.core.incident import Incident
-from incident_commander.core.privacy.log_access import current_log_access, limit_logs_to
+from incident_commander.core.privacy.log_access import get_current_log_access, limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
-from incident_commander.fixes.policy.authority import covers
-from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.fixes.policy.authority import covers_plan
+from incident_commander.oncall.decisions.teams import Responder, load_responder_share
 from incident_commander.oncall.routes.routing import Routing
 
-from ..people.assignment import take
+from ..people.assignment import record_acknowledgement
 from ..proposals.answers import ProposalAnswers
 from ..stage_context import load_record
-from .pending_approval import PendingApproval, pending_approval, warning_key
+from .pending_approval import PendingApproval, build_pending_approval, compute_warning_key
 
 APPROVAL_LIFE = timedelta(minutes=15)
 """How long an approval is valid, on the incident's clock. It is limited because the situation may change."""
-MOST_PENDING = 200
+MAX_PENDING_APPROVALS = 200
 REMEMBERED_ANSWERS = 200
 """The number of recent answers to search for earlier denials."""
 
 
-def bound(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogue) -> ApprovalAnswer:
+def bind_answer_to_plan(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogue) -> ApprovalAnswer:
     """Bind a person's answer to a plan by adding the plan's digest. An approval also gets an expiry time.
 
     If the person changed the action's arguments, the answer applies to the plan with the changed arguments.
@@ -39,7 +45,7 @@ def bound(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogu
     name = plan.action.name if plan.action else None
     if answer.answer != "approved":
         return answer.model_copy(update={"answered_at": now, "plan": plan.digest, "action": name})
-    wanted = edited(plan, answer, catalogue)
+    wanted = apply_plan_edits(plan, answer, catalogue)
     if name is not None and catalogue[name].cure_only:
         answer = answer.updated({"scope": "plan"})  # a person must see each setting and value
     return answer.model_copy(
@@ -47,7 +53,7 @@ def bound(answer: ApprovalAnswer, plan: Plan, now: datetime, catalogue: Catalogu
     )
 
 
-def edited(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -> Plan:
+def apply_plan_edits(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -> Plan:
     """Return a copy of the plan that has the arguments from the answer and a matching rollback.
 
     Raises:
@@ -64,11 +70,11 @@ def edited(plan: Plan, answer: ApprovalAnswer, catalogue: Catalogue) -> Plan:
     return plan.model_copy(update={"action": action, "undo": catalogue.undo(action)})
 
 
-def given_before(record: IncidentRecord, plan: Plan, now: datetime) -> ApprovalAnswer | None:
+def find_earlier_approval(record: IncidentRecord, plan: Plan, now: datetime) -> ApprovalAnswer | None:
     """Return an unexpired approval from this incident that covers the plan or its class of actions, or None."""
     for answer in reversed(record.approvals):
         expired = answer.expires_at is not None and now >= answer.expires_at
-        if answer.answer == "approved" and not expired and covers(answer, plan):
+        if answer.answer == "approved" and not expired and covers_plan(answer, plan):
             return answer
     return None
 
@@ -105,7 +111,9 @@ class Approvals:
     async def pending(self) -> tuple[PendingApproval, ...]:
         """Return all waiting approval requests, oldest first."""
         async with self._database.read() as unit:
-            waiting = await unit.incidents.page(limit=MOST_PENDING, statuses=("awaiting_approval",), with_fixes=True)
+            waiting = await unit.incidents.page(
+                limit=MAX_PENDING_APPROVALS, statuses=("awaiting_approval",), with_fixes=True
+            )
             found = [await self._pending(unit, incident) for incident in reversed(waiting)]
         return tuple(each for each in found if each is not None)
 
@@ -148,7 +156,7 @@ class Approvals:
             _check_repeated(record, plan, answer)
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
-        despite = warning_key(record, option)
+        despite = compute_warning_key(record, option)
         if answer == "approved" and despite and shown not in (None, despite):
             changed = "investigated again" if option.proposal else "disagreed with the agents"
             raise NotAwaiting(f"the model has {changed} since this request; answer the newer request")
@@ -162,7 +170,7 @@ class Approvals:
             arguments=arguments or None,
             despite=despite,
         )
-        is_edited = edited(option.plan, given, self._catalogue) != option.plan
+        is_edited = apply_plan_edits(option.plan, given, self._catalogue) != option.plan
         if option.proposal is None:
             await self._deliver(incident_id, given)
         elif is_edited:
@@ -174,7 +182,7 @@ class Approvals:
 
     async def _answer_proposal(self, record: IncidentRecord, proposal: Proposal, given: ApprovalAnswer) -> None:
         """Store the answer to a model's proposal, and end the agents' option if the answer settles that too."""
-        incident_id, agents = record.incident.id, agents_option(record)
+        incident_id, agents = record.incident.id, find_agents_option(record)
         if self._proposals is None:
             raise NotAwaiting("this process cannot answer a model's proposal")
         try:
@@ -195,18 +203,20 @@ class Approvals:
         may_respond = services is None or any(name.lower() in services for name in incident.established_services)
         if not incident.traits.staffed or not may_respond:
             return
-        share, name = await share_of(self._database, self._routing, incident.id, responder), responder.name
+        share, name = await load_responder_share(self._database, self._routing, incident.id, responder), responder.name
         if not share.holder:
             with suppress(NotPossible):  # the incident has ended in the meantime
-                await take(self._database, incident.id, name, name, "approved the plan", share=share)
+                await record_acknowledgement(self._database, incident.id, name, name, "approved the plan", share=share)
 
     async def _pending(self, unit: Unit, incident: Incident) -> PendingApproval | None:
         if await unit.practice.is_quiet(incident.practice_run):
             return None  # the simulated operator answers it
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
-        denials = {each.request.plan: await _denials(unit, incident.id, each.plan) for each in shown_options(record)}
-        asked = pending_approval(record, self._catalogue, denials)
-        if asked is None or current_log_access() is None or record.model_opinion is None:
+        denials = {
+            each.request.plan: await _denials(unit, incident.id, each.plan) for each in list_shown_options(record)
+        }
+        asked = build_pending_approval(record, self._catalogue, denials)
+        if asked is None or get_current_log_access() is None or record.model_opinion is None:
             return asked
         # An answer must return the key of the model's conclusion, which depends on a name that may be hidden.
         with limit_logs_to(None):
@@ -215,14 +225,14 @@ class Approvals:
 
 
 def _check_answerable(
-    record: IncidentRecord, option: Option, by: str, now: datetime, *, may_answer_proposal: bool
+    record: IncidentRecord, option: ApprovalOption, by: str, now: datetime, *, may_answer_proposal: bool
 ) -> None:
     """Check that an open option has not expired, and that this person may answer it."""
     incident_id, request = record.incident.id, option.request
     if request.expires_at <= now:
         raise NotAwaiting(
             f"the approval request for plan {request.plan[:12]} of incident {incident_id!r} expired at "
-            f"{text.date_time(request.expires_at)}; handle the incident manually"
+            f"{text.format_utc_date_time(request.expires_at)}; handle the incident manually"
         )
     if option.approvers and by not in option.approvers:
         raise NotPermitted(
@@ -246,11 +256,13 @@ def _check_repeated(record: IncidentRecord, plan: Digest, answer: str) -> None:
     if given is not None:
         raise NotAwaiting(
             f"the approval request for plan {plan[:12]} of incident {incident.id!r} is closed: "
-            f"{given.answer} by {given.by} at {text.date_time(given.answered_at)}"
+            f"{given.answer} by {given.by} at {text.format_utc_date_time(given.answered_at)}"
         )
-    if waiting := " or ".join(each.request.plan for each in shown_options(record)):
+    if waiting := " or ".join(each.request.plan for each in list_shown_options(record)):
         raise NotAwaiting(f"incident {incident.id!r} needs approval for plan {waiting}, not {plan}; reload the request")
-    raise NotAwaiting(f"incident {incident.id!r} is not waiting for approval: it is {text.words(incident.status)}")
+    raise NotAwaiting(
+        f"incident {incident.id!r} is not waiting for approval: it is {text.format_identifier(incident.status)}"
+    )
 
 
 def _answer_to(record: IncidentRecord, plan: Digest) -> ApprovalAnswer | None:
@@ -276,5 +288,5 @@ async def _denials(unit: Unit, but: IncidentId, plan: Plan) -> list[str]:
             await unit.incidents.get(event.incident_id), await unit.ledger.of_incident(event.incident_id)
         )
         if is_about(other, answer, plan):
-            told.append(f"{text.date_time(event.recorded_at)} by {answer.by}: {answer.reason}")
+            told.append(f"{text.format_utc_date_time(event.recorded_at)} by {answer.by}: {answer.reason}")
     return told

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from incident_commander.core.access import Operator
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.base import Digest, IncidentId
-from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import UnknownIncident
 
-MOST_NAMED = 5
+MAX_NAMED_APPROVERS = 5
 """The most approvers that a sentence names."""
 
 
@@ -25,10 +25,10 @@ class Approvers:
     @property
     def advice(self) -> str:
         """A sentence that says whom to ask."""
-        return whom_to_ask(self.names)
+        return describe_approvers(self.names)
 
 
-async def approvers_for(accounts: Accounts, who: Operator, incident_id: IncidentId) -> tuple[Approvers, ...]:
+async def list_option_approvers(accounts: Accounts, who: Operator, incident_id: IncidentId) -> tuple[Approvers, ...]:
     """Return who can answer each option of an incident's open approval request.
 
     The result is empty if there is no request, or if `who` must not see the names because they are not signed in or may
@@ -45,7 +45,7 @@ async def approvers_for(accounts: Accounts, who: Operator, incident_id: Incident
     except UnknownIncident:
         return ()
     found: list[Approvers] = []
-    for option in shown_options(record):
+    for option in list_shown_options(record):
         if (action := option.plan.action) is not None:
             names = await accounts.approvers(action.listed_target, option.approvers)
             found.append(Approvers(option.plan.digest, names, may_approve(who, action.listed_target, option.approvers)))
@@ -57,11 +57,11 @@ def may_approve(who: Operator, service: str, named_by_policy: Sequence[str]) -> 
     return who.rights.has("approve", [service]) and (not named_by_policy or who.name in named_by_policy)
 
 
-def whom_to_ask(names: Sequence[str]) -> str:
+def describe_approvers(names: Sequence[str]) -> str:
     """Return a sentence that names the approvers, or that says what to do if there are none."""
     if not names:
         return "Nobody with an account can approve, so ask an admin."
-    if len(names) > MOST_NAMED:
-        return f"Ask {', '.join(names[:MOST_NAMED])} or another approver."
+    if len(names) > MAX_NAMED_APPROVERS:
+        return f"Ask {', '.join(names[:MAX_NAMED_APPROVERS])} or another approver."
     *others, last = names
     return f"Ask {', '.join(others)} or {last}." if others else f"Ask {last}."

@@ -2,46 +2,46 @@
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.approval_options import is_about
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.fixes.plan import ApprovalAnswer, Authorisation, Plan, is_same_step
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import place_text
+from incident_commander.core.texts.diagnosis_texts import describe_failing_service
 from incident_commander.core.texts.host_texts import FILE_CHANGED_AGAIN
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.policy.authority import TRUST_RULE
 
 
-def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
+def find_plan_refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
     """Return why a certified plan is blocked regardless of the policy, or an empty string to defer to the policy.
 
     Args:
         found: The diagnosis of the current investigation.
         record: The incident's record, which includes earlier actions and answers to approval requests.
     """
-    if not diagnosis.justifies(found, plan) and found is not None and found.place is not None:
-        return f"The agents took no action and notified a person: {place_text(found.place)}."
+    if not diagnosis.justifies_plan(found, plan) and found is not None and found.place is not None:
+        return f"The agents took no action and notified a person: {describe_failing_service(found.place)}."
     if plan.action is None:
         return "The agents decided to take no action and to notify a person."
-    if not diagnosis.justifies(found, plan):
+    if not diagnosis.justifies_plan(found, plan):
         return "No action was taken, because the root cause is uncertain."
     if plan.cure is not None and not plan.checks:
         return f"Recommended action: {text.plan_text(plan)}. It was not run, because no metric could verify the result."
-    return ruled_out(plan, record)
+    return explain_ruled_out_plan(plan, record)
 
 
-def ruled_out(plan: Plan, record: IncidentRecord) -> str:
+def explain_ruled_out_plan(plan: Plan, record: IncidentRecord) -> str:
     """Return why an earlier denial or failure in this incident rules out a plan, or an empty string if none does."""
     if plan.action is None:
         return ""
     for answer in record.approvals:
         if answer.answer == "denied" and is_about(record, answer, plan):
-            return text.full_stop(f"{answer.by} already denied this action for this incident: {answer.reason}")
-    for attempt in attempts(record):
+            return text.add_full_stop(f"{answer.by} already denied this action for this incident: {answer.reason}")
+    for attempt in list_attempts(record):
         if attempt.unmet and is_same_step(attempt.action, plan.action):
             return (
                 f"This action was already tried and did not help: {text.plan_text(plan)}. "
-                f"{text.as_sentence(attempt.unmet)}"
+                f"{text.format_clause_as_sentence(attempt.unmet)}"
             )
         raised = attempt.action.name == "raise_memory" and attempt.action.target == plan.action.target
         if attempt.unmet and raised and plan.action.name == "rollback":
@@ -50,7 +50,7 @@ def ruled_out(plan: Plan, record: IncidentRecord) -> str:
     return ""
 
 
-def no_cure(record: IncidentRecord) -> str:
+def explain_unfixable_defect(record: IncidentRecord) -> str:
     """Return the reason for skipping the vote if the diagnosis found a defect that no action can fix.
 
     Otherwise, return an empty string.
@@ -61,7 +61,7 @@ def no_cure(record: IncidentRecord) -> str:
     return "No available action can fix this cause, so the agents did not vote."
 
 
-def policy_refusal(decided: Authorisation, plan: Plan) -> str:
+def explain_policy_refusal(decided: Authorisation, plan: Plan) -> str:
     """Return why the policy or trust level blocks a plan and what to do, or an empty string if the plan may run."""
     if decided.decision != "deny":
         return ""
@@ -70,12 +70,12 @@ def policy_refusal(decided: Authorisation, plan: Plan) -> str:
         return f"Recommended action: {text.plan_text(plan)}. {decided.reason}"
     if decided.rule == TRUST_RULE and decided.trust == "observe":
         return f"The agents would have run this action: {text.plan_text(plan)}. {decided.reason}"
-    return f"The action is not allowed. {text.as_sentence(decided.reason)}"
+    return f"The action is not allowed. {text.format_clause_as_sentence(decided.reason)}"
 
 
-def not_approved(answer: ApprovalAnswer) -> str:
+def explain_denial_or_expiry(answer: ApprovalAnswer) -> str:
     """Return why an incident is escalated after a denial, or after its approval request has expired."""
     if answer.answer == "expired":
         ended = "was withdrawn" if answer.reason == FILE_CHANGED_AGAIN else "expired"
-        return f"The approval request {ended}. {text.full_stop(answer.reason)}"
-    return text.full_stop(f"{answer.by} denied the action: {answer.reason}")
+        return f"The approval request {ended}. {text.add_full_stop(answer.reason)}"
+    return text.add_full_stop(f"{answer.by} denied the action: {answer.reason}")

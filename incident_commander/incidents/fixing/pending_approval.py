@@ -7,16 +7,25 @@ from pydantic import Field
 
 from incident_commander.core.base import Digest, IncidentId, UtcDatetime, Value
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.fixes.approval_options import Option, shown_options
+from incident_commander.core.fixes.approval_options import ApprovalOption, list_shown_options
 from incident_commander.core.fixes.ballot import Tally
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan, Proposal, is_same_fix
 from incident_commander.core.llm.investigation import ModelInvestigation
-from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import diagnosis_paragraph
-from incident_commander.core.texts.model_texts import conclusion_text, disagreement_text, without_untrusted_name
-from incident_commander.core.texts.proposal_texts import REVISED, ProposedBy, objection_texts, support_text
+from incident_commander.core.texts.diagnosis_texts import format_diagnosis_paragraph
+from incident_commander.core.texts.model_texts import (
+    describe_model_conclusion,
+    describe_model_disagreement,
+    remove_untrusted_name,
+)
+from incident_commander.core.texts.proposal_texts import (
+    REVISED,
+    ProposedBy,
+    describe_agent_support,
+    describe_objections,
+)
 from incident_commander.fixes.agents.plan_reason import plan_reason
 from incident_commander.fixes.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 
@@ -99,7 +108,7 @@ class PendingApproval(Value):
         return tuple(sorted((self, *self.alternatives), key=lambda each: each.requested_at))
 
 
-def pending_approval(
+def build_pending_approval(
     record: IncidentRecord, catalogue: Catalogue, denied_before: Mapping[Digest, Sequence[str]]
 ) -> PendingApproval | None:
     """Return the approval request of an incident, or None if none is waiting.
@@ -109,16 +118,16 @@ def pending_approval(
     Args:
         denied_before: The earlier denials of each option, by the digest of its plan.
     """
-    agents_first = sorted(shown_options(record), key=lambda each: each.proposal is not None)
+    agents_first = sorted(list_shown_options(record), key=lambda each: each.proposal is not None)
     options = [
-        _described(record, each, action, catalogue, denied_before.get(each.request.plan, ()))
+        _describe_option(record, each, action, catalogue, denied_before.get(each.request.plan, ()))
         for each in agents_first
         if (action := each.plan.action) is not None
     ]
     return options[0].updated({"alternatives": tuple(options[1:])}) if options else None
 
 
-def warning_key(record: IncidentRecord, option: Option) -> str:
+def compute_warning_key(record: IncidentRecord, option: ApprovalOption) -> str:
     """Identify what the model has since said against an option. Return an empty string if it has said nothing."""
     if option.proposal is None:
         return opinion.key if (opinion := record.disagreement) else ""
@@ -127,12 +136,12 @@ def warning_key(record: IncidentRecord, option: Option) -> str:
 
 def _model_proposes(record: IncidentRecord, plan: Plan) -> bool:
     """Return whether this is the fix that the model currently proposes."""
-    current = proposal_of(record.standing_investigation)
+    current = find_proposal(record.standing_investigation)
     return current is not None and is_same_fix(current.plan.action, plan.action)
 
 
-def _described(
-    record: IncidentRecord, option: Option, action: Action, catalogue: Catalogue, denied_before: Sequence[str]
+def _describe_option(
+    record: IncidentRecord, option: ApprovalOption, action: Action, catalogue: Catalogue, denied_before: Sequence[str]
 ) -> PendingApproval:
     plan, diagnosis, undo = option.plan, record.diagnosis, record.undo_of(option.plan)
     asked = PendingApproval(
@@ -147,17 +156,17 @@ def _described(
         hosts=action.host_names,
         text=text.plan_text(plan),
         rationale=plan_reason(plan, diagnosis),
-        cause=diagnosis_paragraph(diagnosis) if diagnosis else "",
+        cause=format_diagnosis_paragraph(diagnosis) if diagnosis else "",
         defect=diagnosis.defect.what if diagnosis and diagnosis.defect else "",
         warnings=plan.warnings,
-        undo=text.action_text(undo) if undo else "",
+        undo=text.describe_action(undo) if undo else "",
         irreversible=undo is None,
         arguments=_fields(plan, catalogue),
         checks=tuple(text.check_text(check) for check in plan.checks),
         blast_radius=_blast_radius(diagnosis),
         reason=option.request.reason,
-        disagreement=disagreement_text(record.disagreement),
-        disagreement_key=warning_key(record, option),
+        disagreement=describe_model_disagreement(record.disagreement),
+        disagreement_key=compute_warning_key(record, option),
         approvers=option.approvers,
         votes=_votes(record.tally, plan),
         denied_before=tuple(denied_before),
@@ -186,8 +195,8 @@ def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRec
             "arguments": (),
             "blast_radius": _services_text(fix.dependents) if fix and fix.dependents is not None else agents_radius,
             "disagreement": REVISED if asked.disagreement_key else asked.disagreement,
-            "votes": support_text(proposal.opinions),
-            "objections": objection_texts(proposal.opinions),
+            "votes": describe_agent_support(proposal.opinions),
+            "objections": describe_objections(proposal.opinions),
         }
     )
 
@@ -197,10 +206,10 @@ def _model_cause(investigation: ModelInvestigation, target: str) -> str:
 
     A fact about another service is left out, because the approver's role may be limited to the target.
     """
-    said = conclusion_text(investigation.conclusion, [*map(without_untrusted_name, investigation.faults)])
+    said = describe_model_conclusion(investigation.conclusion, [*map(remove_untrusted_name, investigation.faults)])
     cited = investigation.fix.evidence if investigation.fix else ()
-    fact = next((text.one_line(each.line, MAX_FACT_LENGTH) for each in cited if each.service == target), "")
-    return text.paragraph(said, fact and f"Evidence: {text.full_stop(fact.removeprefix('- '))}")
+    fact = next((text.format_as_one_line(each.line, MAX_FACT_LENGTH) for each in cited if each.service == target), "")
+    return text.join_sentences(said, fact and f"Evidence: {text.add_full_stop(fact.removeprefix('- '))}")
 
 
 def _votes(tally: Tally | None, plan: Plan) -> str:

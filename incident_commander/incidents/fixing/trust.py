@@ -8,9 +8,9 @@ from incident_commander.core.fixes.plan import ActionName, Plan, TrustLevel
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import words
+from incident_commander.core.texts.wording import format_identifier
 from incident_commander.core.traits import World
-from incident_commander.fixes.policy.kill_switch import kill_switch, throw_kill_switch
+from incident_commander.fixes.policy.kill_switch import read_kill_switch, set_kill_switch
 from incident_commander.fixes.policy.ladder import Ladder
 
 from ..stage_context import load_record
@@ -20,7 +20,7 @@ class NotAdvised(Exception):
     """The incident has no plan at the Observe or Advise trust level, so there is no plan to report on."""
 
 
-class Trust:
+class TrustStore:
     """Provides access to the trust levels and the kill switch. Each call is one transaction."""
 
     def __init__(self, database: Database, ladder: Ladder) -> None:
@@ -61,7 +61,7 @@ class Trust:
             change = await self._ladder.failed(unit, incident, plan.digest, plan.action.name, reason)
         if change.before == change.after:
             return ""
-        return f"The trust level for {words(change.action)} was lowered from {change.before} to {change.after}."
+        return f"The trust level for {format_identifier(change.action)} was lowered from {change.before} to {change.after}."
 
     async def report(self, incident_id: IncidentId, right: bool, by: str, reason: str) -> TrustChange | None:
         """Record whether a person considers a plan at the Observe or Advise trust level to have been right.
@@ -103,9 +103,9 @@ class Trust:
 
     async def kill_switch(self) -> KillSwitch:
         async with self._database.read() as unit:
-            return await kill_switch(unit)
+            return await read_kill_switch(unit)
 
     async def throw_kill_switch(self, on: bool, by: str, reason: str) -> KillSwitch:
         """Turn the kill switch on or off; see `throw_kill_switch` in the `actions` package."""
         async with self._database.write() as unit:
-            return await throw_kill_switch(unit, on, by, reason, datetime.now(UTC))
+            return await set_kill_switch(unit, on, by, reason, datetime.now(UTC))

@@ -12,10 +12,10 @@ from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receip
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.ports import read_or
 from incident_commander.core.telemetry import Gap, MetricSeries, Window
-from incident_commander.core.texts.wording import as_sentence, check_subject
+from incident_commander.core.texts.wording import check_subject, format_clause_as_sentence
 from incident_commander.fixes import verification
 
-from ..collecting.alert_signals import signal_again
+from ..collecting.alert_signals import reread_alert_signal
 from ..collecting.observe import LOOKBACK
 from ..risks.checks import judge_risk
 from ..stage_context import StageContext
@@ -47,15 +47,15 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     series, clusters, gap = await _read(
         context, plan.checks, Window(start=context.incident.began_at - LOOKBACK, end=now)
     )
-    registered = verification.at_action(plan.checks, series, now, clusters)
+    registered = verification.record_check_baselines(plan.checks, series, now, clusters)
     if all(each.check.guard for each in registered):
         return "No check could show whether the action works."
     unseen = next((each.check for each in registered if each.before is None and not each.check.risk), None)
     if unseen is not None:
         missing = f"{check_subject(unseen)} has no recent data, so the result could not be checked."
-        return f"{missing} {as_sentence(gap)}".rstrip()
+        return f"{missing} {format_clause_as_sentence(gap)}".rstrip()
     is_risk = context.incident.risk is not None
-    if not is_risk and await asyncio.to_thread(verification.kept_already, plan.checks, series, now, clusters):
+    if not is_risk and await asyncio.to_thread(verification.has_already_recovered, plan.checks, series, now, clusters):
         promised = next(each.check for each in registered if not each.check.guard)
         return f"{check_subject(promised)} has already recovered."
     await context.note(
@@ -70,7 +70,7 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     return ""
 
 
-def why_unproven(outcomes: Sequence[CheckOutcome]) -> str:
+def explain_failed_checks(outcomes: Sequence[CheckOutcome]) -> str:
     """Return why an action is rolled back, for the timeline, or an empty string if all its checks passed."""
     unmet = [outcome for outcome in outcomes if not outcome.met]
     worse = [outcome for outcome in unmet if outcome.check.guard and outcome.seen]
@@ -130,7 +130,7 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
         await clock.advance_to(now + (max(POLL, (now - receipt.completed_at) / 10) if checks[0].risk else POLL))
 
 
-async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[None]]) -> bool:
+async def wait_for_alerts_to_clear(context: StageContext, expire: Callable[[], Awaitable[None]]) -> bool:
     """Wait for all the incident's alerts to clear. Return False if any is still firing after `ALERTS_CLEAR_WITHIN`."""
     clock = context.environment.clock
     latest = await clock.now() + ALERTS_CLEAR_WITHIN
@@ -144,7 +144,7 @@ async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[Non
         await clock.advance_to(now + POLL)
 
 
-def why_still_open(alerts: Sequence[Alert]) -> str:
+def explain_still_open(alerts: Sequence[Alert]) -> str:
     """Explain why an incident stays open although the checks of its fix have passed."""
     if {each.is_declared for each in alerts if each.status == "firing"} == {True}:
         return "The checks passed. A person declared this incident, so it stays open until somebody resolves it."
@@ -164,7 +164,7 @@ async def _read(
         clusters += await read_or(gaps, port.cluster, ())
     found += await _host_states(context, checks, gaps)
     for key in (check.alert for check in checks if check.alert):
-        read = await signal_again(context.environment.rules, await context.alerts(), key, window, found)
+        read = await reread_alert_signal(context.environment.rules, await context.alerts(), key, window, found)
         # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.
         found = (*found, *(each.series for each in read if each.is_trusted and each.series is not None))
         gaps += read.gaps

@@ -17,12 +17,12 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import MetricSeries, Observations, Topology, Window
 from incident_commander.core.texts import wording as text
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 
 from .cost_file import CostFileError, load_costs
-from .facts import ending_of
-from .former_prices import under_priced_names
-from .impact import LONGEST_LEAD, Concurrent, Fix, Outage, assess
+from .facts import classify_ending
+from .former_prices import apply_priced_names
+from .impact import MAX_LEAD_TIME, Concurrent, Fix, Outage, assess_outage_cost
 from .response_times import load_response_times
 
 ROW = "costs"
@@ -91,7 +91,7 @@ class Assessor:
         self._refused = None
         self._is_file_broken = False
         if self._file is not None:
-            self._rows[ROW] = HealthRow(name=ROW, state="ok", detail=text.counted(len(costs.prices), "price"))
+            self._rows[ROW] = HealthRow(name=ROW, state="ok", detail=text.format_count(len(costs.prices), "price"))
 
     async def assess(self, record: IncidentRecord) -> None:
         """Record the cost of a real incident that has ended.
@@ -111,7 +111,7 @@ class Assessor:
             return
         metrics, unread = await self._metrics(spans)
         seen = Observations(spans[0], spans[0].start, topology=await _topology(self._live))
-        graph = call_graph(seen)
+        graph = build_call_graph(seen)
         callers = frozenset(caller.lower() for each in incident.services for caller in graph.dependents(each))
         alerting = frozenset(each.lower() for each in incident.services)
         async with self._lock:  # of two incidents that end together, the second must see what the first counted
@@ -120,10 +120,10 @@ class Assessor:
                 concurrent = await _concurrent(unit, incident.id, spans)
             if self._is_file_broken and not costs.prices:
                 return  # The industry average applies only to teams that have no cost file.
-            earlier = tuple(_counted(record, spans, others))
+            earlier = tuple(_find_overlapping_assessments(record, spans, others))
             outage = Outage(spans, alerting, callers, metrics, _fix(record), earlier, incident.severity, concurrent)
-            outage = under_priced_names(outage, costs, incident, seen.topology)
-            found = await asyncio.to_thread(assess, outage, costs)
+            outage = apply_priced_names(outage, costs, incident, seen.topology)
+            found = await asyncio.to_thread(assess_outage_cost, outage, costs)
             await self._write(key, incident.id, found.updated({"notes": (*found.notes, *unread)}))
 
     async def _record(self, costs: Costs, recorded: Costs) -> bool:
@@ -135,7 +135,7 @@ class Assessor:
             return False
         accepted = {price.service for price in recorded.prices}
         if any(price.service not in accepted for price in costs.prices):
-            known = await known_services(self._live, self._named)
+            known = await collect_known_services(self._live, self._named)
             try:
                 costs = await asyncio.to_thread(load_costs, self._file, known | accepted) if known else costs
             except CostFileError:
@@ -167,7 +167,7 @@ class Assessor:
             await unit.ledger.append_once(_event(key, incident_id, "impact.assessed", found))
 
 
-async def known_services(live: Environment, named: Collection[str]) -> frozenset[str]:
+async def collect_known_services(live: Environment, named: Collection[str]) -> frozenset[str]:
     """Return the lower-case names of all known services.
 
     These are the services with metrics in the last hour, the services in the topology, and those in `named`. Return an
@@ -219,12 +219,12 @@ async def _concurrent(unit: Unit, own: IncidentId, spans: Sequence[Window]) -> t
 
     False alarms, duplicates and merged incidents are excluded.
     """
-    during = Window(start=spans[0].start - LONGEST_LEAD, end=spans[-1].end)
+    during = Window(start=spans[0].start - MAX_LEAD_TIME, end=spans[-1].end)
     found = await unit.incidents.real_between(during)
     others = [each for each in found if each.id != own and each.services and each.environment not in NOT_PRODUCTION]
     others = others[-_OVERLAPPING:]
     changes = await unit.ledger.of_incidents([each.id for each in others], ("incident.status_changed",))
-    endings = {event.incident_id: ending_of(event.key, event.payload) for event in changes}
+    endings = {event.incident_id: classify_ending(event.key, event.payload) for event in changes}
     return tuple(
         Concurrent(
             Window(start=min(each.began_at, each.opened_at), end=max(each.opened_at, each.ended_at or during.end)),
@@ -236,11 +236,13 @@ async def _concurrent(unit: Unit, own: IncidentId, spans: Sequence[Window]) -> t
     )
 
 
-def _counted(record: IncidentRecord, spans: Sequence[Window], assessed: Sequence[Event]) -> Iterator[Assessment]:
+def _find_overlapping_assessments(
+    record: IncidentRecord, spans: Sequence[Window], assessed: Sequence[Event]
+) -> Iterator[Assessment]:
     """Yield the cost assessments of other incidents that may overlap in time with this incident."""
     own = record.latest("impact.assessed")
     for event in assessed:
-        if event.incident_id == record.incident.id or event.occurred_at < spans[0].start - LONGEST_LEAD:
+        if event.incident_id == record.incident.id or event.occurred_at < spans[0].start - MAX_LEAD_TIME:
             continue
         other = Assessment.model_validate(event.payload)
         if own is not None and own.sequence < event.sequence:
@@ -254,7 +256,7 @@ def _counted(record: IncidentRecord, spans: Sequence[Window], assessed: Sequence
 
 def _was_outage(record: IncidentRecord) -> bool:
     ended = record.latest("incident.status_changed")
-    return ended is not None and ending_of(ended.key, ended.payload) == "outage"
+    return ended is not None and classify_ending(ended.key, ended.payload) == "outage"
 
 
 def _fix(record: IncidentRecord) -> Fix | None:

@@ -19,12 +19,12 @@ class NoPrice(ValueError):
     """Raised when a kind of failure has no price. The message names the kind of failure."""
 
 
-def prices_needed(courses: Courses) -> frozenset[str]:
+def list_needed_prices(courses: Courses) -> frozenset[str]:
     """Return the names of the prices that are needed to compute the cost of the given simulated outcomes."""
     return frozenset(flow.price for course in (courses.ours, courses.human, courses.nobody) for flow in course.flows)
 
 
-def cumulative_usd(course: Course, interval_seconds: float, prices: Mapping[str, float]) -> tuple[float, ...]:
+def compute_cumulative_usd(course: Course, interval_seconds: float, prices: Mapping[str, float]) -> tuple[float, ...]:
     """Return the cumulative cost of a simulated outcome at the end of each scrape interval.
 
     Returns:
@@ -41,7 +41,7 @@ def cumulative_usd(course: Course, interval_seconds: float, prices: Mapping[str,
     return _running_total(rate * interval_seconds)
 
 
-def cumulative_failed(course: Course, interval_seconds: float) -> tuple[float, ...]:
+def count_cumulative_failures(course: Course, interval_seconds: float) -> tuple[float, ...]:
     """Return the cumulative number of failed requests at the end of each scrape interval.
 
     The result is float[n_scrapes + 1], and its first value is 0.
@@ -53,16 +53,16 @@ def cumulative_failed(course: Course, interval_seconds: float) -> tuple[float, .
     return _running_total(failed * interval_seconds)
 
 
-def total_usd(course: Course, interval_seconds: float, prices: Mapping[str, float]) -> float:
+def compute_total_usd(course: Course, interval_seconds: float, prices: Mapping[str, float]) -> float:
     """Return the total cost of a simulated outcome, in USD rounded to cents.
 
     Raises:
         NoPrice: `prices` has no price for one of the kinds of failure in `course`.
     """
-    return round(cumulative_usd(course, interval_seconds, prices)[-1], 2)
+    return round(compute_cumulative_usd(course, interval_seconds, prices)[-1], 2)
 
 
-def reached(cumulative: Sequence[float], interval_seconds: float, seconds: float) -> float:
+def compute_cumulative_at(cumulative: Sequence[float], interval_seconds: float, seconds: float) -> float:
     """Return the cumulative value at `seconds` after the start.
 
     The value is interpolated between scrapes. It stays constant before the first scrape and after the last.

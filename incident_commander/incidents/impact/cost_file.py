@@ -9,15 +9,15 @@ from decimal import Decimal
 from pathlib import Path
 from typing import cast, get_args
 
-from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.impact import ANY_SERVICE, Costs, Item, Price, Range
 from incident_commander.core.settings import BadSettings
-from incident_commander.core.spreadsheet import BadSheet, Column, Row, read_sheet
-from incident_commander.core.spreadsheet.numbers import currency
+from incident_commander.core.spreadsheet import BadSheet, Column, CsvRow, read_sheet
+from incident_commander.core.spreadsheet.numbers import normalise_currency
 
-MOST_BYTES = 1024 * 1024
-MOST_PRICES = 2000
-MOST_USD_A_MINUTE = Decimal(10_000_000)
+MAX_COST_FILE_BYTES = 1024 * 1024
+MAX_PRICES = 2000
+MAX_USD_PER_MINUTE = Decimal(10_000_000)
 """The highest accepted price. It equals five trillion USD a year, several times the revenue of any company."""
 
 _RATE = "usd_rate"
@@ -50,7 +50,7 @@ def load_costs(path: Path | None, known: Collection[str] = ()) -> Costs:
         return Costs()
     try:
         with path.open("rb") as file:
-            return read_costs(file.read(MOST_BYTES + 1), known)
+            return read_costs(file.read(MAX_COST_FILE_BYTES + 1), known)
     except OSError as error:
         raise CostFileError(f"{path} cannot be read: {error.strerror}; check IC_COST_FILE") from error
     except BadSheet as error:
@@ -59,14 +59,14 @@ def load_costs(path: Path | None, known: Collection[str] = ()) -> Costs:
 
 def read_costs(raw: bytes, known: Collection[str] = ()) -> Costs:
     """Parse the content of a cost file and return its prices in USD, sorted. Raises BadSheet at the first error."""
-    rows: dict[tuple[str, str], Row] = {}
-    for row in read_sheet(raw, _COLUMNS, MOST_BYTES):
+    rows: dict[tuple[str, str], CsvRow] = {}
+    for row in read_sheet(raw, _COLUMNS, MAX_COST_FILE_BYTES):
         item = _item(row)
         service = _service(row, item, known)
         if earlier := rows.get((service, item)):
             raise row.problem("item", f"is in line {earlier.line} already for this service; remove one")
-        if len(rows) == MOST_PRICES:
-            raise BadSheet(f"the file has more than {MOST_PRICES:,} rows; use the service {ANY_SERVICE}", row.line)
+        if len(rows) == MAX_PRICES:
+            raise BadSheet(f"the file has more than {MAX_PRICES:,} rows; use the service {ANY_SERVICE}", row.line)
         rows[service, item] = row
     rate_row = rows.pop((ANY_SERVICE, _RATE), None)
     if not rows:
@@ -76,14 +76,14 @@ def read_costs(raw: bytes, known: Collection[str] = ()) -> Costs:
     return Costs(prices=tuple(prices[key] for key in sorted(prices)))
 
 
-def _item(row: Row) -> str:
+def _item(row: CsvRow) -> str:
     item = re.sub(r"[\W_]+", "_", row.text("item").casefold()).strip("_")
     if item not in _ITEMS:
-        raise row.problem("item", f"is not known{nearest(item, _ITEMS)}")
+        raise row.problem("item", f"is not known{suggest_similar_word(item, _ITEMS)}")
     return item
 
 
-def _service(row: Row, item: str, known: Collection[str]) -> str:
+def _service(row: CsvRow, item: str, known: Collection[str]) -> str:
     service = row.text("service").lower()
     if item == _RATE or (item == "infrastructure" and not service):
         return ANY_SERVICE
@@ -92,12 +92,12 @@ def _service(row: Row, item: str, known: Collection[str]) -> str:
     if item == "slo" and service == ANY_SERVICE:
         raise row.problem("service", "cannot have an slo; write a row for each service that has one")
     if known and service != ANY_SERVICE and service not in known and item != "infrastructure":
-        advice = nearest(service, sorted(known))
+        advice = suggest_similar_word(service, sorted(known))
         raise row.problem("service", f"is not known{advice if len(advice) < 300 else '; see `doctor --services`'}")
     return service
 
 
-def _usd_rate(rows: list[Row], rate_row: Row | None) -> Range:
+def _usd_rate(rows: list[CsvRow], rate_row: CsvRow | None) -> Range:
     """Return the value in USD of one unit of the file's currency."""
     first: dict[str, int] = {}
     for row in rows:
@@ -116,22 +116,22 @@ def _usd_rate(rows: list[Row], rate_row: Row | None) -> Range:
     return _amount(rate_row, _RATE)
 
 
-def _currencies(row: Row) -> list[str]:
+def _currencies(row: CsvRow) -> list[str]:
     in_cells = [found.unit for column in ("low", "high") if (found := row.quantity(column))]
-    in_headings = [currency(row.unit(column)) for column in ("low", "high")]
-    names = [name for name in (currency(row.text("currency")), *in_cells) if name]
+    in_headings = [normalise_currency(row.unit(column)) for column in ("low", "high")]
+    names = [name for name in (normalise_currency(row.text("currency")), *in_cells) if name]
     if wrong := [name for name in names if not re.fullmatch("[A-Z]{3}", name)]:
         raise BadSheet(f"{wrong[0][:20]!r} is not a currency; write its code, such as USD", row.line)
     return names + [name for name in in_headings if re.fullmatch("[A-Z]{3}", name)]
 
 
-def _price(service: str, item: str, row: Row, rate: Range) -> Price:
+def _price(service: str, item: str, row: CsvRow, rate: Range) -> Price:
     amount = _amount(row, item)
     if item == "slo" and amount.low != amount.high:
         raise row.problem("high", "differs from low; an slo is one percentage")
     if item != "slo":
         amount = amount.times(rate, places=6)
-        most, per = (MOST_USD_A_MINUTE * 100, "month") if item == "infrastructure" else (MOST_USD_A_MINUTE, "minute")
+        most, per = (MAX_USD_PER_MINUTE * 100, "month") if item == "infrastructure" else (MAX_USD_PER_MINUTE, "minute")
         if amount.high > most:
             column = "high" if row.quantity("high") else "low"
             raise row.problem(column, f"is above {most:,} USD; {item} is an amount a {per}")
@@ -141,7 +141,7 @@ def _price(service: str, item: str, row: Row, rate: Range) -> Price:
     return Price(service=service, item=cast(Item, item), amount=Range.of(amount.low, amount.high, 6), source=source)
 
 
-def _amount(row: Row, item: str) -> Range:
+def _amount(row: CsvRow, item: str) -> Range:
     """Return a row's price range in the file's currency. A row without `high` has a single value."""
     values = []
     for column in ("low", "high"):

@@ -13,7 +13,7 @@ from incident_commander.core.telemetry import FloatArray, MetricSeries
 
 NOTICEABLE_SHARE = 0.01
 """An error rate above this value is never treated as normal for a service."""
-SLOW_FACTOR, SLOW_LEAST_MS = 2.0, 500.0
+SLOW_FACTOR, MIN_SLOW_MS = 2.0, 500.0
 """The thresholds at which requests count as slow.
 
 Latency is slow if it exceeds both half a second and twice the usual latency. The usual latency is the highest baseline
@@ -25,7 +25,7 @@ _LATENCIES = ("latency_p99_ms", "latency_mean_ms", "latency_average_ms", "latenc
 
 
 @dataclass(frozen=True, slots=True)
-class Curve:
+class LossCurve:
     """The bounds of the share of lost requests over time. Each array is float[n_times] in [0, 1].
 
     Attributes:
@@ -39,12 +39,12 @@ class Curve:
     high: FloatArray
     measured: FloatArray
 
-    def within(self, counted: FloatArray) -> "Curve":
+    def within(self, counted: FloatArray) -> "LossCurve":
         """Return a copy of the curve with no loss wherever `counted` is 0."""
-        return Curve(self.low * counted, self.seen * counted, self.high * counted, self.measured)
+        return LossCurve(self.low * counted, self.seen * counted, self.high * counted, self.measured)
 
 
-def curve_of(series: Sequence[MetricSeries], times: FloatArray, alerted_at: float) -> Curve:
+def compute_loss_curve(series: Sequence[MetricSeries], times: FloatArray, alerted_at: float) -> LossCurve:
     """Return a service's loss curve at `times` (seconds since the epoch).
 
     Samples before `alerted_at` form the baseline.
@@ -62,7 +62,7 @@ def curve_of(series: Sequence[MetricSeries], times: FloatArray, alerted_at: floa
     failed = np.nan_to_num(np.clip(errors - np.clip(usual("error_ratio", 0.5), 0, NOTICEABLE_SHARE), 0, 1))
 
     # The lower quartile is still a healthy value if the trouble began well before the alert.
-    limit = max(SLOW_LEAST_MS, SLOW_FACTOR * max(usual(metric, 0.25) for metric in _LATENCIES))
+    limit = max(MIN_SLOW_MS, SLOW_FACTOR * max(usual(metric, 0.25) for metric in _LATENCIES))
     p99, mean, average, p50 = (at(metric) for metric in _LATENCIES)
     slowest = np.where(np.isnan(p99), np.fmax(np.fmax(mean, average), p50), p99)
     slow = np.where(slowest > limit, np.where(p50 <= limit, 0.5, 1.0), 0.0)
@@ -72,12 +72,12 @@ def curve_of(series: Sequence[MetricSeries], times: FloatArray, alerted_at: floa
 
     seen = np.clip(failed + slow + away, 0, 1)
     high = np.where(np.isnan(errors) | np.isnan(slowest), 1.0, seen)
-    return Curve(failed, seen, high, (~np.isnan(errors)).astype(np.float64))
+    return LossCurve(failed, seen, high, (~np.isnan(errors)).astype(np.float64))
 
 
-def worst_of(curves: Sequence[Curve]) -> Curve:
+def compute_worst_curve(curves: Sequence[LossCurve]) -> LossCurve:
     """Return the pointwise maximum of several curves."""
-    return Curve(*np.max([(each.low, each.seen, each.high, each.measured) for each in curves], axis=0))
+    return LossCurve(*np.max([(each.low, each.seen, each.high, each.measured) for each in curves], axis=0))
 
 
 def _at(series: Sequence[MetricSeries], times: FloatArray) -> FloatArray:

@@ -12,12 +12,12 @@ from incident_commander.core.base import Digest, IncidentId, JsonObject, RunId
 from incident_commander.core.diagnosis.findings import Prediction, PredictionOutcome
 from incident_commander.core.impact import Assessment, Costs, Range
 from incident_commander.core.incident import FIX_PREFIX
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import Comparison
 from incident_commander.core.store.chain import Archived
-from incident_commander.core.store.repositories.milestones import Milestone, Scope
-from incident_commander.core.times import is_response, seconds_between, start_of
-from incident_commander.core.traits import traits_of
+from incident_commander.core.store.repositories.milestones import IncidentScope, Milestone
+from incident_commander.core.times import is_response, measure_seconds_between, start_of
+from incident_commander.core.traits import get_environment_traits
 
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
 
@@ -43,7 +43,7 @@ class Bounds(NamedTuple):
 
 
 @dataclass(slots=True)
-class Facts:
+class IncidentFacts:
     """The facts about one incident. All times except `counted_at` use the incident's own clock.
 
     Attributes:
@@ -130,11 +130,11 @@ class Facts:
         """The time from the first alert until the symptoms ended, or None if it is unknown or may still change."""
         if self.ended_at is None or self.alerted_at is None or self.recovered_at is None or self.recovery_unknown:
             return None
-        return seconds_between(self.alerted_at, self.recovered_at)
+        return measure_seconds_between(self.alerted_at, self.recovered_at)
 
     def seconds_until(self, moment: datetime) -> float:
         """Return the number of seconds from the incident's start to `moment`."""
-        return seconds_between(self.began_at, moment)
+        return measure_seconds_between(self.began_at, moment)
 
     def cost(self, amounts: Amounts) -> Bounds | None:
         """Return the incident's cost, or None if `amounts` excludes it."""
@@ -153,7 +153,7 @@ class Facts:
 
 
 @dataclass(slots=True)
-class History:
+class ImpactHistory:
     """The facts of all incidents, and of the installation.
 
     Attributes:
@@ -162,7 +162,7 @@ class History:
         last_at: The wall-clock time of the newest event.
     """
 
-    incidents: dict[IncidentId, Facts] = field(default_factory=dict)
+    incidents: dict[IncidentId, IncidentFacts] = field(default_factory=dict)
     costs: list[tuple[datetime, Costs]] = field(default_factory=list)
     archived_at: datetime | None = None
     last_at: datetime | None = None
@@ -171,7 +171,7 @@ class History:
         """Update the history with the next ledger event."""
         self.last_at = event.recorded_at
         if event.kind == "incident.opened" and not event.incident_id.startswith(FIX_PREFIX):
-            self.incidents[event.incident_id] = _opened(event)
+            self.incidents[event.incident_id] = _create_facts(event)
         elif event.kind == "costs.set":
             self.costs.append((event.occurred_at, Costs.model_validate(event.payload)))
         elif event.kind == "incidents.archived":
@@ -183,7 +183,7 @@ class History:
             _add(facts, event)
             _add_of_models(facts, event)
 
-    def rescope(self, scope: Scope) -> bool:
+    def rescope(self, scope: IncidentScope) -> bool:
         """Update an incident's scope and return whether it changed."""
         facts = self.incidents.get(scope.incident_id)
         if facts is None or (facts.severity, facts.services, facts.is_test) == scope[1:]:
@@ -192,20 +192,20 @@ class History:
         return True
 
 
-def ending_of(key: str, change: JsonObject) -> Ending:
+def classify_ending(key: str, change: JsonObject) -> Ending:
     """Classify how an incident ended, based on the key and payload of the event that ended it."""
     if "/regrouped/" in key:
         return "merged"
-    if coded_reason("incident.status_changed", change).code == "practice_reset":
+    if read_coded_reason("incident.status_changed", change).code == "practice_reset":
         return "aborted"
     return "no_outage" if change.get("closure") in ("false_alarm", "duplicate") else "outage"
 
 
-def _opened(event: Milestone) -> Facts:
-    practice = traits_of(cast(RunId | None, event.payload.get("practice_run"))).simulated
+def _create_facts(event: Milestone) -> IncidentFacts:
+    practice = get_environment_traits(cast(RunId | None, event.payload.get("practice_run"))).simulated
     stated, service = event.payload.get("began_at"), str(event.payload.get("service") or "")
     alerted_at = datetime.fromisoformat(str(stated)) if stated else event.occurred_at
-    return Facts(
+    return IncidentFacts(
         id=event.incident_id,
         title=str(event.payload.get("title", "")),
         practice=practice,
@@ -219,7 +219,7 @@ def _opened(event: Milestone) -> Facts:
     )
 
 
-def _add(facts: Facts, event: Milestone) -> None:
+def _add(facts: IncidentFacts, event: Milestone) -> None:
     payload = event.payload
     match event.kind:
         case "alert.grouped":
@@ -246,22 +246,22 @@ def _add(facts: Facts, event: Milestone) -> None:
             made = _PREDICTIONS.validate_python(payload["predictions"])
             facts.predicted = {each.reference(): each.by for each in made if not each.was_already_true}
         case "predictions.scored":
-            _scored(facts, payload)
+            _record_prediction_scores(facts, payload)
         case "impact.compared":
-            _compared(facts, Comparison.model_validate(payload))
+            _record_comparison(facts, Comparison.model_validate(payload))
             facts.measuring_since = None
         case "impact.assessed":
-            _assessed(facts, Assessment.model_validate(payload))
+            _record_assessment(facts, Assessment.model_validate(payload))
 
 
-def _add_of_models(facts: Facts, event: Milestone) -> None:
+def _add_of_models(facts: IncidentFacts, event: Milestone) -> None:
     if event.kind in MODEL_FACT_EVENTS and not facts.practice:
         facts.of_models = facts.of_models or ModelFacts()
     if facts.of_models:
         facts.of_models.add(event)
 
 
-def _status_changed(facts: Facts, event: Milestone) -> None:
+def _status_changed(facts: IncidentFacts, event: Milestone) -> None:
     status = event.payload.get("to")
     if status in ("escalated", "awaiting_approval") and not facts.acknowledged_at:
         facts.asked_at = facts.asked_at or event.occurred_at
@@ -270,14 +270,14 @@ def _status_changed(facts: Facts, event: Milestone) -> None:
     facts.handed_over = status == "escalated" and facts.practice
     ended = status in ("resolved", "closed") or facts.handed_over
     facts.ended_at, facts.resolved = event.occurred_at if ended else None, status == "resolved"
-    facts.ending = ending_of(event.key, event.payload)
+    facts.ending = classify_ending(event.key, event.payload)
     facts.measuring_since = event.recorded_at if ended else None
     facts.recovery_unknown = ended and (facts.recovery_unknown or bool(event.payload.get("silenced_until")))
     if facts.ending != "outage":
         facts.cost_usd, facts.measured_usd, facts.avoided_usd, facts.lost_minutes = None, None, None, ()
 
 
-def _alert_stopped(facts: Facts, event: Milestone) -> None:
+def _alert_stopped(facts: IncidentFacts, event: Milestone) -> None:
     """Record when an alert stopped firing. The milestone has no payload if a person marked the alert as ended."""
     stated = event.payload.get("ends_at")
     at = min(datetime.fromisoformat(str(stated)), event.occurred_at) if stated else event.occurred_at
@@ -285,14 +285,14 @@ def _alert_stopped(facts: Facts, event: Milestone) -> None:
     facts.recovery_unknown |= not event.payload
 
 
-def _person_came(facts: Facts, event: Milestone) -> None:
+def _person_came(facts: IncidentFacts, event: Milestone) -> None:
     if facts.asked_at and not facts.acknowledged_at:
         facts.answered_at = event.occurred_at
     facts.acknowledged_at = facts.acknowledged_at or event.occurred_at
     facts.by_people |= event.kind in ("approval.answered", "order.accepted")
 
 
-def _scored(facts: Facts, payload: JsonObject) -> None:
+def _record_prediction_scores(facts: IncidentFacts, payload: JsonObject) -> None:
     outcomes = [each for each in _OUTCOMES.validate_python(payload["outcomes"]) if each.outcome != "unscored"]
     happened, deadlines = _DIGESTS.validate_python(payload.get("happened", [])), facts.predicted or {}
     hits = (each.prediction for each in outcomes if each.outcome == "hit" and each.prediction not in happened)
@@ -300,7 +300,7 @@ def _scored(facts: Facts, payload: JsonObject) -> None:
     facts.averted = tuple(deadlines[each] for each in hits if each in deadlines)
 
 
-def _compared(facts: Facts, comparison: Comparison) -> None:
+def _record_comparison(facts: IncidentFacts, comparison: Comparison) -> None:
     ours, human = Decimal(str(comparison.ours_usd)), Decimal(str(comparison.human_usd))
     facts.cost_usd, facts.avoided_usd = Bounds(ours, ours), Bounds(human - ours, human - ours)
     facts.recovered_at, facts.recovery_unknown = comparison.recovered_at, False
@@ -308,7 +308,7 @@ def _compared(facts: Facts, comparison: Comparison) -> None:
     facts.began_at, _ = start_of(facts.began_at, facts.opened_at, comparison)
 
 
-def _assessed(facts: Facts, found: Assessment) -> None:
+def _record_assessment(facts: IncidentFacts, found: Assessment) -> None:
     def bounds(amount: Range | None) -> Bounds | None:
         return Bounds(amount.low, amount.high) if amount else None
 

@@ -11,10 +11,10 @@ from statistics import fmean
 from incident_commander.core.diagnosis.risk import RiskScore
 from incident_commander.core.impact import DEFAULT_SOURCE
 from incident_commander.core.provenance import Figure, Provenance
-from incident_commander.core.texts.wording import counted
-from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, seconds_between
+from incident_commander.core.texts.wording import format_count
+from incident_commander.core.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, measure_seconds_between
 
-from .facts import Amounts, Bounds, Facts
+from .facts import Amounts, Bounds, IncidentFacts
 
 LIVE = Provenance(kind="live", source="local", reason="computed from the ledger's real incidents")
 SIMULATED = Provenance(
@@ -23,7 +23,9 @@ SIMULATED = Provenance(
 _SEVERITIES = {"incident": " of any severity", "outage": " of high or critical severity"}
 
 
-def figures(incidents: Sequence[Facts], *, practice: bool, amounts: Amounts = "measured") -> dict[str, Figure]:
+def compute_incident_figures(
+    incidents: Sequence[IncidentFacts], *, practice: bool, amounts: Amounts = "measured"
+) -> dict[str, Figure]:
     """Compute the figures for a list of incidents, which must not mix real and practice incidents.
 
     By default, `amounts` includes only the costs that are suitable for display.
@@ -37,13 +39,13 @@ def figures(incidents: Sequence[Facts], *, practice: bool, amounts: Amounts = "m
     return found | _real_money(genuine, amounts)
 
 
-def risk_figures(score: RiskScore) -> dict[str, Figure]:
+def compute_risk_figures(score: RiskScore) -> dict[str, Figure]:
     """Return the figures of the forecasts that were scored. There are none until one is prevented or left alone."""
     if not (score.prevented or score.unattended):
         return {}
     provenance = Provenance(kind="live", source="local", reason="computed from the scored forecasts of risks")
     checked = (
-        f"When nobody acted, {score.came_true:,} of {counted(score.unattended, 'warning')} came true."
+        f"When nobody acted, {score.came_true:,} of {format_count(score.unattended, 'warning')} came true."
         if score.unattended
         else "No warning has been left without action yet."
     )
@@ -59,21 +61,23 @@ def risk_figures(score: RiskScore) -> dict[str, Figure]:
     }
 
 
-def total(amounts: Iterable[Bounds | None]) -> Bounds | None:
+def sum_known_amounts(amounts: Iterable[Bounds | None]) -> Bounds | None:
     """Return the sum of the known amounts, or None if no amount is known."""
     known = [each for each in amounts if each is not None]
     return Bounds(sum((b.low for b in known), Decimal(0)), sum((b.high for b in known), Decimal(0))) if known else None
 
 
-def money(name: str, amount: Bounds | None, provenance: Provenance, detail: str) -> Figure:
+def build_money_figure(name: str, amount: Bounds | None, provenance: Provenance, detail: str) -> Figure:
     """Return an amount in USD as a figure."""
     low, high = (float(round(amount.low, 2)), float(round(amount.high, 2))) if amount else (None, None)
     return Figure(name=name, value=low, high=high, unit="USD", provenance=provenance, detail=detail)
 
 
-def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
+def _durations(incidents: Sequence[IncidentFacts], provenance: Provenance) -> dict[str, Figure]:
     def mean(name: str, seconds: Sequence[float], meaning: str, missing: str, of: str = "incident") -> Figure:
-        detail = f"Mean time {meaning} ({counted(len(seconds), of)}{_SEVERITIES.get(of, '')})." if seconds else missing
+        detail = (
+            f"Mean time {meaning} ({format_count(len(seconds), of)}{_SEVERITIES.get(of, '')})." if seconds else missing
+        )
         # Rounding to less than the clock's precision could change the whole seconds that a page shows.
         value = round(fmean(seconds), 6) if seconds else None
         return Figure(
@@ -82,9 +86,11 @@ def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, 
 
     detected = [each.seconds_until(each.opened_at) for each in incidents if each.onset_known]
     paged = [each for each in incidents if not each.was_unpaged]
-    taken = [seconds_between(each.opened_at, each.acknowledged_at) for each in paged if each.acknowledged_at]
+    taken = [measure_seconds_between(each.opened_at, each.acknowledged_at) for each in paged if each.acknowledged_at]
     ended = [(each, each.seconds_until(each.ended_at)) for each in incidents if each.ended_at and not each.handed_over]
-    waited = [seconds_between(each.asked_at, each.answered_at) for each in paged if each.asked_at and each.answered_at]
+    waited = [
+        measure_seconds_between(each.asked_at, each.answered_at) for each in paged if each.asked_at and each.answered_at
+    ]
     recovered = [seconds for each in incidents if each.is_outage and (seconds := each.recovery_seconds) is not None]
     return {
         "recovery": mean(
@@ -122,7 +128,7 @@ def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, 
     }
 
 
-def _pauses(outages: Sequence[Facts]) -> list[float]:
+def _pauses(outages: Sequence[IncidentFacts]) -> list[float]:
     """Return the lengths of the gaps between outages."""
     pauses: list[float] = []
     busy_until: datetime | None = None
@@ -135,7 +141,7 @@ def _pauses(outages: Sequence[Facts]) -> list[float]:
     return pauses
 
 
-def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
+def _counts(incidents: Sequence[IncidentFacts], provenance: Provenance) -> dict[str, Figure]:
     def figure(name: str, value: float | None, unit: str, detail: str) -> Figure:
         return Figure(name=name, value=value, unit=unit, provenance=provenance, detail=detail)
 
@@ -164,23 +170,27 @@ def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Fig
             "alert noise reduction",
             1 - len(incidents) / alerts if alerts else None,
             "ratio",
-            f"{counted(alerts, 'alert')} became {counted(len(incidents), 'incident')}."
+            f"{format_count(alerts, 'alert')} became {format_count(len(incidents), 'incident')}."
             if alerts
             else "No alert has been received.",
         ),
     }
 
 
-def _practice_money(incidents: Sequence[Facts]) -> dict[str, Figure]:
-    compared = counted(sum(each.cost_usd is not None for each in incidents), "practice incident")
+def _practice_money(incidents: Sequence[IncidentFacts]) -> dict[str, Figure]:
+    compared = format_count(sum(each.cost_usd is not None for each in incidents), "practice incident")
     cost, saved = f"Simulated cost of {compared}.", f"Compared with a simulated engineer in {compared}."
     return {
-        "cost": money("cost of incidents", total(each.cost_usd for each in incidents), SIMULATED, cost),
-        "cost_avoided": money("cost saved", total(each.avoided_usd for each in incidents), SIMULATED, saved),
+        "cost": build_money_figure(
+            "cost of incidents", sum_known_amounts(each.cost_usd for each in incidents), SIMULATED, cost
+        ),
+        "cost_avoided": build_money_figure(
+            "cost saved", sum_known_amounts(each.avoided_usd for each in incidents), SIMULATED, saved
+        ),
     }
 
 
-def _real_money(incidents: Sequence[Facts], amounts: Amounts) -> dict[str, Figure]:
+def _real_money(incidents: Sequence[IncidentFacts], amounts: Amounts) -> dict[str, Figure]:
     priced = [each for each in incidents if each.cost(amounts)]
     by_default = sum(each.default_prices for each in priced)
     sources = ("cost file",) * (by_default < len(priced)) + (DEFAULT_SOURCE,) * (by_default > 0)
@@ -189,24 +199,28 @@ def _real_money(incidents: Sequence[Facts], amounts: Amounts) -> dict[str, Figur
     fixed = sum(each.avoided_usd is not None for each in priced)
     if priced:
         caveat = (
-            f" This is an estimate: industry default prices were used for {counted(by_default, 'incident')}."
+            f" This is an estimate: industry default prices were used for {format_count(by_default, 'incident')}."
             if by_default
             else ""
         )
-        cost = f"Covers {len(priced):,} of {counted(len(incidents), 'incident')}.{caveat}"
-        saved = f"Estimated for {counted(fixed, 'incident')}, compared with an engineer's assumed response time."
+        cost = f"Covers {len(priced):,} of {format_count(len(incidents), 'incident')}.{caveat}"
+        saved = f"Estimated for {format_count(fixed, 'incident')}, compared with an engineer's assumed response time."
         saved = saved if fixed else "No incident with a known cost was fixed automatically."
     spent = [each.ai_usd for each in incidents if each.ai_usd is not None]
     ai = Decimal(str(round(sum(spent), 6)))
-    on = f"Spent on AI services for {counted(len(spent), 'incident')}." if spent else "No incident has ended."
+    on = f"Spent on AI services for {format_count(len(spent), 'incident')}." if spent else "No incident has ended."
     return {
-        "cost": money("cost of incidents", total(each.cost(amounts) for each in priced), assumed, cost),
-        "cost_avoided": money("cost saved", total(each.avoided_usd for each in priced), assumed, saved),
-        "ai_spend": money("AI spend", Bounds(ai, ai) if spent else None, LIVE, on),
+        "cost": build_money_figure(
+            "cost of incidents", sum_known_amounts(each.cost(amounts) for each in priced), assumed, cost
+        ),
+        "cost_avoided": build_money_figure(
+            "cost saved", sum_known_amounts(each.avoided_usd for each in priced), assumed, saved
+        ),
+        "ai_spend": build_money_figure("AI spend", Bounds(ai, ai) if spent else None, LIVE, on),
     }
 
 
-def _why_no_cost(incidents: Sequence[Facts]) -> str:
+def _why_no_cost(incidents: Sequence[IncidentFacts]) -> str:
     if not any(each.ended_at for each in incidents):
         return "No incident has ended."
     return "No prices are set." if any(each.cost("estimated") for each in incidents) else "Impact was not measured."

@@ -10,7 +10,7 @@ from incident_commander.core.telemetry import Topology
 from .impact import Outage
 
 
-def under_priced_names(outage: Outage, costs: Costs, incident: Incident, topology: Topology) -> Outage:
+def apply_priced_names(outage: Outage, costs: Costs, incident: Incident, topology: Topology) -> Outage:
     """Return the outage with each unpriced service under a former name that has a price.
 
     A price counts only once. If its service was split, the part that alerted first stands for it.

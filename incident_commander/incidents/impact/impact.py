@@ -28,9 +28,9 @@ from incident_commander.core.impact import (
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import FloatArray, MetricSeries, Window
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
-from .degradation import NOTICEABLE_SHARE, Curve, curve_of, worst_of
+from .degradation import NOTICEABLE_SHARE, LossCurve, compute_loss_curve, compute_worst_curve
 
 INDUSTRY_DEFAULT = Price(
     service=BUSINESS,
@@ -44,7 +44,7 @@ worst-affected service.
 """
 DEFAULT_PRICES = Provenance(kind="assumed", source=DEFAULT_SOURCE, reason=INDUSTRY_DEFAULT.source)
 
-LONGEST_LEAD = timedelta(minutes=30)
+MAX_LEAD_TIME = timedelta(minutes=30)
 """The maximum time by which an incident's start can precede its first alert."""
 SERIOUS_SHARE = 0.05
 """The minimum error rate at which an apparently unrelated service counts towards an incident's cost.
@@ -52,7 +52,7 @@ SERIOUS_SHARE = 0.05
 It applies to services that are not known to depend on the incident's alerting services.
 """
 BoolArray = npt.NDArray[np.bool_]
-_STEP_SECONDS, _MOST_STEPS = 5.0, 2000
+_STEP_SECONDS, _MAX_STEPS = 5.0, 2000
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +105,7 @@ class Outage:
         return self.severity not in URGENT
 
 
-def assess(outage: Outage, costs: Costs) -> Assessment:
+def assess_outage_cost(outage: Outage, costs: Costs) -> Assessment:
     """Compute an incident's cost and the cost that its fix avoided."""
     series: dict[str, list[MetricSeries]] = defaultdict(list)
     for each in outage.metrics:
@@ -115,12 +115,14 @@ def assess(outage: Outage, costs: Costs) -> Assessment:
     prices = _prices(costs, outage.alerting)
     whole = _curves(outage, series, times, {price.service for price in costs.prices})
     ceded = {name: tuple(_claimed_by_others(name, outage)) for name in whole}
-    counted = {name: _uncounted(name, times, outage.earlier) & ~_during(ceded[name], times) for name in whole}
+    counted = {
+        name: _find_uncounted_times(name, times, outage.earlier) & ~_during(ceded[name], times) for name in whole
+    }
     curves = {name: curve.within(counted[name].astype(float)) for name, curve in sorted(whole.items())}
     has_prices = bool(costs.of_items(*PER_MINUTE))
     if not has_prices and (curves or not outage.is_warning):
         measured = [each for each in curves.values() if each.measured.mean() >= MEASURED_SHARE]
-        curves[BUSINESS] = worst_of(measured or list(curves.values()) or [curve_of((), times, 0)])
+        curves[BUSINESS] = compute_worst_curve(measured or list(curves.values()) or [compute_loss_curve((), times, 0)])
     services = tuple(
         _service(name, curve, minutes, prices.get(name, ())).updated({"left_to_others": ceded.get(name, ())})
         for name, curve in curves.items()
@@ -138,7 +140,7 @@ def assess(outage: Outage, costs: Costs) -> Assessment:
         services=services,
         people_usd=people_usd,
         cost_usd=Range.total((people_usd, *(each.cost_usd for each in services))),
-        avoided_usd=_avoided(outage, outage.fix, services, curves, times) if outage.fix else None,
+        avoided_usd=_estimate_avoided_cost(outage, outage.fix, services, curves, times) if outage.fix else None,
         provenance=Provenance(kind="assumed", source="cost file") if has_prices else DEFAULT_PRICES,
         notes=tuple(_notes(outage, services, [name for name, own in counted.items() if not own.all()])),
     )
@@ -161,11 +163,11 @@ def _prices(costs: Costs, alerting: frozenset[str]) -> dict[str, tuple[Price, ..
 def _onset(outage: Outage, series: Mapping[str, Sequence[MetricSeries]]) -> datetime:
     """Return the start of the continuous period of failing requests that led up to the first alert."""
     alerted = outage.spans[0].start
-    before = alerted.timestamp() - np.arange(_STEP_SECONDS / 2, LONGEST_LEAD.total_seconds(), _STEP_SECONDS)
+    before = alerted.timestamp() - np.arange(_STEP_SECONDS / 2, MAX_LEAD_TIME.total_seconds(), _STEP_SECONDS)
     failing = np.zeros(before.shape, dtype=bool)
     for name in (outage.alerting if outage.is_warning else outage.alerting | outage.callers) & series.keys():
         own = ~_during(tuple(_claimed_by_others(name, outage)), before)
-        failing |= own & (curve_of(series[name], before, alerted.timestamp()).low >= NOTICEABLE_SHARE)
+        failing |= own & (compute_loss_curve(series[name], before, alerted.timestamp()).low >= NOTICEABLE_SHARE)
     steps = failing.size if failing.all() else int(np.argmin(failing))
     return alerted - timedelta(seconds=steps * _STEP_SECONDS)
 
@@ -175,7 +177,7 @@ def _steps(spans: Sequence[Window]) -> tuple[FloatArray, FloatArray]:
 
     Midpoints are in seconds since the epoch, and lengths are in minutes.
     """
-    length = max(_STEP_SECONDS, sum(span.seconds for span in spans) / _MOST_STEPS)
+    length = max(_STEP_SECONDS, sum(span.seconds for span in spans) / _MAX_STEPS)
     edges = [
         np.linspace(span.start.timestamp(), span.end.timestamp(), max(1, int(np.ceil(span.seconds / length))) + 1)
         for span in spans
@@ -185,7 +187,7 @@ def _steps(spans: Sequence[Window]) -> tuple[FloatArray, FloatArray]:
 
 def _curves(
     outage: Outage, series: Mapping[str, Sequence[MetricSeries]], times: FloatArray, listed: set[str]
-) -> dict[str, Curve]:
+) -> dict[str, LossCurve]:
     """Return the loss curves of the alerting services.
 
     For an incident of high or critical severity, also include other services that have a price. Such a service must
@@ -193,13 +195,13 @@ def _curves(
     """
     found = {}
     for name in outage.alerting if outage.is_warning else outage.alerting | listed - {ANY_SERVICE}:
-        curve = curve_of(series.get(name, ()), times, outage.spans[0].start.timestamp())
+        curve = compute_loss_curve(series.get(name, ()), times, outage.spans[0].start.timestamp())
         if outage.is_warning:
-            found[name] = Curve(curve.low, curve.low, curve.low, curve.measured)
+            found[name] = LossCurve(curve.low, curve.low, curve.low, curve.measured)
         elif name in outage.alerting or name in outage.callers:
             found[name] = curve
         elif curve.low.max() >= SERIOUS_SHARE:
-            found[name] = Curve(curve.low, curve.seen, curve.seen, curve.measured)
+            found[name] = LossCurve(curve.low, curve.seen, curve.seen, curve.measured)
     return found
 
 
@@ -216,7 +218,7 @@ def _claimed_by_others(service: str, outage: Outage) -> Iterator[Window]:
     return (each.window for each in outage.concurrent if service in each.alerting and claim(each) > claim(outage))
 
 
-def _uncounted(service: str, times: FloatArray, earlier: Sequence[Assessment]) -> BoolArray:
+def _find_uncounted_times(service: str, times: FloatArray, earlier: Sequence[Assessment]) -> BoolArray:
     """Return a mask that is False at the times when another incident has already counted the service's loss."""
     free = np.ones(times.shape, dtype=bool)
     for other in earlier:
@@ -233,7 +235,7 @@ def _during(windows: Sequence[Window], times: FloatArray) -> BoolArray:
     return inside
 
 
-def _service(name: str, curve: Curve, minutes: FloatArray, prices: tuple[Price, ...]) -> ServiceImpact:
+def _service(name: str, curve: LossCurve, minutes: FloatArray, prices: tuple[Price, ...]) -> ServiceImpact:
     lost = Range.of(float(curve.low @ minutes), float(curve.high @ minutes), 4)
     return ServiceImpact(
         service=name,
@@ -250,8 +252,8 @@ def _rate(prices: Sequence[Price]) -> Range:
     return Range.total(price.amount for price in prices if price.item != "people")
 
 
-def _avoided(
-    outage: Outage, fix: Fix, services: Sequence[ServiceImpact], curves: Mapping[str, Curve], times: FloatArray
+def _estimate_avoided_cost(
+    outage: Outage, fix: Fix, services: Sequence[ServiceImpact], curves: Mapping[str, LossCurve], times: FloatArray
 ) -> Range:
     """Estimate the cost that the automatic fix avoided.
 
@@ -275,14 +277,14 @@ def _avoided(
 
 def _notes(outage: Outage, services: Sequence[ServiceImpact], shared: Sequence[str]) -> Iterator[str]:
     if any(each.service == BUSINESS for each in services):
-        rate = text.whole_usd(INDUSTRY_DEFAULT.amount.low, INDUSTRY_DEFAULT.amount.high)
+        rate = text.format_whole_usd(INDUSTRY_DEFAULT.amount.low, INDUSTRY_DEFAULT.amount.high)
         yield f"No prices are set, so a minute of total outage is assumed to cost {rate}."
     elif unpriced := [each.service for each in services if not each.prices]:
-        yield f"The cost file has no price for {some_of(unpriced, 5)}."
+        yield f"The cost file has no price for {format_shortened_list(unpriced, 5)}."
     if not outage.is_warning and any(each.measured_share < 1 for each in services):
         yield "Where nothing was measured, the range runs from no loss to a total outage."
     if shared:
-        yield f"Part of the impact on {some_of(sorted(shared), 5)} belongs to another incident at the same time."
+        yield f"Part of the impact on {format_shortened_list(sorted(shared), 5)} belongs to another incident at the same time."
     if outage.fix is not None:
-        soonest, latest = (text.duration(seconds) for seconds in outage.fix.engineer_seconds)
+        soonest, latest = (text.format_duration(seconds) for seconds in outage.fix.engineer_seconds)
         yield f"An engineer is assumed to apply the same fix {soonest} to {latest} after the alert."

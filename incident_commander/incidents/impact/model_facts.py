@@ -6,10 +6,10 @@ from decimal import Decimal
 from typing import NamedTuple
 
 from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
-from incident_commander.core.diagnosis.stated_faults import Review, concluded_faults, review_of
+from incident_commander.core.diagnosis.stated_faults import Review, list_concluded_faults, review_concluded_faults
 from incident_commander.core.event import EventKind
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
-from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
+from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.store.repositories.milestones import Milestone
 
@@ -89,7 +89,7 @@ class ModelFacts:
         """Update the facts with the incident's next event."""
         match event.kind:
             case "model.step":
-                self._called(int(str(event.payload["number"])), Step.model_validate(event.payload["step"]))
+                self._called(int(str(event.payload["number"])), ConversationStep.model_validate(event.payload["step"]))
             case "model.finished":
                 self._finished(ModelInvestigation.model_validate(event.payload), event)
             case "cause.labelled":
@@ -107,13 +107,17 @@ class ModelFacts:
             return None
         seen = [each for each in work.conclusions if each.sequence < self.labelled_at]
         judged = seen[-1] if seen else work.conclusions[0]
-        return "confirmed" if judged.number == self.label.model_investigation else review_of(judged.faults, self.label)
+        return (
+            "confirmed"
+            if judged.number == self.label.model_investigation
+            else review_concluded_faults(judged.faults, self.label)
+        )
 
     def fixes_of(self, model: ModelKey) -> list[FixResult]:
         """Return the results of the fixes that a model proposed."""
         return [result for number, result in self.fixes.items() if self.authors.get(number) == model]
 
-    def _called(self, number: int, step: Step) -> None:
+    def _called(self, number: int, step: ConversationStep) -> None:
         for call in step.model_calls:
             key = ModelKey(call.model, call.provenance.source)
             self.work.setdefault(key, ModelWork()).add_call(call)
@@ -122,7 +126,7 @@ class ModelFacts:
 
     def _finished(self, done: ModelInvestigation, event: Milestone) -> None:
         if done.is_decided and (author := self.authors.get(done.number)):
-            faults = concluded_faults(done, with_names=True)
+            faults = list_concluded_faults(done, with_names=True)
             concluded = Concluded(done.number, event.sequence, done.started_at, event.occurred_at, faults)
             self.work[author].conclusions.append(concluded)
-            self.work[author].has_proposed |= proposal_of(done) is not None
+            self.work[author].has_proposed |= find_proposal(done) is not None

@@ -8,7 +8,7 @@ from typing import Literal
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.approval_options import OPTION_EVENTS
-from incident_commander.core.llm.proposals import proposal_outcomes
+from incident_commander.core.llm.proposals import list_proposal_outcomes
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 
@@ -28,7 +28,9 @@ _ENDED = ("resolved", "closed")
 _log = logging.getLogger(__name__)
 
 
-async def fix_results(unit: Unit, incidents: Collection[IncidentId]) -> dict[IncidentId, dict[int, FixResult]]:
+async def read_model_fix_results(
+    unit: Unit, incidents: Collection[IncidentId]
+) -> dict[IncidentId, dict[int, FixResult]]:
     """Return the results of the models' fixes in up to a few hundred real incidents, with two queries.
 
     Each result is keyed by the number of the investigation that proposed the fix. A fix without a result is left out.
@@ -47,7 +49,7 @@ async def fix_results(unit: Unit, incidents: Collection[IncidentId]) -> dict[Inc
 
 def _results(record: IncidentRecord) -> dict[int, FixResult]:
     results: dict[int, FixResult] = {}
-    for outcome in proposal_outcomes(record):
+    for outcome in list_proposal_outcomes(record):
         if outcome.state == "held":
             results[outcome.number] = "reopened" if _is_reopened_after(record, outcome.number) else "held"
         elif outcome.state in ("failed", "rolled_back"):

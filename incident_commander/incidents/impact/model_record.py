@@ -9,12 +9,12 @@ from typing import NamedTuple
 from incident_commander.core.base import IncidentId, UtcDatetime, Value
 from incident_commander.core.diagnosis.stated_faults import Review
 from incident_commander.core.llm.usage import Usd
-from incident_commander.core.times import seconds_between
+from incident_commander.core.times import measure_seconds_between
 
-from .facts import Facts
+from .facts import IncidentFacts
 from .model_facts import ModelKey, ModelWork
 from .model_fixes import FixResult
-from .usage import nearest_rank
+from .usage import compute_rank_percentile
 
 MAX_CORRECTED_INCIDENTS = 20
 """How many corrected incidents are listed for each model. A shorter period shows the older ones."""
@@ -95,13 +95,13 @@ class ModelRecord(Value):
 
 
 class _Investigated(NamedTuple):
-    incident: Facts
+    incident: IncidentFacts
     work: ModelWork
     review: Review | None
     fixes: Sequence[FixResult]
 
 
-def model_records(incidents: Iterable[Facts]) -> tuple[ModelRecord, ...]:
+def compute_model_records(incidents: Iterable[IncidentFacts]) -> tuple[ModelRecord, ...]:
     """Return the record of each model that investigated any of these incidents, the most used model first."""
     by_model: dict[ModelKey, list[_Investigated]] = defaultdict(list)
     for incident in incidents:
@@ -140,12 +140,12 @@ def _fixes(investigated: Sequence[_Investigated]) -> ModelFixes:
 
 def _answer_times(concluded: Sequence[_Investigated]) -> AnswerTimes:
     first = [(each.incident.opened_at, each.work.conclusions[0]) for each in concluded]
-    waited = sorted(seconds_between(opened_at, conclusion.at) for opened_at, conclusion in first)
-    worked = sorted(seconds_between(conclusion.started_at, conclusion.at) for _, conclusion in first)
+    waited = sorted(measure_seconds_between(opened_at, conclusion.at) for opened_at, conclusion in first)
+    worked = sorted(measure_seconds_between(conclusion.started_at, conclusion.at) for _, conclusion in first)
     return AnswerTimes(
-        median_seconds=nearest_rank(waited, 0.5),
-        p90_seconds=nearest_rank(waited, 0.9),
-        median_investigation_seconds=nearest_rank(worked, 0.5),
+        median_seconds=compute_rank_percentile(waited, 0.5),
+        p90_seconds=compute_rank_percentile(waited, 0.9),
+        median_investigation_seconds=compute_rank_percentile(worked, 0.5),
     )
 
 

@@ -53,7 +53,7 @@ class Period(Value):
             return None
         for kind, form in NAMED_KINDS.items():
             if re.fullmatch(form, self.name):
-                return period_of(kind, self.start - _DAY)
+                return parse_reporting_period(kind, self.start - _DAY)
         return _between(self.start - (self.end - self.start), self.start)
 
     def comparable(self, now: datetime) -> "Period | None":
@@ -68,7 +68,7 @@ class Period(Value):
         return earlier if end >= earlier.end else _between(earlier.start, end)
 
 
-def period_of(written: str, now: datetime) -> Period:
+def parse_reporting_period(written: str, now: datetime) -> Period:
     """Parse a period relative to `now`.
 
     For example, `7d` is today and the previous six days. Raise BadPeriod if the text is invalid.

@@ -12,7 +12,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 
 
-class Step(Value):
+class AssumedStep(Value):
     """The assumed duration of one step, and where that figure comes from."""
 
     seconds: float = Field(ge=0, allow_inf_nan=False)
@@ -22,12 +22,12 @@ class Step(Value):
 class ResponseTimes(Value):
     """The assumed durations of the steps of a response. Agents perform `decide`, and people perform the other steps."""
 
-    notice: Step
-    acknowledge: Step
-    diagnose: Step
-    repair: Step
-    approve: Step
-    decide: Step
+    notice: AssumedStep
+    acknowledge: AssumedStep
+    diagnose: AssumedStep
+    repair: AssumedStep
+    approve: AssumedStep
+    decide: AssumedStep
 
     @property
     def reaching_seconds(self) -> float:

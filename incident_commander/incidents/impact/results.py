@@ -17,16 +17,16 @@ from incident_commander.core.impact import Costs, Range
 from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.milestones import Milestone
-from incident_commander.core.store.repositories.risks import score
+from incident_commander.core.store.repositories.risks import count_risk_outcomes
 
-from .facts import Amounts, Bounds, Facts, History
-from .figures import figures, money, risk_figures, total
-from .model_fixes import fix_results
-from .model_record import ModelRecord, model_records
+from .facts import Amounts, Bounds, ImpactHistory, IncidentFacts
+from .figures import build_money_figure, compute_incident_figures, compute_risk_figures, sum_known_amounts
+from .model_fixes import read_model_fix_results
+from .model_record import ModelRecord, compute_model_records
 from .periods import Period
-from .trends import Step, steps_of
+from .trends import Step, compute_trend_steps
 
-LISTED = 10
+MAX_LISTED_INCIDENTS = 10
 """The maximum length of the lists of the most expensive incidents and of open incidents."""
 Within = tuple[str, ...] | None
 _EVENTS_AT_ONCE = 5000
@@ -130,7 +130,7 @@ class LedgerResults:
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self._history = History()
+        self._history = ImpactHistory()
         self._read = 0
         self._fixes_to_read: set[IncidentId] = set()
         self._known = LRUCache[tuple[Period, Within, Amounts], Results](64)
@@ -156,8 +156,12 @@ class LedgerResults:
                     results=self._results(period, within, amounts),
                     before=self._results(earlier, within, amounts) if earlier else None,
                     to_date=period.holds(now),
-                    live=steps_of([each for each in inside if not each.practice], period, now, amounts, practice=False),
-                    practice=steps_of([each for each in inside if each.practice], period, now, amounts, practice=True),
+                    live=compute_trend_steps(
+                        [each for each in inside if not each.practice], period, now, amounts, practice=False
+                    ),
+                    practice=compute_trend_steps(
+                        [each for each in inside if each.practice], period, now, amounts, practice=True
+                    ),
                 )
             trend = self._trends[key]
         before = await self._with_risks(trend.before, within) if trend.before else None
@@ -168,7 +172,9 @@ class LedgerResults:
         if within is not None:  # outcomes are not stored by service
             return results
         async with self._database.read() as unit:
-            found = risk_figures(await score(unit.values, results.period.start or _EVER, results.period.end))
+            found = compute_risk_figures(
+                await count_risk_outcomes(unit.values, results.period.start or _EVER, results.period.end)
+            )
         live = results.live.model_copy(update={"figures": results.live.figures | found})
         return results.model_copy(update={"live": live}) if found else results
 
@@ -201,7 +207,7 @@ class LedgerResults:
     async def _read_fixes(self, incidents: Sequence[IncidentId]) -> None:
         """Update the results of the fixes that models proposed in these incidents."""
         async with self._database.read() as unit:
-            results = await fix_results(unit, incidents)
+            results = await read_model_fix_results(unit, incidents)
         for incident, fixes in results.items():
             facts = self._history.incidents.get(incident)
             if facts and facts.of_models and facts.of_models.fixes != fixes:
@@ -220,7 +226,7 @@ class LedgerResults:
             _log.error(f"sequence=<{event.sequence}> | left out of the results; run `ledger verify`: {error!r}")
 
 
-def results_of(history: History, period: Period, within: Within = None, amounts: Amounts = "measured") -> Results:
+def results_of(history: ImpactHistory, period: Period, within: Within = None, amounts: Amounts = "measured") -> Results:
     """Return the results for the incidents opened in a period.
 
     A merged incident counts as part of the incident that it was merged into.
@@ -231,23 +237,23 @@ def results_of(history: History, period: Period, within: Within = None, amounts:
     spend = {"infrastructure_spend": _infrastructure(costs if within is None else (), period)}
     return Results(
         period=period,
-        live=_environment(real, figures(real, practice=False, amounts=amounts) | spend, amounts),
-        practice=_environment(drills, figures(drills, practice=True), amounts),
+        live=_environment(real, compute_incident_figures(real, practice=False, amounts=amounts) | spend, amounts),
+        practice=_environment(drills, compute_incident_figures(drills, practice=True), amounts),
         error_budgets=tuple(each for each in _budgets(real, costs, period) if within is None or each.service in within),
         passed=history.last_at is not None and history.last_at >= period.end,
         archived=history.archived_at is not None and (period.start is None or period.start < history.archived_at),
-        models=model_records(real),
+        models=compute_model_records(real),
     )
 
 
-def _inside(history: History, period: Period, within: Within) -> list[Facts]:
+def _inside(history: ImpactHistory, period: Period, within: Within) -> list[IncidentFacts]:
     found = [each for each in history.incidents.values() if period.holds(each.counted_at) and each.counts]
     return found if within is None else [each for each in found if any(name in within for name in each.services)]
 
 
-def _environment(incidents: Sequence[Facts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
-    def listed(some: Sequence[Facts]) -> tuple[ListedIncident, ...]:
-        return tuple(_listed(each, amounts) for each in some[:LISTED])
+def _environment(incidents: Sequence[IncidentFacts], found: dict[str, Figure], amounts: Amounts) -> EnvironmentResults:
+    def listed(some: Sequence[IncidentFacts]) -> tuple[ListedIncident, ...]:
+        return tuple(_build_listed_incident(each, amounts) for each in some[:MAX_LISTED_INCIDENTS])
 
     unfinished = [each for each in incidents if each.ended_at is None]
     priced = (each for each in incidents if each.cost(amounts) and each.ended_at)
@@ -257,18 +263,18 @@ def _environment(incidents: Sequence[Facts], found: dict[str, Figure], amounts: 
         incidents=len(incidents),
         open=len(unfinished),
         figures=found,
-        most_expensive=listed(nlargest(LISTED, priced, key=lambda each: each.cost(amounts) or ())),
+        most_expensive=listed(nlargest(MAX_LISTED_INCIDENTS, priced, key=lambda each: each.cost(amounts) or ())),
         oldest_open=listed(sorted(unfinished, key=lambda each: not each.is_outage)),
         outages=len(outages),
         measuring_since=max((each.measuring_since for each in incidents if each.measuring_since), default=None),
         estimable=sum(each.default_prices and each.cost("estimated") is not None for each in incidents),
         longest_outages=listed(
-            nlargest(LISTED, ended, key=lambda each: (each.ended_at or each.began_at) - each.began_at)
+            nlargest(MAX_LISTED_INCIDENTS, ended, key=lambda each: (each.ended_at or each.began_at) - each.began_at)
         ),
     )
 
 
-def _listed(facts: Facts, amounts: Amounts) -> ListedIncident:
+def _build_listed_incident(facts: IncidentFacts, amounts: Amounts) -> ListedIncident:
     cost, avoided = (
         (float(each.low), float(each.high)) if each else None for each in (facts.cost(amounts), facts.saving(amounts))
     )
@@ -299,10 +305,12 @@ def _infrastructure(costs: Sequence[tuple[datetime, Costs]], period: Period) -> 
     if parts:
         detail = f"The cost of running Incident Commander from {parts[0][0]:%Y-%m-%d} to the end of the period."
     assumed = Provenance(kind="assumed", source="cost file")
-    return money("infrastructure spend", total(amount for _, amount in parts), assumed, detail)
+    return build_money_figure("infrastructure spend", sum_known_amounts(amount for _, amount in parts), assumed, detail)
 
 
-def _budgets(real: Sequence[Facts], costs: Sequence[tuple[datetime, Costs]], period: Period) -> Iterator[ErrorBudget]:
+def _budgets(
+    real: Sequence[IncidentFacts], costs: Sequence[tuple[datetime, Costs]], period: Period
+) -> Iterator[ErrorBudget]:
     """Yield the error budgets for the whole period, using the objectives that applied at its end.
 
     The period `all` counts as at least a month, so that a new installation's first outage is not measured against a few
@@ -317,7 +325,7 @@ def _budgets(real: Sequence[Facts], costs: Sequence[tuple[datetime, Costs]], per
     start = period.start or min([period.end - _MONTH, costs[0][0], *(each.counted_at for each in real)])
     for objective in costs[-1][1].of_items("slo"):
         allowed = (period.end - start).total_seconds() / 60 * float(1 - objective.amount.low / 100)
-        low, high = map(float, total(lost[objective.service]) or (0, 0))
+        low, high = map(float, sum_known_amounts(lost[objective.service]) or (0, 0))
         yield ErrorBudget(
             service=objective.service,
             slo_percent=float(objective.amount.low),

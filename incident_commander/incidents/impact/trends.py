@@ -7,15 +7,15 @@ from math import ceil
 
 from incident_commander.core.base import UtcDatetime, Value
 
-from .facts import Amounts, Facts
-from .figures import figures
+from .facts import Amounts, IncidentFacts
+from .figures import compute_incident_figures
 from .periods import Period
 
 STEPS = {
     "hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "30 days": timedelta(30),
     "year": timedelta(365),
 }  # fmt: skip
-MOST_STEPS = 48
+MAX_STEPS = 48
 """The maximum number of steps in a period. The shortest step length that stays within this limit is used."""
 
 
@@ -35,8 +35,8 @@ class Step(Value):
     values: dict[str, float | None]
 
 
-def steps_of(
-    incidents: Sequence[Facts], period: Period, now: datetime, amounts: Amounts, *, practice: bool
+def compute_trend_steps(
+    incidents: Sequence[IncidentFacts], period: Period, now: datetime, amounts: Amounts, *, practice: bool
 ) -> tuple[Step, ...]:
     """Return a period's steps, oldest first, excluding steps that have not started yet.
 
@@ -44,14 +44,14 @@ def steps_of(
     """
     first = min((each.counted_at for each in incidents), default=now)
     start = period.start or first.replace(hour=0, minute=0, second=0, microsecond=0)
-    name = next((name for name, step in STEPS.items() if (period.end - start) / step <= MOST_STEPS), "year")
-    grouped: dict[int, list[Facts]] = defaultdict(list)
+    name = next((name for name, step in STEPS.items() if (period.end - start) / step <= MAX_STEPS), "year")
+    grouped: dict[int, list[IncidentFacts]] = defaultdict(list)
     for each in incidents:
         grouped[(each.counted_at - start) // STEPS[name]].append(each)
     begun = min(ceil((period.end - start) / STEPS[name]), (now - start) // STEPS[name] + 1)
 
     def step(place: int) -> Step:
-        found = figures(grouped[place], practice=practice, amounts=amounts)
+        found = compute_incident_figures(grouped[place], practice=practice, amounts=amounts)
         return Step(
             start=start + place * STEPS[name],
             length=name,

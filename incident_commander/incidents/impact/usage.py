@@ -18,7 +18,7 @@ from incident_commander.core.traits import World
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class AttributedCall:
     """A call to an AI service, with the information needed to include it in the usage figures.
 
     Attributes:
@@ -141,7 +141,9 @@ class UsageFigures(Value):
     worlds: tuple[WorldUsage, ...]
 
 
-def usage_figures(calls: Sequence[Call], most: int, goals_ms: Mapping[str, float], compared_with: str) -> UsageFigures:
+def compute_usage_figures(
+    calls: Sequence[AttributedCall], most: int, goals_ms: Mapping[str, float], compared_with: str
+) -> UsageFigures:
     """Return the usage figures, separately for real and practice incidents.
 
     Args:
@@ -160,7 +162,9 @@ def usage_figures(calls: Sequence[Call], most: int, goals_ms: Mapping[str, float
     )
 
 
-def _world(world: World, calls: Sequence[Call], goals_ms: Mapping[str, float], compared_with: str) -> WorldUsage:
+def _world(
+    world: World, calls: Sequence[AttributedCall], goals_ms: Mapping[str, float], compared_with: str
+) -> WorldUsage:
     alike: dict[tuple[str, str, str, str], list[Usage]] = defaultdict(list)
     for call in calls:
         usage = call.usage
@@ -169,7 +173,7 @@ def _world(world: World, calls: Sequence[Call], goals_ms: Mapping[str, float], c
         world=world,
         incidents=len({call.usage.incident_id for call in calls} - {None}),
         calls=tuple(_figures(group, goals_ms.get(group[0].task)) for _, group in sorted(alike.items())),
-        spent=spent_of(call.usage for call in calls),
+        spent=sum_call_costs(call.usage for call in calls),
         savings=_savings(calls, compared_with),
     )
 
@@ -189,13 +193,13 @@ def _figures(calls: Sequence[Usage], goal_ms: float | None) -> CallFigures:
         intervened=sum(each.intervened and not each.cached for each in calls),
         input_tokens=sum(each.input_tokens or 0 for each in calls if not each.cached),
         output_tokens=sum(each.output_tokens or 0 for each in calls if not each.cached),
-        spent=spent_of(calls),
+        spent=sum_call_costs(calls),
         latency=_latency(calls, goal_ms),
         answered_at=max((each.at for each in calls if not each.error), default=None),
     )
 
 
-def spent_of(calls: Iterable[Usage]) -> Spent:
+def sum_call_costs(calls: Iterable[Usage]) -> Spent:
     """Return the cost of the calls, broken down by the source of the price."""
     by_price: dict[str, Decimal] = defaultdict(Decimal)
     unpriced = 0
@@ -209,14 +213,14 @@ def _latency(calls: Sequence[Usage], goal_ms: float | None) -> Latency:
     taken = sorted(each.latency_ms for each in calls if not each.cached and not each.error)
     return Latency(
         measured=len(taken),
-        p50_ms=nearest_rank(taken, 0.50),
-        p95_ms=nearest_rank(taken, 0.95),
+        p50_ms=compute_rank_percentile(taken, 0.50),
+        p95_ms=compute_rank_percentile(taken, 0.95),
         goal_ms=goal_ms,
         kept=0 if goal_ms is None else sum(each <= goal_ms for each in taken),
     )
 
 
-def nearest_rank(ordered: Sequence[float], share: float) -> float | None:
+def compute_rank_percentile(ordered: Sequence[float], share: float) -> float | None:
     """Return the nearest-rank percentile of the values, or None if there are no values.
 
     This is the smallest value for which the fraction of values at or below it is at least `share`.
@@ -228,7 +232,7 @@ def nearest_rank(ordered: Sequence[float], share: float) -> float | None:
     return ordered[math.ceil(share * len(ordered)) - 1] if ordered else None
 
 
-def _savings(calls: Sequence[Call], model: str) -> Savings:
+def _savings(calls: Sequence[AttributedCall], model: str) -> Savings:
     both = [
         (call.usage.cost.usd, Decimal(0) if call.usage.error else call.compared.usd)
         for call in calls

@@ -6,14 +6,14 @@ from incident_commander.core.base import Digest, IncidentId, ServiceName, Value
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.store import Unit
-from incident_commander.diagnosis.learning.fitting import Example
-from incident_commander.diagnosis.learning.local_weights import likeliest_rows
-from incident_commander.diagnosis.root_cause.evidence import Row
-from incident_commander.diagnosis.weights import shipped_weights
+from incident_commander.diagnosis.learning.fitting import TrainingExample
+from incident_commander.diagnosis.learning.local_weights import select_likeliest_rows
+from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
+from incident_commander.diagnosis.weights import load_default_weights
 
 
 class StoredRow(Value):
-    """One candidate cause, and the strength with which each evidence rule applies to it. See `Row`."""
+    """One candidate cause, and the strength with which each evidence rule applies to it. See `EvidenceTableRow`."""
 
     service: ServiceName | None
     fault: FaultKind
@@ -28,19 +28,21 @@ class StoredRows(Value):
     rows: tuple[StoredRow, ...]
 
 
-async def keep_rows(unit: Unit, incident_id: IncidentId, found: Diagnosis, rows: Sequence[Row]) -> None:
+async def store_candidate_causes(
+    unit: Unit, incident_id: IncidentId, found: Diagnosis, rows: Sequence[EvidenceTableRow]
+) -> None:
     """Store the candidate causes of an incident's diagnosis, replacing the previous ones.
 
     They are archived together with the incident.
     """
     kept = tuple(
         StoredRow(service=row.service, fault=row.fault, strengths=dict(row.strengths), fixed=row.fixed)
-        for row in likeliest_rows(rows, shipped_weights())
+        for row in select_likeliest_rows(rows, load_default_weights())
     )
     await _put(unit, f"rows/{incident_id}", StoredRows(diagnosis=found.content_digest(), rows=kept))
 
 
-async def rows_of(unit: Unit, incident_id: IncidentId, found: Diagnosis | None) -> StoredRows | None:
+async def load_candidate_causes(unit: Unit, incident_id: IncidentId, found: Diagnosis | None) -> StoredRows | None:
     """Return the stored candidate causes of a diagnosis.
 
     Return None if the diagnosis failed or was made by an earlier release.
@@ -49,7 +51,7 @@ async def rows_of(unit: Unit, incident_id: IncidentId, found: Diagnosis | None) 
     return stored if stored and found and stored.diagnosis == found.content_digest() else None
 
 
-async def keep_round(unit: Unit, incident_id: IncidentId, round: int) -> None:
+async def store_round_causes(unit: Unit, incident_id: IncidentId, round: int) -> None:
     """Store a copy of an incident's newest candidate causes, keyed by voting round.
 
     The copy is needed because a backtest may report on any of the incident's investigations, not only the last.
@@ -58,12 +60,12 @@ async def keep_round(unit: Unit, incident_id: IncidentId, round: int) -> None:
         await _put(unit, f"rows/{incident_id}/{round}", stored)
 
 
-async def rows_of_round(unit: Unit, incident_id: IncidentId, round: int) -> StoredRows | None:
-    """Return the candidate causes that `keep_round` stored for a round, or None if it stored none."""
+async def load_round_causes(unit: Unit, incident_id: IncidentId, round: int) -> StoredRows | None:
+    """Return the candidate causes that `store_round_causes` stored for a round, or None if it stored none."""
     return await _get(unit, f"rows/{incident_id}/{round}")
 
 
-async def keep_example(unit: Unit, incident: str, rows: StoredRows | None) -> None:
+async def store_training_example(unit: Unit, incident: str, rows: StoredRows | None) -> None:
     """Store the candidate causes that an incident's cause label refers to, or delete them if `rows` is None.
 
     Archiving the incident does not remove them.
@@ -74,12 +76,15 @@ async def keep_example(unit: Unit, incident: str, rows: StoredRows | None) -> No
         await _put(unit, _example(incident), rows)
 
 
-async def example_of(unit: Unit, label: CauseLabel) -> Example | None:
+async def load_training_example(unit: Unit, label: CauseLabel) -> TrainingExample | None:
     """Return a training example made of a label and its candidate causes, or None if the causes are not stored."""
     if (stored := await _get(unit, _example(label.incident))) is None:
         return None
-    rows = [Row(service=row.service, fault=row.fault, strengths=row.strengths, fixed=row.fixed) for row in stored.rows]
-    return Example(rows, label.service, label.kinds)
+    rows = [
+        EvidenceTableRow(service=row.service, fault=row.fault, strengths=row.strengths, fixed=row.fixed)
+        for row in stored.rows
+    ]
+    return TrainingExample(rows, label.service, label.kinds)
 
 
 def _example(incident: str) -> str:

@@ -12,10 +12,10 @@ from incident_commander.core.event import Event
 from incident_commander.core.store import Database
 from incident_commander.core.traits import World
 from incident_commander.llm.masking import Masks
-from incident_commander.llm.setup.parts import Document
+from incident_commander.llm.setup.parts import KnowledgeArticle
 
-from ..postmortem.article import article
-from .memory import said_of
+from ..postmortem.article import write_knowledge_article
+from .memory import read_memory_corrections
 
 V = TypeVar("V", bound=Value)
 _JSON: TypeAdapter[JsonValue] = TypeAdapter(JsonValue)
@@ -31,11 +31,13 @@ class Written:
     gone: tuple[str, ...]
 
 
-async def articles(database: Database, world: World) -> tuple[tuple[Document, ...], frozenset[str]]:
+async def build_knowledge_articles(
+    database: Database, world: World
+) -> tuple[tuple[KnowledgeArticle, ...], frozenset[str]]:
     """Return the articles for all ended incidents in `world`, and the file names of incidents removed from memory."""
-    found: list[Document] = []
+    found: list[KnowledgeArticle] = []
     async with database.read() as unit:
-        corrected, forgotten = await said_of(unit)
+        corrected, forgotten = await read_memory_corrections(unit)
         for incident in await unit.incidents.all():
             if incident.ended_at is None or incident.traits.world != world:
                 continue
@@ -44,17 +46,17 @@ async def articles(database: Database, world: World) -> tuple[tuple[Document, ..
             # New masks for each article, so that it does not change when another one is added.
             masks = Masks()
             # Masked before it becomes Markdown, whose escapes would split a secret.
-            text = article(
-                _masked(masks, incident),
-                tuple(_masked(masks, alert) for alert in await unit.alerts.of_incident(incident.id)),
+            text = write_knowledge_article(
+                _mask_secrets(masks, incident),
+                tuple(_mask_secrets(masks, alert) for alert in await unit.alerts.of_incident(incident.id)),
                 tuple(_masked_event(masks, event) for event in await unit.ledger.of_incident(incident.id)),
                 corrected.get(incident.id),
             )
-            found.append(Document(_name(incident.id), masks.mask(text)))
+            found.append(KnowledgeArticle(_name(incident.id), masks.mask(text)))
     return tuple(found), frozenset(_name(each) for each in forgotten)
 
 
-def write(folder: Path, found: Iterable[Document], forgotten: frozenset[str]) -> Written:
+def write_knowledge_articles(folder: Path, found: Iterable[KnowledgeArticle], forgotten: frozenset[str]) -> Written:
     """Write new and changed articles to a folder, creating it if necessary, and delete the files in `forgotten`.
 
     Raises:
@@ -78,7 +80,7 @@ def write(folder: Path, found: Iterable[Document], forgotten: frozenset[str]) ->
     return Written(tuple(new), tuple(changed), tuple(same), tuple(gone))
 
 
-def _masked(masks: Masks, value: V) -> V:
+def _mask_secrets(masks: Masks, value: V) -> V:
     return type(value).model_validate(_without_secrets(masks, _JSON.validate_python(value.model_dump(mode="json"))))
 
 

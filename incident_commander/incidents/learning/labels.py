@@ -2,22 +2,22 @@
 
 from collections.abc import Iterable, Sequence
 
-from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.base import IncidentId, JsonObject, get_utc_now
 from incident_commander.core.diagnosis.labels import CauseLabel, StatedFault
 from incident_commander.core.event import INSTALLATION, Event, EventKind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts.model_texts import UNNAMED
 
-from .examples import StoredRows, keep_example, rows_of
+from .examples import StoredRows, load_candidate_causes, store_training_example
 
-MOST_LABELS = 200
+MAX_LABELS = 200
 """The number of recent labels that the weights are fitted to. It limits the fitting time and the stored examples."""
 LABEL_EVENTS: tuple[EventKind, ...] = ("cause.labelled", "label.withdrawn", "weights.reset")
 
 
-def labels_in(events: Iterable[Event]) -> dict[str, CauseLabel]:
+def find_current_labels(events: Iterable[Event]) -> dict[str, CauseLabel]:
     """Return each incident's current label, in the order in which they were recorded. Withdrawn labels are omitted."""
     labels: dict[str, CauseLabel] = {}
     for event in events:
@@ -28,11 +28,11 @@ def labels_in(events: Iterable[Event]) -> dict[str, CauseLabel]:
     return labels
 
 
-async def teaching_labels(unit: Unit) -> list[CauseLabel]:
+async def read_training_labels(unit: Unit) -> list[CauseLabel]:
     """Return the usable labels since the last reset, newest first."""
     events = await unit.ledger.of_kinds(LABEL_EVENTS)
     reset = max((each.sequence for each in events if each.kind == "weights.reset"), default=0)
-    labels = labels_in(each for each in events if each.sequence > reset)
+    labels = find_current_labels(each for each in events if each.sequence > reset)
     return [each for each in reversed(labels.values()) if not each.unusable]
 
 
@@ -60,12 +60,14 @@ async def label_cause(
         confirms=confirms,
         by=by,
         reason=reason,
-        at=utc_now(),
+        at=get_utc_now(),
         link_to=cause.link_to if cause else None,
         other_faults=tuple(faults[1:]),
         model_investigation=model_investigation,
     )
-    (recorded,) = await record_labels(unit, [(label, await rows_of(unit, record.incident.id, record.diagnosis))])
+    (recorded,) = await record_labels(
+        unit, [(label, await load_candidate_causes(unit, record.incident.id, record.diagnosis))]
+    )
     return recorded
 
 
@@ -73,23 +75,23 @@ async def record_labels(unit: Unit, given: Sequence[tuple[CauseLabel, StoredRows
     """Record cause labels, each with the candidate causes of its diagnosis, and return the recorded labels."""
     recorded = []
     for label, rows in given:
-        recorded.append(checked := checked_label(label, rows))
-        await keep_example(unit, checked.incident, None if checked.unusable else rows)
+        recorded.append(checked := check_cause_label(label, rows))
+        await store_training_example(unit, checked.incident, None if checked.unusable else rows)
         await _append(unit, checked.incident, "cause.labelled", checked.by, checked.model_dump(mode="json"))
-    for old in (await teaching_labels(unit))[MOST_LABELS : MOST_LABELS + len(given)]:
-        await keep_example(unit, old.incident, None)
+    for old in (await read_training_labels(unit))[MAX_LABELS : MAX_LABELS + len(given)]:
+        await store_training_example(unit, old.incident, None)
     return recorded
 
 
 async def withdraw_label(unit: Unit, incident: str, by: str, reason: str) -> CauseLabel | None:
     """Withdraw the label of an incident and return it, or return None if the incident has no label."""
-    if label := labels_in(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident):
-        await keep_example(unit, incident, None)
+    if label := find_current_labels(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident):
+        await store_training_example(unit, incident, None)
         await _append(unit, incident, "label.withdrawn", by, {"incident": incident, "by": by, "reason": reason})
     return label
 
 
-def checked_label(label: CauseLabel, stored: StoredRows | None) -> CauseLabel:
+def check_cause_label(label: CauseLabel, stored: StoredRows | None) -> CauseLabel:
     """Check a cause label against the stored candidate causes, and return an updated label.
 
     The service name is corrected to the spelling in the diagnosis. If the label cannot be used for learning, its
@@ -127,4 +129,4 @@ def _unusable(label: CauseLabel, why: str) -> CauseLabel:
 async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: JsonObject) -> None:
     """Add an event to the incident's timeline. For archived and backtest incidents, use the installation's timeline."""
     found = await unit.incidents.find(IncidentId(incident))
-    await append(unit, found.id if found else INSTALLATION, kind, by, payload)
+    await record_manual_change(unit, found.id if found else INSTALLATION, kind, by, payload)

@@ -26,7 +26,7 @@ from incident_commander.core.diagnosis.memory import (
     Similar,
     Tried,
 )
-from incident_commander.core.diagnosis.stated_faults import stated_faults
+from incident_commander.core.diagnosis.stated_faults import build_stated_faults
 from incident_commander.core.event import INSTALLATION, EventKind, NewEvent
 from incident_commander.core.fixes.operator import WORLDS
 from incident_commander.core.fixes.plan import Plan
@@ -36,27 +36,27 @@ from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import capitalised_title
-from incident_commander.core.traits import World, traits_of
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.traits import World, get_environment_traits
 from incident_commander.diagnosis.learning import similar_incidents as recollection
 from incident_commander.diagnosis.learning.track_record import (
     Calibration,
     Pattern,
     Reliability,
-    calibration,
-    patterns,
-    reliabilities,
+    compute_agent_reliabilities,
+    compute_calibration_history,
+    summarise_fix_patterns,
 )
 
-from ..collecting.former_names import former_symptoms, successors_in, under_present_names
+from ..collecting.former_names import apply_present_names, find_successor_services, list_former_symptoms
 from .labels import label_cause, withdraw_label
 
-MOST = 1000
+MAX_REMEMBERED_INCIDENTS = 1000
 """The maximum number of incidents in memory. The newest ones are used."""
-NEWEST = 100
+MAX_LISTED_INCIDENTS = 100
 """How many incidents `Learned.latest` lists."""
 _SAID: tuple[EventKind, ...] = ("memory.corrected", "memory.forgotten", "cause.labelled", "label.withdrawn")
 _KINDS: tuple[EventKind, ...] = ("outcome.remembered", *_SAID)
@@ -111,7 +111,7 @@ class LocalMemory:
             incident_id=outcome.id,
             kind="outcome.remembered",
             actor="memory",
-            clock="simulated" if traits_of(outcome.run).simulated else "wall",
+            clock="simulated" if get_environment_traits(outcome.run).simulated else "wall",
             occurred_at=outcome.outcome.ended_at,
             payload=outcome.model_dump(mode="json"),
         )
@@ -119,19 +119,19 @@ class LocalMemory:
             # Only once: by a second call, a person may have corrected or forgotten it.
             if await unit.ledger.get(event.key) is None:
                 await unit.ledger.append_once(event)
-                await index_again(unit, outcome.id)
+                await reindex_incident(unit, outcome.id)
 
     async def similar(self, symptoms: Sequence[str], limit: int, run: RunId | None) -> tuple[Similar, ...]:
         if self.mode == "off":
             return ()
         held, _ = await self._load()
         reached = [each for each in held if self._may_recall(each.remembered, run)]
-        return await asyncio.to_thread(recollection.similar, symptoms, reached, limit)
+        return await asyncio.to_thread(recollection.find_similar_incidents, symptoms, reached, limit)
 
     async def learned(self) -> tuple[Learned, ...]:
         """Return what was learned from real incidents and from practice incidents."""
         held, forgotten = await self._load()
-        summaries = (_learned(world, self.mode, held, forgotten) for world in WORLDS)
+        summaries = (_summarise_memories(world, self.mode, held, forgotten) for world in WORLDS)
         return tuple(learned.updated({"latest": tuple(map(conceal_memory, learned.latest))}) for learned in summaries)
 
     async def correct(self, incident_id: IncidentId, cause: Cause | None, by: str, reason: str) -> Memory:
@@ -150,9 +150,9 @@ class LocalMemory:
         correction = Correction(incident_id=incident_id, cause=cause, by=by, reason=reason, at=datetime.now(UTC))
         async with self._database.write() as unit:
             remembered = await _require(unit, incident_id)
-            if traits_of(remembered.run).learns:
+            if get_environment_traits(remembered.run).learns:
                 await _label(unit, correction)
-            await append(unit, INSTALLATION, "memory.corrected", by, correction.model_dump(mode="json"))
+            await record_manual_change(unit, INSTALLATION, "memory.corrected", by, correction.model_dump(mode="json"))
             await _index_outcome(unit, remembered, correction)
         held, _ = await self._load()
         return next(each for each in held if each.remembered.id == incident_id)
@@ -169,7 +169,7 @@ class LocalMemory:
         async with self._database.write() as unit:
             await _require(unit, incident_id)
             await withdraw_label(unit, incident_id, by, reason)
-            await append(unit, INSTALLATION, "memory.forgotten", by, forgetting.model_dump(mode="json"))
+            await record_manual_change(unit, INSTALLATION, "memory.forgotten", by, forgetting.model_dump(mode="json"))
             await unit.outcomes.forget(incident_id)
 
     def _may_recall(self, remembered: Remembered, run: RunId | None) -> bool:
@@ -190,27 +190,29 @@ class LocalMemory:
         return self._read[1], self._read[2]
 
 
-async def recall(memory: MemoryPort, record: IncidentRecord, alerts: Sequence[Alert]) -> Recalled:
+async def recall_similar_incidents(memory: MemoryPort, record: IncidentRecord, alerts: Sequence[Alert]) -> Recalled:
     """Recall past incidents that are similar to this one. The incident's anomalies must already be recorded."""
-    symptoms = recollection.symptoms_of(record.anomalies, alerts)
+    symptoms = recollection.list_incident_symptoms(record.anomalies, alerts)
     run = record.incident.practice_run
-    found = await memory.similar(symptoms, recollection.LIMIT, run)
-    if successors := successors_in(alerts):
-        earlier = await memory.similar(former_symptoms(symptoms, successors), recollection.LIMIT, run)
-        found = _most_similar(under_present_names(each, successors) for each in (*found, *earlier))
+    found = await memory.similar(symptoms, recollection.MAX_SIMILAR_INCIDENTS, run)
+    if successors := find_successor_services(alerts):
+        earlier = await memory.similar(
+            list_former_symptoms(symptoms, successors), recollection.MAX_SIMILAR_INCIDENTS, run
+        )
+        found = _most_similar(apply_present_names(each, successors) for each in (*found, *earlier))
     if not found:
         return NOTHING_RECALLED
-    return recollection.recall(found, "simulated" if record.incident.traits.simulated else "live")
+    return recollection.recall_past_evidence(found, "simulated" if record.incident.traits.simulated else "live")
 
 
 def _most_similar(found: Iterable[Similar]) -> tuple[Similar, ...]:
     best: dict[IncidentId, Similar] = {}
     for each in sorted(found, key=lambda each: -each.likeness):
         best.setdefault(each.memory.remembered.id, each)
-    return tuple(best.values())[: recollection.LIMIT]
+    return tuple(best.values())[: recollection.MAX_SIMILAR_INCIDENTS]
 
 
-def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered:
+def summarise_for_memory(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered:
     """Summarise an ended incident for memory."""
     incident, diagnosis, plan = record.incident, record.diagnosis, record.chosen
     receipt = record.receipt
@@ -218,7 +220,7 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
     proof = _proof(record) if done else "open"
     lead = _lead_with_known_fault(diagnosis)
     leading = Cause(service=lead.service, fault=lead.fault) if lead else None
-    symptoms = recollection.symptoms_of(record.anomalies, alerts)
+    symptoms = recollection.list_incident_symptoms(record.anomalies, alerts)
     ended_at = incident.ended_at or record.events[-1].occurred_at
     resolved = incident.status == "resolved"
     return Remembered(
@@ -241,9 +243,9 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
         leading=leading,
         stated=lead.probability if lead else None,
         failing=diagnosis.place.service if diagnosis and diagnosis.place else None,
-        title=capitalised_title(diagnosis) if diagnosis else "",
-        missing_data=missing_data(diagnosis),
-        addressed=_addressed(record, plan) if done and plan else None,
+        title=format_capitalised_title(diagnosis) if diagnosis else "",
+        missing_data=describe_missing_data(diagnosis),
+        addressed=_find_addressed_cause(record, plan) if done and plan else None,
         tried=Tried(action=plan.action.name, target=plan.action.target) if done and plan and plan.action else None,
         proof=proof,
         votes=_votes(record, plan) if done and plan else (),
@@ -266,7 +268,7 @@ def _proof(record: IncidentRecord) -> Proof:
     return "proven" if record.incident.status == "resolved" else "open"
 
 
-def _addressed(record: IncidentRecord, plan: Plan) -> Cause | None:
+def _find_addressed_cause(record: IncidentRecord, plan: Plan) -> Cause | None:
     """Return the diagnosed cause that the plan is meant to fix, or None if there is none.
 
     If several hypotheses name the fault that the plan addresses, the hypothesis about the plan's target service is
@@ -288,7 +290,9 @@ def _votes(record: IncidentRecord, plan: Plan) -> tuple[RememberedVote, ...]:
     )
 
 
-def _learned(world: World, mode: MemoryMode, held: Sequence[Memory], forgotten: Sequence[Remembered]) -> Learned:
+def _summarise_memories(
+    world: World, mode: MemoryMode, held: Sequence[Memory], forgotten: Sequence[Remembered]
+) -> Learned:
     own = [each for each in held if each.remembered.world == world]
     return Learned(
         world=world,
@@ -297,14 +301,14 @@ def _learned(world: World, mode: MemoryMode, held: Sequence[Memory], forgotten: 
         known=sum(each.known for each in own),
         corrected=sum(each.correction is not None for each in own),
         forgotten=sum(each.world == world for each in forgotten),
-        patterns=patterns(own),
-        agents=reliabilities(own),
-        calibration=calibration(own),
-        latest=tuple(reversed(own[-NEWEST:])),
+        patterns=summarise_fix_patterns(own),
+        agents=compute_agent_reliabilities(own),
+        calibration=compute_calibration_history(own),
+        latest=tuple(reversed(own[-MAX_LISTED_INCIDENTS:])),
     )
 
 
-async def said_of(unit: Unit) -> tuple[Mapping[IncidentId, Correction], frozenset[IncidentId]]:
+async def read_memory_corrections(unit: Unit) -> tuple[Mapping[IncidentId, Correction], frozenset[IncidentId]]:
     """Return the current correction of each incident, and the ids of the forgotten incidents."""
     corrections: dict[IncidentId, Correction] = {}
     gone: set[IncidentId] = set()
@@ -322,10 +326,10 @@ async def said_of(unit: Unit) -> tuple[Mapping[IncidentId, Correction], frozense
     return corrections, frozenset(gone)
 
 
-async def index_again(unit: Unit, incident_id: IncidentId) -> None:
+async def reindex_incident(unit: Unit, incident_id: IncidentId) -> None:
     """Index a remembered incident for text search, including its current correction."""
     if event := await unit.ledger.get(f"{incident_id}/outcome.remembered"):
-        corrected, gone = await said_of(unit)
+        corrected, gone = await read_memory_corrections(unit)
         if incident_id not in gone:
             await _index_outcome(unit, Remembered.model_validate(event.payload), corrected.get(incident_id))
 
@@ -342,12 +346,12 @@ async def _label(unit: Unit, said: Correction) -> None:
         await withdraw_label(unit, said.incident_id, said.by, said.reason)
         return
     record = IncidentRecord(incident, await unit.ledger.of_incidents([incident.id], ("diagnosis.made",)))
-    await label_cause(unit, record, stated_faults(said.cause), said.by, said.reason)
+    await label_cause(unit, record, build_stated_faults(said.cause), said.by, said.reason)
 
 
 async def _read_memories(unit: Unit) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:
-    newest = await unit.ledger.recent("outcome.remembered", MOST)
-    corrected, gone = await said_of(unit)
+    newest = await unit.ledger.recent("outcome.remembered", MAX_REMEMBERED_INCIDENTS)
+    corrected, gone = await read_memory_corrections(unit)
     all_of_them = [Remembered.model_validate(event.payload) for event in reversed(newest)]
     held = tuple(
         Memory(remembered=each, correction=corrected.get(each.id)) for each in all_of_them if each.id not in gone
@@ -362,7 +366,7 @@ async def _require(unit: Unit, incident_id: IncidentId) -> Remembered:
     found = next((each.remembered for each in held if each.remembered.id == incident_id), None)
     if found is None:
         raise NotRemembered(
-            f"incident {incident_id!r} is not in memory: it has not ended yet, is not among the newest {MOST}, or "
+            f"incident {incident_id!r} is not in memory: it has not ended yet, is not among the newest {MAX_REMEMBERED_INCIDENTS}, or "
             "ended while memory was off; `incident-commander memory list` lists those that are"
         )
     return found
@@ -370,13 +374,11 @@ async def _require(unit: Unit, incident_id: IncidentId) -> Remembered:
 
 async def _index_outcome(unit: Unit, remembered: Remembered, said: Correction | None) -> None:
     """Index a real incident's outcome for text search, with a person's correction if there is one."""
-    if not traits_of(remembered.run).learns:
+    if not get_environment_traits(remembered.run).learns:
         return
     outcome = remembered.outcome
     if said is not None:
-        learned = (
-            f"{said.by} says: {text.words(said.cause.fault) if said.cause else 'nothing was wrong'}; {said.reason}"
-        )
+        learned = f"{said.by} says: {text.format_identifier(said.cause.fault) if said.cause else 'nothing was wrong'}; {said.reason}"
         outcome = outcome.model_copy(update={"fault": said.cause.fault if said.cause else None, "learnings": learned})
     await unit.outcomes.put(outcome)
 

@@ -11,18 +11,22 @@ from collections.abc import Sequence
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.labels import CauseLabel, LearnedWeight, LocalWeights
 from incident_commander.core.diagnosis.memory import Cause
-from incident_commander.core.diagnosis.stated_faults import concluded_faults, diagnosed_fault, stated_faults
+from incident_commander.core.diagnosis.stated_faults import (
+    build_stated_faults,
+    find_diagnosed_fault,
+    list_concluded_faults,
+)
 from incident_commander.core.event import INSTALLATION, EventKind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, append
-from incident_commander.diagnosis.learning.fitting import Example
-from incident_commander.diagnosis.learning.local_weights import learn_weights, taught_rules
-from incident_commander.diagnosis.weights import rule_description, shipped_weights
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.diagnosis.learning.fitting import TrainingExample
+from incident_commander.diagnosis.learning.local_weights import find_taught_rules, learn_weights
+from incident_commander.diagnosis.weights import get_rule_description, load_default_weights
 
-from .examples import example_of, keep_example
-from .labels import LABEL_EVENTS, MOST_LABELS, label_cause, teaching_labels, withdraw_label
-from .memory import index_again
+from .examples import load_training_example, store_training_example
+from .labels import LABEL_EVENTS, MAX_LABELS, label_cause, read_training_labels, withdraw_label
+from .memory import reindex_incident
 
 _FINDINGS: tuple[EventKind, ...] = ("diagnosis.made", "model.finished", "incident.status_changed")
 """The kinds of event that determine which diagnosis, and which conclusion of a model, are the current ones."""
@@ -43,8 +47,8 @@ class Learning:
                 version = await unit.ledger.last_of_kinds(LABEL_EVENTS)
                 if version == self._fitted[0]:
                     return self._fitted[1]
-                labels = (await teaching_labels(unit))[:MOST_LABELS]
-                taught = [(each, example) for each in labels if (example := await example_of(unit, each))]
+                labels = (await read_training_labels(unit))[:MAX_LABELS]
+                taught = [(each, example) for each in labels if (example := await load_training_example(unit, each))]
             self._fitted = version, await asyncio.to_thread(_fit, taught)
             return self._fitted[1]
 
@@ -61,12 +65,12 @@ class Learning:
         async with self._database.write() as unit:
             record = await _real_record(unit, incident_id)
             found = record.diagnosis
-            if found is None or (fault := diagnosed_fault(found)) is None:
+            if found is None or (fault := find_diagnosed_fault(found)) is None:
                 raise NotPossible("The agents found no cause that could be confirmed. Use Correct to state the cause.")
             if seen and seen != found.content_digest():
                 raise NotPossible("The agents have made a new diagnosis. Check it, and then confirm it.")
             label = await label_cause(unit, record, [fault], by, reason, confirms=True)
-            await index_again(unit, incident_id)
+            await reindex_incident(unit, incident_id)
         return label
 
     async def confirm_model(
@@ -88,12 +92,12 @@ class Learning:
                 raise NotPossible("No model has a conclusion that could be confirmed. Use Correct to state the cause.")
             if seen not in (None, standing.number):
                 raise NotPossible("That is not the model's newest conclusion. Check the newest, and then confirm it.")
-            faults = concluded_faults(standing)
-            agents_say_the_same = faults == (diagnosed_fault(record.diagnosis),)
+            faults = list_concluded_faults(standing)
+            agents_say_the_same = faults == (find_diagnosed_fault(record.diagnosis),)
             label = await label_cause(
                 unit, record, faults, by, reason, confirms=agents_say_the_same, model_investigation=standing.number
             )
-            await index_again(unit, incident_id)
+            await reindex_incident(unit, incident_id)
         return label
 
     async def correct(
@@ -113,10 +117,10 @@ class Learning:
             link_to: The component at the other end, if the fault was in a link.
             second: A separate fault that was present at the same time.
         """
-        faults = stated_faults(cause, link_to, second)
+        faults = build_stated_faults(cause, link_to, second)
         async with self._database.write() as unit:
             label = await label_cause(unit, await _real_record(unit, incident_id), faults, by, reason)
-            await index_again(unit, incident_id)
+            await reindex_incident(unit, incident_id)
         return label
 
     async def withdraw(self, incident: str, by: str, reason: str = "") -> CauseLabel:
@@ -124,15 +128,15 @@ class Learning:
         async with self._database.write() as unit:
             if (label := await withdraw_label(unit, incident, by, reason)) is None:
                 raise NotPossible(f"The incident {incident[:80]!r} has no label to withdraw.")
-            await index_again(unit, IncidentId(incident))
+            await reindex_incident(unit, IncidentId(incident))
         return label
 
     async def reset(self, by: str, reason: str) -> None:
         """Restore the default weights. Existing labels stay on their incidents, but are not used for learning again."""
         async with self._database.write() as unit:
-            for label in await teaching_labels(unit):
-                await keep_example(unit, label.incident, None)
-            await append(unit, INSTALLATION, "weights.reset", by, {"by": by, "reason": reason})
+            for label in await read_training_labels(unit):
+                await store_training_example(unit, label.incident, None)
+            await record_manual_change(unit, INSTALLATION, "weights.reset", by, {"by": by, "reason": reason})
 
 
 async def _real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
@@ -142,14 +146,14 @@ async def _real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
     return IncidentRecord(incident, await unit.ledger.of_incidents([incident_id], _FINDINGS))
 
 
-def _fit(taught: Sequence[tuple[CauseLabel, Example]]) -> LocalWeights:
-    shipped = shipped_weights()
+def _fit(taught: Sequence[tuple[CauseLabel, TrainingExample]]) -> LocalWeights:
+    shipped = load_default_weights()
     local = learn_weights([example for _, example in taught], shipped)
-    rules = {label.incident: taught_rules(example, shipped, local) for label, example in taught}
+    rules = {label.incident: find_taught_rules(example, shipped, local) for label, example in taught}
     weights = (
         LearnedWeight(
             rule=rule,
-            description=rule_description(rule),
+            description=get_rule_description(rule),
             shipped=shipped[rule],
             local=weight,
             taught_by=tuple(incident for incident, own in rules.items() if rule in own),

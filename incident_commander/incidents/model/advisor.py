@@ -18,10 +18,10 @@ from incident_commander.core.llm.model_text import DRAFTED_BY
 from incident_commander.core.llm.requests import (
     AiAnswers,
     Analysis,
-    Answered,
     Asked,
     Draft,
     Guarded,
+    MeteredAnswer,
     Outcome,
     Situation,
     Suspicion,
@@ -38,7 +38,7 @@ P = ParamSpec("P")
 
 SIMILAR = 5
 """The number of passages about similar incidents to use."""
-MOST_SYMPTOMS = 12
+MAX_SYMPTOMS = 12
 """The maximum number of observations to include in a document search."""
 
 
@@ -194,7 +194,7 @@ class AiAdvisor:
         return AiAnswers(similar=tuple(passages[index] for index in near[:SIMILAR]), usage=(*used, *embedded.used))
 
 
-def drafted(update: Update, ai_answers: AiAnswers) -> Update:
+def add_model_draft(update: Update, ai_answers: AiAnswers) -> Update:
     """Prepend the model's draft, if any, to the update's text, and name the service that wrote the draft."""
     by = ai_answers.by("draft")
     if ai_answers.draft is None or by is None or by.service is None:
@@ -236,7 +236,7 @@ def _claim(suspicions: Sequence[Suspicion]) -> str:
     return "\n".join(f"{each.fault} of {each.service}: {each.reason}" for each in suspicions)
 
 
-def _is_local(said: "Answered[Analysis] | Answered[Draft]") -> bool:
+def _is_local(said: "MeteredAnswer[Analysis] | MeteredAnswer[Draft]") -> bool:
     return not said.used or said.used[-1].service is None
 
 
@@ -247,13 +247,13 @@ def _guard_findings(what: str, checked: Guarded) -> tuple[str, ...]:
 
 
 def _question(situation: Situation) -> str:
-    symptoms = "; ".join(situation.observations[:MOST_SYMPTOMS])
+    symptoms = "; ".join(situation.observations[:MAX_SYMPTOMS])
     return f"What is known of incidents such as {situation.title}? Symptoms: {symptoms}"
 
 
 def _guidance_question(lead: Hypothesis | None, situation: Situation) -> str:
-    what = f"{text.words(lead.fault)} of {lead.service}" if lead else situation.title
-    return f"How is {what} mended? Symptoms: {'; '.join(situation.observations[:MOST_SYMPTOMS])}"
+    what = f"{text.format_identifier(lead.fault)} of {lead.service}" if lead else situation.title
+    return f"How is {what} mended? Symptoms: {'; '.join(situation.observations[:MAX_SYMPTOMS])}"
 
 
 def _services(case: Case, suspected: Sequence[Hypothesis]) -> Iterator[ServiceName]:

@@ -18,18 +18,18 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.answering import Answerer
 from incident_commander.llm.investigation.conversation import Allowance
 from incident_commander.platforms.aws.tools.lookups import LookupLog
-from incident_commander.telemetry.sources import Sources, connected
+from incident_commander.telemetry.sources import Sources, open_live_environment
 
-from .aws_lookups import keep_lookup
-from .investigations import ModelInvestigations, screened
-from .tools import case_overview, tools_for
+from .aws_lookups import store_aws_lookup
+from .investigations import ModelInvestigations, screen_case
+from .tools import build_case_overview, build_incident_tools
 
 if TYPE_CHECKING:
     from ..stages import Stages
 
-MOST_AT_ONCE = 3
+MAX_CONCURRENT_QUESTIONS = 3
 """The maximum number of questions that a model answers concurrently in one process."""
-MOST_TOKENS = 30_000
+MAX_TOKENS_PER_QUESTION = 30_000
 READ_SECONDS = 30.0
 """The time limit for reading telemetry for the tools. If it is exceeded, the model gets only the stored facts."""
 _EXTRA_SECONDS = 60.0
@@ -55,7 +55,7 @@ class ModelAnswers:
     ) -> None:
         self._investigations, self._stages = investigations, stages
         self._environments, self._connect = environments, connect
-        self._places = asyncio.Semaphore(MOST_AT_ONCE)
+        self._places = asyncio.Semaphore(MAX_CONCURRENT_QUESTIONS)
 
     def covers(self, incident: Incident) -> bool:
         """Return whether the model may be asked about this incident."""
@@ -67,7 +67,9 @@ class ModelAnswers:
         `show` receives the partial answer as it is written.
         """
         if self._places.locked():
-            return ModelReply(notes=(f"The model is answering {MOST_AT_ONCE} other questions. Ask again in a moment.",))
+            return ModelReply(
+                notes=(f"The model is answering {MAX_CONCURRENT_QUESTIONS} other questions. Ask again in a moment.",)
+            )
         seconds = READ_SECONDS + self._investigations.investigator.most_seconds + _EXTRA_SECONDS
         try:
             async with self._places, asyncio.timeout(seconds):
@@ -88,11 +90,13 @@ class ModelAnswers:
             if inquiry.within is None or inquiry.within:
                 environment = await self._environments.environment(incident.practice_run)
                 if environment.traits.own_monitoring:
-                    environment = await stack.enter_async_context(connected(self._connect, environment.policy))
+                    environment = await stack.enter_async_context(
+                        open_live_environment(self._connect, environment.policy)
+                    )
                 try:
                     async with asyncio.timeout(READ_SECONDS):
                         case = await self._case(asked, record, environment, inquiry)
-                        overview = (await self._stages.analysts.examine(case_overview, case)).value
+                        overview = (await self._stages.analysts.examine(build_case_overview, case)).value
                 except TimeoutError:
                     problems.append("Telemetry could not be read in time, so the model got only the stored evidence.")
                 else:
@@ -100,15 +104,17 @@ class ModelAnswers:
                     services = [name for name in names if inquiry.within is None or name.lower() in inquiry.within]
                     inquiry = replace(inquiry, services=services)
                     within = None if inquiry.within is None else services
-                    screen = partial(screened, self._investigations.guard, asked)
-                    lookups = LookupLog(partial(keep_lookup, self._investigations.database, incident.id))
-                    tools = tools_for(case, environment, overview.onset, within, screen=screen, lookups=lookups)
+                    screen = partial(screen_case, self._investigations.guard, asked)
+                    lookups = LookupLog(partial(store_aws_lookup, self._investigations.database, incident.id))
+                    tools = build_incident_tools(
+                        case, environment, overview.onset, within, screen=screen, lookups=lookups
+                    )
                     answerer = replace(answerer, tools=tools if services else ())
             if case is not None and inquiry.within is None:
                 known = await stack.enter_async_context(investigator.knowledge.about(asked, case.alerts))
                 answerer = replace(answerer, runbooks=known.runbooks, tools=(*answerer.tools, *known.tools))
                 problems += known.problems
-            allowance = Allowance(min(MOST_TOKENS, investigator.most_tokens), investigator.most_seconds)
+            allowance = Allowance(min(MAX_TOKENS_PER_QUESTION, investigator.most_tokens), investigator.most_seconds)
             reply = await answerer.answer(asked, inquiry, allowance, show)
         return reply.updated({"notes": (*reply.notes, *problems)})
 
@@ -118,4 +124,4 @@ class ModelAnswers:
         if not inquiry.may_read_diffs:
             hosts = tuple(each.without_diffs() for each in case.observations.hosts)
             case = replace(case, observations=replace(case.observations, hosts=hosts))
-        return await screened(self._investigations.guard, asked, case)
+        return await screen_case(self._investigations.guard, asked, case)

@@ -12,7 +12,7 @@ class _Stored(Value):
     lookups: tuple[AwsLookup, ...] = ()
 
 
-async def keep_lookup(database: Database, incident_id: IncidentId, lookup: AwsLookup) -> None:
+async def store_aws_lookup(database: Database, incident_id: IncidentId, lookup: AwsLookup) -> None:
     """Add a result to those of an incident."""
     async with database.write() as unit:
         lookups = (*await load_lookups(unit, incident_id), lookup)[-MAX_STORED_LOOKUPS:]

@@ -5,16 +5,16 @@ from itertools import pairwise
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.event import Event
-from incident_commander.core.fixes.approval_options import agents_option
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.approval_options import find_agents_option
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts import wording as text
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 
-MOST_UNREQUESTED = 3
+MAX_AUTOMATIC_WHILE_UNDECIDED = 3
 """The number of automatic investigations after which a new suspect or an undecided answer starts no further one.
 
 The count begins again when the incident is reopened.
@@ -43,10 +43,10 @@ def is_wanted(record: IncidentRecord) -> bool:
     last = record.model_investigations[-1]
     has_new_suspect = bool(found.hypotheses) and found.hypotheses[0].service not in last.leading
     is_open_question = last_diagnosis > last_start and (has_new_suspect or not last.is_decided)
-    return is_open_question and _automatic_since(record, opened) < MOST_UNREQUESTED
+    return is_open_question and _automatic_since(record, opened) < MAX_AUTOMATIC_WHILE_UNDECIDED
 
 
-def awaiting_evidence(record: IncidentRecord) -> ModelInvestigation | None:
+def find_investigation_to_resume(record: IncidentRecord) -> ModelInvestigation | None:
     """Return the current investigation if no fix had evidence then, and the telemetry has been read again since.
 
     A model often answers within seconds of an alert, before averaged metrics show the fault clearly.
@@ -59,7 +59,7 @@ def awaiting_evidence(record: IncidentRecord) -> ModelInvestigation | None:
     return standing if is_read_again and may_continue else None
 
 
-def developments(record: IncidentRecord) -> tuple[str, ...]:
+def describe_developments(record: IncidentRecord) -> tuple[str, ...]:
     """Describe the failed fixes and the new alerts that the model's current conclusion does not account for.
 
     The sentences contain untrusted text.
@@ -69,7 +69,7 @@ def developments(record: IncidentRecord) -> tuple[str, ...]:
     return _developments_after(record, starts.get(standing.number, 0) if standing else 0)
 
 
-def conversation_so_far(record: IncidentRecord) -> tuple[ModelInvestigation, ...]:
+def list_conversation_so_far(record: IncidentRecord) -> tuple[ModelInvestigation, ...]:
     """Return the investigation with the current conclusion, after those that it continues."""
     by_number = {each.number: each for each in record.model_investigations}
     chain: list[ModelInvestigation] = []
@@ -80,12 +80,12 @@ def conversation_so_far(record: IncidentRecord) -> tuple[ModelInvestigation, ...
     return tuple(chain)
 
 
-def explained_services(done: ModelInvestigation, seen: Observations) -> tuple[ServiceName, ...]:
+def list_explained_services(done: ModelInvestigation, seen: Observations) -> tuple[ServiceName, ...]:
     """Return the services whose alerts fit a conclusion: the faulty ones and those that depend on them.
 
     The result has all names of each service, in lower case.
     """
-    graph = call_graph(seen)
+    graph = build_call_graph(seen)
     faulty = {name for fault in done.faults for name in (fault.service, fault.link_to) if name}
     affected = faulty.union(*map(graph.dependents, faulty))
     aliases = {alias for alias, name in seen.topology.main_names().items() if name in affected}
@@ -104,7 +104,7 @@ def _requests_by_people(record: IncidentRecord) -> list[int]:
 def _is_requested(record: IncidentRecord, last_start: int) -> bool:
     """Return whether a person's request is due. It waits for the diagnosis that it causes, if there will be one."""
     last_diagnosis = _sequence(record.latest("diagnosis.made"))
-    agents_wait = agents_option(record) is not None
+    agents_wait = find_agents_option(record) is not None
     return any(each > last_start and (agents_wait or each < last_diagnosis) for each in _requests_by_people(record))
 
 
@@ -135,8 +135,8 @@ def _failed_fixes(record: IncidentRecord, since: int) -> Iterator[str]:
     for verified in (each for each in verifications if each.sequence > since):
         until_then = tuple(each for each in record.events if each.sequence <= verified.sequence)
         then = IncidentRecord(record.incident, until_then)
-        if applied := attempts(then.newest_investigation):
-            action = text.action_text(applied[-1].action)
+        if applied := list_attempts(then.newest_investigation):
+            action = text.describe_action(applied[-1].action)
             yield (
                 f"This fix did not end the incident: {action}. Its verification ended at "
                 f"{verified.occurred_at:%H:%M:%S}. {then.status_reason}"

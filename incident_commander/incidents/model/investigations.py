@@ -15,29 +15,29 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import EventKind, NewEvent
 from incident_commander.core.fixes.possible_fixes import PossibleFixes
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.investigation import ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.ports import Clock, Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.fixes.from_model import list_possible_fixes
 
-from ..proposals.examination import examined
+from ..proposals.examination import add_agent_opinions
 from ..stage_context import load_record
 from ..workers import Workers
-from .aws_lookups import keep_lookup
-from .follow_up import conversation_so_far, developments, explained_services
-from .possible_fixes import as_listed, runnable
+from .aws_lookups import store_aws_lookup
+from .follow_up import describe_developments, list_conversation_so_far, list_explained_services
+from .possible_fixes import apply_listed_resources, filter_runnable_fixes
 
 if TYPE_CHECKING:
     from incident_commander.llm.investigation.investigator import Investigator
     from incident_commander.llm.ports import Guard
 
-_MOST_LEADING = 3
+_MAX_LEADING_SUSPECTS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,22 +73,22 @@ class ModelInvestigations:
 
         If something has happened since the model's last conclusion, or `news` says so, its conversation is continued.
         """
-        from incident_commander.llm.investigation.investigator import compared
-        from incident_commander.llm.investigation.transcript import answered_question
+        from incident_commander.llm.investigation.investigator import mark_shared_causes
+        from incident_commander.llm.investigation.transcript import build_answered_question
         from incident_commander.platforms.aws.tools.lookups import LookupLog
 
-        from .tools import case_overview, tools_for
+        from .tools import build_case_overview, build_incident_tools
 
         asked = Asked("diagnosis", record.incident.id, practice=record.incident.traits.simulated)
         guard_usage: list[Usage] = []
-        case = await screened(self.guard, asked, case, guard_usage)
-        overview = (await self.analysts.examine(case_overview, case)).value
-        happened = (*developments(record), *news)
-        earlier = conversation_so_far(record) if happened else ()
+        case = await screen_case(self.guard, asked, case, guard_usage)
+        overview = (await self.analysts.examine(build_case_overview, case)).value
+        happened = (*describe_developments(record), *news)
+        earlier = list_conversation_so_far(record) if happened else ()
         begun = ModelInvestigation(
             number=len(record.model_investigations) + 1,
             started_at=case.now,
-            leading=tuple(dict.fromkeys(each.service for each in found.hypotheses))[:_MOST_LEADING],
+            leading=tuple(dict.fromkeys(each.service for each in found.hypotheses))[:_MAX_LEADING_SUSPECTS],
             continues=earlier[-1].number if earlier else None,
         )
         has_read_diffs = any(step.may_quote_diffs for each in earlier for step in each.steps)
@@ -97,12 +97,12 @@ class ModelInvestigations:
         await journal.write("model.started", begun.model_dump(mode="json"))
         if any(each.service is not None for each in guard_usage):
             title = "A guardrail checked the alerts and changes"
-            await journal.note(Step(kind="call", title=title, usage=tuple(guard_usage)))
+            await journal.note(ConversationStep(kind="call", title=title, usage=tuple(guard_usage)))
 
-        investigator = self.investigator.continuing([*map(answered_question, earlier)], happened)
-        lookups = LookupLog(partial(keep_lookup, self.database, record.incident.id))
-        screen = partial(screened, self.guard, asked)
-        tools = tools_for(case, environment, overview.onset, screen=screen, lookups=lookups)
+        investigator = self.investigator.continuing([*map(build_answered_question, earlier)], happened)
+        lookups = LookupLog(partial(store_aws_lookup, self.database, record.incident.id))
+        screen = partial(screen_case, self.guard, asked)
+        tools = build_incident_tools(case, environment, overview.onset, screen=screen, lookups=lookups)
 
         async def list_fixes(faults: Mapping[int, SuggestedCause]) -> PossibleFixes:
             seen = replace(case.observations, aws_lookups=tuple(lookups.made))
@@ -111,7 +111,7 @@ class ModelInvestigations:
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes)
         if done.conclusion is not None:
             done = done.updated({"conclusion": done.conclusion.updated({"may_quote_diffs": may_quote_diffs})})
-        result = await self._result(begun, compared(done, found), case)
+        result = await self._result(begun, mark_shared_causes(done, found), case)
         await journal.write("model.finished", result.model_dump(mode="json"))
 
     async def _result(self, begun: ModelInvestigation, done: ModelInvestigation, case: Case) -> ModelInvestigation:
@@ -120,9 +120,9 @@ class ModelInvestigations:
             {
                 "suggestions": done.suggestions,
                 "conclusion": done.conclusion,
-                "explains": await asyncio.to_thread(explained_services, done, case.observations),
+                "explains": await asyncio.to_thread(list_explained_services, done, case.observations),
                 "possible_fixes": done.possible_fixes,
-                "fix": await examined(done.fix, case, self.analysts),
+                "fix": await add_agent_opinions(done.fix, case, self.analysts),
                 "ended": done.ended,
             }
         )
@@ -132,10 +132,10 @@ class ModelInvestigations:
     ) -> PossibleFixes:
         if environment.executor is None:
             return PossibleFixes()
-        listed = await self.analysts.examine(possible_fixes, case, faults, self.catalogue, has_executor=True)
+        listed = await self.analysts.examine(list_possible_fixes, case, faults, self.catalogue, has_executor=True)
         # An action may have been tried or denied while the model was investigating.
-        fixes = as_listed(listed.value, case.incident, case.observations.topology, environment)
-        return runnable(fixes, await load_record(self.database, case.incident.id), environment)
+        fixes = apply_listed_resources(listed.value, case.incident, case.observations.topology, environment)
+        return filter_runnable_fixes(fixes, await load_record(self.database, case.incident.id), environment)
 
 
 class _Journal:
@@ -151,7 +151,7 @@ class _Journal:
         self._may_quote_diffs = may_quote_diffs
         self._positions = count()
 
-    async def note(self, step: Step) -> str | None:
+    async def note(self, step: ConversationStep) -> str | None:
         """Record a step. If the incident has ended, return the reason to stop instead."""
         if step.kind in ("question", "tool") and await self._has_ended():
             return "The incident ended before the model had finished."
@@ -169,7 +169,7 @@ class _Journal:
             occurred_at=await self._clock.now(),
             payload=payload,
         )
-        await despite_outages(partial(self._append, event))
+        await retry_during_outage(partial(self._append, event))
 
     async def _append(self, event: NewEvent) -> None:
         async with self._database.write() as unit:
@@ -180,7 +180,7 @@ class _Journal:
             return (await unit.incidents.get(self._incident_id)).ended_at is not None
 
 
-async def screened(guard: "Guard", asked: Asked, case: Case, used: list[Usage] | None = None) -> Case:
+async def screen_case(guard: "Guard", asked: Asked, case: Case, used: list[Usage] | None = None) -> Case:
     """Return the case, with its alert texts and changes removed if a guardrail blocks them.
 
     Guardrail usage is added to `used`.

@@ -11,7 +11,7 @@ from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.policy.former_targets import plan_as_listed
 
 
-def as_listed(
+def apply_listed_resources(
     possible: PossibleFixes, incident: Incident, topology: Topology, environment: Environment
 ) -> PossibleFixes:
     """Return the fixes for the resources that their targets have, even if those are listed under a former name."""
@@ -23,7 +23,7 @@ def as_listed(
     return possible.updated({"fixes": tuple(map(listed, possible.fixes))})
 
 
-def runnable(possible: PossibleFixes, record: IncidentRecord, environment: Environment) -> PossibleFixes:
+def filter_runnable_fixes(possible: PossibleFixes, record: IncidentRecord, environment: Environment) -> PossibleFixes:
     """Return the fixes that the executor offers, and that were neither tried nor denied since the incident opened."""
     settled = [*_tried_or_denied(record)]
 

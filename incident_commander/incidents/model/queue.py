@@ -12,7 +12,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.agents.case import Case
 
 from ..stage_context import load_record
-from .follow_up import NEW_EVIDENCE, awaiting_evidence, is_wanted
+from .follow_up import NEW_EVIDENCE, find_investigation_to_resume, is_wanted
 from .investigations import ModelInvestigations
 
 LOOK_SECONDS = 0.5
@@ -69,7 +69,7 @@ class ModelQueue:
         record = await load_record(self._database, incident_id)
         found, is_due = record.diagnosis, is_wanted(record)
         environment = await self._environments.environment(None)
-        unfixed = None if is_due or environment.executor is None else awaiting_evidence(record)
+        unfixed = None if is_due or environment.executor is None else find_investigation_to_resume(record)
         if found is None or not (is_due or unfixed):
             return False
         case = await self._case_at(record, environment, await environment.clock.now())

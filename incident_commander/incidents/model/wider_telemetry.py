@@ -9,7 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from incident_commander.alerts.naming.stages import changes_for
+from incident_commander.alerts.naming.stages import filter_changes_by_stage
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import Environment, read_or
 from incident_commander.core.telemetry import (
@@ -21,15 +21,15 @@ from incident_commander.core.telemetry import (
     Observations,
     Signal,
     Window,
-    as_sample,
+    mark_logs_as_sample,
 )
 from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.fixes.agents.case import Case
 from incident_commander.llm.investigation.source_queries import MAX_QUERIED_ITEMS
-from incident_commander.platforms.hosts.telemetry.same_lines import without_copies
+from incident_commander.platforms.hosts.telemetry.same_lines import remove_known_records
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..collecting.details import read_details, suspect_named
+from ..collecting.details import build_suspect, read_details
 
 T = TypeVar("T")
 Screen = Callable[[Case], Awaitable[Case]]
@@ -82,16 +82,16 @@ class WiderTelemetry:
         standard = await read_or(gaps, partial(self.environment.metrics.metrics, earlier), ()) if earlier else ()
         parts = [Details(seen.instances, seen.discovered, constant=seen.constant)]
         if component is not None:
-            suspect = replace(suspect_named(component, seen), wants_constants=True, metric_words=self.metric_words)
+            suspect = replace(build_suspect(component, seen), wants_constants=True, metric_words=self.metric_words)
             for window in filter(None, (self.case.observations.window, earlier)):
                 parts.append(await read_details(self.environment.details, [suspect], window))
         found = Details.of(parts)
         gaps += found.gaps
         metrics, instances, others = await asyncio.to_thread(
             lambda: (
-                _joined((*seen.metrics, *standard)),
-                _joined(found.instances),
-                _joined((*found.discovered, *found.constant)),
+                _join_series((*seen.metrics, *standard)),
+                _join_series(found.instances),
+                _join_series((*found.discovered, *found.constant)),
             )
         )
         constant = tuple(each for each in others if not np.ptp(each.values))
@@ -104,7 +104,7 @@ class WiderTelemetry:
         older = await read_or(gaps, partial(self.environment.logs.logs, earlier), ()) if earlier else ()
         own: list[LogRecord] = []
         if component is not None:
-            suspect = suspect_named(component, seen)
+            suspect = build_suspect(component, seen)
             for source in self.environment.routine_logs:
                 own += await read_or(gaps, partial(source.routine_logs, suspect, seen.window), ())
         on_hosts = await self._logs_on_hosts(seen, component, earlier, gaps)
@@ -112,11 +112,13 @@ class WiderTelemetry:
         def merged() -> tuple[LogRecord, ...]:
             read = Counter(own) | Counter(each for each in older if component in (None, each.service))
             new = list((read - Counter(seen.logs)).elements())
-            added = sorted((*new, *without_copies(on_hosts, (*seen.logs, *new))), key=lambda each: each.at)
+            added = sorted((*new, *remove_known_records(on_hosts, (*seen.logs, *new))), key=lambda each: each.at)
             # A line of the first sample no longer counts as sampled if the source has now returned all such lines.
             read_again = {each: each for each in own} if self.log_search else {}
             known = (read_again.get(each, each) for each in seen.logs) if read_again else seen.logs
-            return tuple(sorted((*newest_lines(added, gaps, self.log_search), *known), key=lambda each: each.at))
+            return tuple(
+                sorted((*select_newest_matches(added, gaps, self.log_search), *known), key=lambda each: each.at)
+            )
 
         return replace(seen, logs=await asyncio.to_thread(merged))
 
@@ -148,7 +150,7 @@ class WiderTelemetry:
             read = (*read, *await read_or(gaps, partial(self.environment.hosts.changes, seen.hosts, earlier), ()))
         known = {(each.at, each.service, each.reference) for each in seen.changes}
         new = [each for each in read if (each.at, each.service, each.reference) not in known]
-        older = changes_for(self.case.alerts, newest(new, "changes", gaps))
+        older = filter_changes_by_stage(self.case.alerts, newest(new, "changes", gaps))
         if older and self.screen is not None:
             screened = await self.screen(replace(self.case, observations=replace(seen, changes=older)))
             if not (older := screened.observations.changes):
@@ -177,20 +179,22 @@ def newest(oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequen
     return oldest_first[-MAX_QUERIED_ITEMS:]
 
 
-def newest_lines(oldest_first: Sequence[LogRecord], gaps: list[Gap], search: LogSearch | None) -> Sequence[LogRecord]:
+def select_newest_matches(
+    oldest_first: Sequence[LogRecord], gaps: list[Gap], search: LogSearch | None
+) -> Sequence[LogRecord]:
     """Limit log lines as `newest` does, but first leave out those that do not match a search."""
     if len(oldest_first) <= MAX_QUERIED_ITEMS:
         return oldest_first
     matching = list(filter(search, oldest_first))
     if len(matching) > MAX_QUERIED_ITEMS:
-        return as_sample(newest(matching, "logs", gaps))
+        return mark_logs_as_sample(newest(matching, "logs", gaps))
     # Some of the others are kept, because they show when the service was logging.
     wanted = set(matching)
     others = [each for each in oldest_first if each not in wanted]
     return sorted((*matching, *others[len(oldest_first) - MAX_QUERIED_ITEMS :]), key=lambda each: each.at)
 
 
-def _joined(parts: Iterable[MetricSeries]) -> tuple[MetricSeries, ...]:
+def _join_series(parts: Iterable[MetricSeries]) -> tuple[MetricSeries, ...]:
     """Join the parts of each series. Where they overlap, the earlier part in `parts` is used."""
     whole: dict[tuple[str, str, str], MetricSeries] = {}
     for part in (each for each in parts if each.values.size):

@@ -12,13 +12,13 @@ from incident_commander.core.base import IncidentId, JsonObject, Value
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, append, real
-from incident_commander.core.texts.wording import one_line
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_real_incident
+from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.channels.trackers import WEB_ADDRESS, NewIssue, Tracker, TrackerError, TrackerRefused
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.incident_text import build_incident_url
 
-LONGEST_TEXT = 2000
-LONGEST_TITLE = 200
+MAX_TEXT_LENGTH = 2000
+MAX_TITLE_LENGTH = 200
 SEARCHABLE_AFTER = timedelta(minutes=10)
 """If a tracker's search finds no issue this long after the request, the issue is assumed not to have been created."""
 CLOCK_SKEW = timedelta(hours=1)
@@ -41,7 +41,7 @@ class ActionItem(Value):
     url: str = Field(default="", pattern=f"^$|{WEB_ADDRESS}")
 
 
-def action_items(record: IncidentRecord) -> tuple[ActionItem, ...]:
+def list_action_items(record: IncidentRecord) -> tuple[ActionItem, ...]:
     """Return the `- [ ] ` lines of an incident's postmortem, in order. Identical lines count as one item."""
     urls = {str(event.payload["id"]): str(event.payload["url"]) for event in record.of_kind("action_item.created")}
     texts = {_short_hash(text): text for text in _open_tasks(record.postmortem) if text}
@@ -72,7 +72,7 @@ class ActionItems:
         """Create an issue for an item if none exists, and return the item. Raises UnknownIncident or NotPossible."""
         async with self._database.read() as unit:
             record = await _record(unit, incident_id)
-        item = next((each for each in action_items(record) if each.id == item_id), None)
+        item = next((each for each in list_action_items(record) if each.id == item_id), None)
         if item is None:
             raise NotPossible(f"the postmortem has no open action item {item_id[:40]!r}; reload it")
         if item.url:
@@ -80,9 +80,9 @@ class ActionItems:
         if self._tracker is None:
             raise NotPossible("no issue tracker is configured; set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL")
         issue = NewIssue(
-            title=one_line(item.text, LONGEST_TITLE),
-            text=f"{item.text}\n\nIncident: {one_line(record.incident.title)}\nRequested by: {one_line(by)}",
-            link=page_of(self._page, incident_id),
+            title=format_as_one_line(item.text, MAX_TITLE_LENGTH),
+            text=f"{item.text}\n\nIncident: {format_as_one_line(record.incident.title)}\nRequested by: {format_as_one_line(by)}",
+            link=build_incident_url(self._page, incident_id),
             reference=f"ic{_short_hash(f'{incident_id}/{item.id}')}",
         )
         last = _last_attempt(record, item)
@@ -91,7 +91,7 @@ class ActionItems:
             async with self._database.write() as unit:
                 if _last_attempt(await _record(unit, incident_id), item) != last:
                     raise NotPossible("an issue is already being created for this item; reload in a moment")
-                await append(unit, incident_id, "action_item.requested", by, self._payload(item))
+                await record_manual_change(unit, incident_id, "action_item.requested", by, self._payload(item))
             url = await self._send(self._tracker, issue, incident_id, item, by)
         created = item.updated({"url": url})
         await self._note(incident_id, "action_item.created", by, self._payload(created))
@@ -108,7 +108,7 @@ class ActionItems:
 
     async def _note(self, incident_id: IncidentId, kind: EventKind, by: str, payload: JsonObject) -> None:
         async with self._database.write() as unit:
-            await append(unit, incident_id, kind, by, payload)
+            await record_manual_change(unit, incident_id, kind, by, payload)
 
     def _payload(self, item: ActionItem) -> JsonObject:
         return {**item.model_dump(mode="json"), "tracker": self.tracker}
@@ -133,7 +133,7 @@ async def _created_earlier(tracker: Tracker, issue: NewIssue, last: Event | None
 
 
 async def _record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
-    return IncidentRecord(await real(unit, incident_id), await unit.ledger.of_incident(incident_id))
+    return IncidentRecord(await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id))
 
 
 def _last_attempt(record: IncidentRecord, item: ActionItem) -> Event | None:
@@ -147,7 +147,9 @@ def _open_tasks(markdown: str) -> Iterator[str]:
         if (mark := _FENCE.match(line)) and mark[1].startswith(fence):
             fence = "" if fence else mark[1]
         elif not fence and (task := _ITEM.match(line)):
-            yield one_line(_ESCAPED.sub(lambda found: found[1] or html.unescape(found[0]), task[1]), LONGEST_TEXT)
+            yield format_as_one_line(
+                _ESCAPED.sub(lambda found: found[1] or html.unescape(found[0]), task[1]), MAX_TEXT_LENGTH
+            )
 
 
 def _short_hash(text: str) -> str:

@@ -10,12 +10,18 @@ from incident_commander.core.event import PAGER, Event, EventKind, NewEvent
 from incident_commander.core.incident import Incident
 from incident_commander.core.reason_codes import CodedReason
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, unfinished
-from incident_commander.core.store.responders import record_request, requests_of
-from incident_commander.oncall.decisions.histories import standing
-from incident_commander.oncall.decisions.teams import WHOLE_INCIDENT, Responder, Share, scope_of_all, share_of
+from incident_commander.core.store.manual_changes import NotPossible, require_open_real_incident
+from incident_commander.core.store.responders import load_responder_requests, record_request
+from incident_commander.oncall.decisions.histories import load_paging_state
+from incident_commander.oncall.decisions.teams import (
+    WHOLE_INCIDENT,
+    Responder,
+    Share,
+    compute_incident_scope,
+    load_responder_share,
+)
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.silences import active_silences
+from incident_commander.oncall.silences import list_active_silences
 
 from .assignees import UnknownPerson
 
@@ -27,7 +33,7 @@ separately.
 """
 
 
-async def take(
+async def record_acknowledgement(
     database: Database,
     incident_id: IncidentId,
     by: str,
@@ -89,12 +95,12 @@ async def take_in(
         payload["seen"] = seen
     if is_assigned:
         payload["assigned"] = True
-    if silences := [each for each in await active_silences(unit, database.now()) if each.applies_to(incident)]:
+    if silences := [each for each in await list_active_silences(unit, database.now()) if each.applies_to(incident)]:
         payload["silences"] = [each.model_dump(mode="json") for each in silences]
     await _record(database, unit, incident, events, "incident.taken", operator, payload, "" if share.others else by)
 
 
-async def acknowledge(
+async def acknowledge_own_share(
     database: Database,
     routing: Routing,
     incident_id: IncidentId,
@@ -108,14 +114,14 @@ async def acknowledge(
     Args:
         takes_over: Whether to take that part even if the person was only added as a responder.
     """
-    share = await share_of(database, routing, incident_id, responder)
+    share = await load_responder_share(database, routing, incident_id, responder)
     if takes_over:
         share = share.taking_over()
-    await take(database, incident_id, responder.name, responder.name, reason, share=share)
+    await record_acknowledgement(database, incident_id, responder.name, responder.name, reason, share=share)
     return share
 
 
-async def assign(
+async def assign_incident(
     database: Database,
     routing: Routing,
     incident_id: IncidentId,
@@ -137,10 +143,10 @@ async def assign(
             is_real = (await unit.incidents.get(incident_id)).traits.staffed
         if is_real:
             _require_reachable(routing, to)
-    await take(database, incident_id, to, operator, reason, share=share)
+    await record_acknowledgement(database, incident_id, to, operator, reason, share=share)
 
 
-async def hand_over(
+async def record_handover(
     database: Database,
     routing: Routing,
     incident_id: IncidentId,
@@ -160,14 +166,17 @@ async def hand_over(
     _require_reachable(routing, to)
     payload: JsonObject = {"to": to, "reason": reason, **_scope(share)}
     if share.scope is None:  # a handover must not extend to the teams whose alerts join the incident later
-        _, plan, _ = await standing(database, routing, incident_id)
-        payload["teams"] = scope_of_all(plan).model_dump(mode="json")
+        _, plan, _ = await load_paging_state(database, routing, incident_id)
+        payload["teams"] = compute_incident_scope(plan).model_dump(mode="json")
     async with database.write(urgent=True) as unit:
-        incident, events = await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id)
+        incident, events = (
+            await require_open_real_incident(unit, incident_id),
+            await unit.ledger.of_incident(incident_id),
+        )
         await _record(database, unit, incident, events, "incident.handed_over", operator, payload, "")
 
 
-async def release(
+async def withdraw_assignment(
     database: Database, incident_id: IncidentId, operator: str, reason: str = "", *, via_pagerduty: bool = False
 ) -> None:
     """Withdraw an acknowledgement or a handover. If the operator made one for their own team, only that is withdrawn.
@@ -196,7 +205,7 @@ def can_be_told(routing: Routing, name: str) -> bool:
 
 
 async def _answer_requests(unit: Unit, incident_id: IncidentId, share: Share, by: str) -> None:
-    requests = await requests_of(unit, incident_id) if share.answers else {}
+    requests = await load_responder_requests(unit, incident_id) if share.answers else {}
     for request_id, name in share.answers:
         if (request := requests.get(request_id)) and name not in request.answered_by:
             await record_request(unit, incident_id, request.with_answer(name), by)

@@ -14,11 +14,11 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.ports import Policy
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store.manual_changes import append, unfinished
+from incident_commander.core.store.manual_changes import record_manual_change, require_open_real_incident
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.agents.case import Case
-from incident_commander.telemetry.sources import Sources, connected
+from incident_commander.telemetry.sources import Sources, open_live_environment
 
 from ..stages import Stages
 
@@ -34,7 +34,11 @@ class Assistance:
     """
 
     def __init__(self, stages: Stages, connect: Callable[[], Sources], policy: Policy) -> None:
-        self.database, self._stages, self.live = stages.database, stages, partial(connected, connect, policy)
+        self.database, self._stages, self.live = (
+            stages.database,
+            stages,
+            partial(open_live_environment, connect, policy),
+        )
         self._diagnosing = asyncio.Lock()
 
     async def diagnose(self, incident_id: IncidentId) -> Diagnosis:
@@ -48,15 +52,19 @@ class Assistance:
         """
         async with self._diagnosing:
             async with self.database.read() as unit:
-                record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
+                record = IncidentRecord(
+                    await require_open_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
+                )
             async with self.live() as live:
                 case = await self._stages.case_at(record, live, await live.clock.now())
             return case, (await self._stages.analysts.examine(work, case)).value
 
     async def propose(self, incident_id: IncidentId, by: str, action: Action, reason: str) -> str:
         """Write a proposal on the timeline, and return its text."""
-        note = f"An assistant proposes: {text.action_text(action)}. It runs only if a person orders it. Why: {reason}"
+        note = (
+            f"An assistant proposes: {text.describe_action(action)}. It runs only if a person orders it. Why: {reason}"
+        )
         async with self.database.write() as unit:
-            await unfinished(unit, incident_id)
-            await append(unit, incident_id, "incident.noted", by, {"text": note})
+            await require_open_real_incident(unit, incident_id)
+            await record_manual_change(unit, incident_id, "incident.noted", by, {"text": note})
         return note

@@ -5,22 +5,24 @@ from typing import Annotated, Literal
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints
 
 from incident_commander.alerts import AlertOutcome, Intake
-from incident_commander.alerts.declared import declared_alert
-from incident_commander.core.access.form_fields import filled, plain_text, single_line
+from incident_commander.alerts.declared import build_declared_alert
+from incident_commander.core.access.form_fields import require_non_empty, validate_plain_text, validate_single_line
 from incident_commander.core.alert import Severity
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.oncall.decisions.outlook import outlook_in
+from incident_commander.oncall.decisions.outlook import load_alert_outlook
 from incident_commander.oncall.routes.routing import Routing
 
 MAX_TITLE_CHARACTERS = 150
 MAX_SERVICE_CHARACTERS = 100
 MAX_DESCRIPTION_CHARACTERS = 2000
 
-_ONE_LINE, _FILLED = AfterValidator(single_line), AfterValidator(filled)
+_ONE_LINE, _FILLED = AfterValidator(validate_single_line), AfterValidator(require_non_empty)
 _Title = Annotated[str, StringConstraints(max_length=MAX_TITLE_CHARACTERS), _ONE_LINE, _FILLED]
 _Service = Annotated[str, StringConstraints(max_length=MAX_SERVICE_CHARACTERS), _ONE_LINE, _FILLED]
-_Description = Annotated[str, StringConstraints(max_length=MAX_DESCRIPTION_CHARACTERS), AfterValidator(plain_text)]
+_Description = Annotated[
+    str, StringConstraints(max_length=MAX_DESCRIPTION_CHARACTERS), AfterValidator(validate_plain_text)
+]
 
 Became = Literal["opened", "joined", "reopened", "repeated"]
 _NOTICES: dict[Became, str] = {
@@ -63,7 +65,7 @@ class Declared(BaseModel):
         return f"{_NOTICES[self.became].format(title=self.title)} {self.paging}"
 
 
-async def declare(
+async def record_declaration(
     database: Database, intake: Intake, routing: Routing, by: str, asked: Declaration, *, is_limited: bool = False
 ) -> Declared:
     """Store a declaration as an alert, which is then grouped, paged and investigated like any other.
@@ -76,13 +78,13 @@ async def declare(
         Overloaded: Too many alerts are being processed, so nothing was stored.
         NotPossible: The alert could not be stored.
     """
-    alert = declared_alert(
+    alert = build_declared_alert(
         asked.title, asked.service, asked.severity, asked.description, by, database.now(), is_limited=is_limited
     )
     (outcome,) = (await intake.accept([alert])).outcomes
     if outcome.incident_id is None:
         raise NotPossible(f"the incident could not be stored: {outcome.reason}")
-    outlook = await outlook_in(database, routing, outcome.incident_id, alert.fingerprint)
+    outlook = await load_alert_outlook(database, routing, outcome.incident_id, alert.fingerprint)
     async with database.read(urgent=True) as unit:
         incident = await unit.incidents.get(outcome.incident_id)
     return Declared(

@@ -3,14 +3,19 @@
 from incident_commander.core.base import IncidentId
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.core.store.manual_changes import (
+    NotPossible,
+    record_manual_change,
+    require_open_real_incident,
+    require_real_incident,
+)
 from incident_commander.oncall.decisions.entitlement import Entitlement
 
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 
 
-async def check(entitlement: Entitlement, incident_id: IncidentId, asked: object) -> None:
+async def check_edit_permission(entitlement: Entitlement, incident_id: IncidentId, asked: object) -> None:
     """Raise OtherTeam if a requested change would end an escalation that is not the person's own."""
     match asked:
         case EditAsked(severity=severity) if severity is not None:
@@ -19,41 +24,45 @@ async def check(entitlement: Entitlement, incident_id: IncidentId, asked: object
             await entitlement.to_snooze(incident_id)
 
 
-async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
+async def add_incident_note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
     """Write a note on the timeline."""
     async with database.write() as unit:
         incident = await unit.incidents.get(incident_id)
         # A simulated clock is not read here: the note takes the time of the last event.
         at = (await unit.ledger.of_incident(incident_id))[-1].occurred_at if incident.clock == "simulated" else None
-        await append(unit, incident_id, "incident.noted", by, {"text": asked.text}, simulated_at=at)
+        await record_manual_change(unit, incident_id, "incident.noted", by, {"text": asked.text}, simulated_at=at)
 
 
-async def edit(database: Database, incident_id: IncidentId, by: str, asked: EditAsked) -> None:
+async def edit_incident(database: Database, incident_id: IncidentId, by: str, asked: EditAsked) -> None:
     """Change the title, the severity, or whether the incident is public."""
     async with database.write() as unit:
-        incident = await real(unit, incident_id)
+        incident = await require_real_incident(unit, incident_id)
         if asked.title and asked.title != incident.title and await unit.incidents.is_titled(asked.title, None):
             raise NotPossible("another incident has this title; choose a different one")
         for field, value in asked.model_dump(exclude_none=True).items():
             if (before := getattr(incident, field)) != value:
                 pinned = tuple(sorted({*incident.pinned, field} - {"public"}))
                 incident = incident.updated({field: value, "pinned": pinned})
-                await append(unit, incident_id, "incident.edited", by, {"field": field, "from": before, "to": value})
+                await record_manual_change(
+                    unit, incident_id, "incident.edited", by, {"field": field, "from": before, "to": value}
+                )
         await unit.incidents.update(incident)
 
 
-async def snooze(database: Database, incident_id: IncidentId, by: str, asked: SnoozeAsked) -> None:
+async def snooze_incident(database: Database, incident_id: IncidentId, by: str, asked: SnoozeAsked) -> None:
     """Suppress an incident's notifications until the given time, or until the incident gets worse."""
     async with database.write() as unit:
-        incident = await unfinished(unit, incident_id)
+        incident = await require_open_real_incident(unit, incident_id)
         await unit.incidents.update(incident.updated({"snoozed_until": asked.until}))
-        await append(unit, incident_id, "incident.snoozed", by, asked.model_dump(mode="json"))
+        await record_manual_change(unit, incident_id, "incident.snoozed", by, asked.model_dump(mode="json"))
 
 
 async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
     """Replace the postmortem. Earlier versions remain in the ledger."""
     async with database.write() as unit:
-        record = IncidentRecord(await real(unit, incident_id), await unit.ledger.of_incident(incident_id))
+        record = IncidentRecord(
+            await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
+        )
         if not record.postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident ends")
         await save_version(unit, POSTMORTEM, by, asked, incident_id)
@@ -62,5 +71,5 @@ async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, 
 async def publish_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
     """Publish the postmortem for customers on the status page. An empty text withdraws it."""
     async with database.write() as unit:
-        await real(unit, incident_id)
+        await require_real_incident(unit, incident_id)
         await save_version(unit, PUBLIC_POSTMORTEM, by, asked, incident_id)

@@ -10,7 +10,7 @@ from incident_commander.core.diagnosis.memory import Cause, Witness
 from incident_commander.core.fixes.manual import Hint
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append, unfinished
+from incident_commander.core.store.manual_changes import record_manual_change, require_open_real_incident
 from incident_commander.fixes.agents.case import Case
 
 from .requests import HintAsked
@@ -22,16 +22,20 @@ A hint can change the ranking of the causes that telemetry suggests, but cannot 
 """
 
 
-async def hint(database: Database, incident_id: IncidentId, by: str, asked: HintAsked) -> None:
+async def record_hint(database: Database, incident_id: IncidentId, by: str, asked: HintAsked) -> None:
     """Add or withdraw a hint for the diagnosis, and investigate again."""
     given = Hint(kind=asked.kind, subject=asked.subject, by=by)
     async with database.write() as unit:
-        await unfinished(unit, incident_id)
-        await append(unit, incident_id, "hint.withdrawn" if asked.withdraw else "hint.given", by, given.model_dump())
-        await append(unit, incident_id, "investigation.requested", by, {"reason": "the hints have changed"})
+        await require_open_real_incident(unit, incident_id)
+        await record_manual_change(
+            unit, incident_id, "hint.withdrawn" if asked.withdraw else "hint.given", by, given.model_dump()
+        )
+        await record_manual_change(
+            unit, incident_id, "investigation.requested", by, {"reason": "the hints have changed"}
+        )
 
 
-def with_hints(case: Case, hints: Sequence[Hint]) -> Case:
+def apply_hints(case: Case, hints: Sequence[Hint]) -> Case:
     """Return the case with the hints applied: ignored changes are removed, and other hints are added as testimony."""
     if not hints:
         return case

@@ -10,7 +10,12 @@ from incident_commander.core.fixes.plan import ApprovalAnswer
 from incident_commander.core.incident import SILENCE_AFTER_CLOSE, Incident
 from incident_commander.core.reason_codes import CodedReason
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append, real, unfinished
+from incident_commander.core.store.manual_changes import (
+    NotPossible,
+    record_manual_change,
+    require_open_real_incident,
+    require_real_incident,
+)
 from incident_commander.core.texts import wording as text
 
 __all__ = ["CLOSED_BY", "ManualControl", "NotPossible"]
@@ -42,8 +47,8 @@ class ManualControl:
             NotPossible: The incident has ended, or belongs to a practice run.
         """
         async with self._database.write() as unit:
-            await unfinished(unit, incident_id)
-            await append(unit, incident_id, "investigation.requested", by, {"reason": reason})
+            await require_open_real_incident(unit, incident_id)
+            await record_manual_change(unit, incident_id, "investigation.requested", by, {"reason": reason})
 
     async def close(
         self,
@@ -68,9 +73,9 @@ class ManualControl:
             NotPossible: The incident has already ended, or belongs to a practice run.
         """
         async with self._database.write(urgent=True) as unit:
-            incident = await unfinished(unit, incident_id)
+            incident = await require_open_real_incident(unit, incident_id)
             now = self._database.now()
-            why = "; ".join(part for part in (text.words(closure or ""), reason) if part)
+            why = "; ".join(part for part in (text.format_identifier(closure or ""), reason) if part)
             change: JsonObject = {"from": incident.status, "to": "closed", "reason": f"{CLOSED_BY} {by}: {why}"}
             change |= CodedReason("closed_by_person", via_pagerduty, comment=reason).fields()
             if closure is not None:
@@ -82,7 +87,7 @@ class ManualControl:
                 until = now + (silence or self.silence)
                 closed, change["silenced_until"] = closed.updated({"silenced_until": until}), until.isoformat()
             await unit.incidents.update(closed)
-            await append(unit, incident_id, "incident.status_changed", by, change)
+            await record_manual_change(unit, incident_id, "incident.status_changed", by, change)
         if incident.status == "awaiting_approval":
             await self._answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
         return closed
@@ -95,7 +100,7 @@ class ManualControl:
             NotPossible: The incident is still open, has no alerts left, or belongs to a practice run.
         """
         async with self._database.write() as unit:
-            incident = await real(unit, incident_id)
+            incident = await require_real_incident(unit, incident_id)
             if incident.ended_at is None:
                 raise NotPossible(f"incident {incident_id!r} is still open")
             alerts = (await unit.alerts.counts([incident_id])).get(incident_id)
@@ -107,6 +112,8 @@ class ManualControl:
             await unit.incidents.update(reopened)
             change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
             change |= CodedReason("reopened_by_person", via_pagerduty).fields()
-            await append(unit, incident_id, "incident.status_changed", by, change)
-            await append(unit, incident_id, "investigation.requested", by, {"reason": "The incident was reopened."})
+            await record_manual_change(unit, incident_id, "incident.status_changed", by, change)
+            await record_manual_change(
+                unit, incident_id, "investigation.requested", by, {"reason": "The incident was reopened."}
+            )
         return reopened

@@ -14,20 +14,20 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, append, unfinished
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change, require_open_real_incident
 from incident_commander.core.telemetry import Observations
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.unseen_changes import find_unseen_warnings
-from incident_commander.fixes.agents.cures import defects_seen
+from incident_commander.fixes.agents.cures import list_defects_with_impact
 from incident_commander.fixes.catalogue import ActionSpec, Catalogue
-from incident_commander.fixes.policy.authority import missing_approval
+from incident_commander.fixes.policy.authority import explain_missing_approval
 from incident_commander.fixes.policy.former_targets import is_listed
 from incident_commander.fixes.policy.gate import Gate
-from incident_commander.fixes.verification import checks_for_order
+from incident_commander.fixes.verification import build_order_checks
 from incident_commander.platforms.hosts.actions.plans import HostPlanner
 
-from ..collecting.observe import observe, wave_began
-from ..fixing.authorisation import policy_refusal
+from ..collecting.observe import collect_telemetry, find_wave_start
+from ..fixing.authorisation import explain_policy_refusal
 from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)
@@ -61,7 +61,7 @@ class Orders:
         environment = await self.environments.environment(None)
         now = await environment.clock.now()
         async with self.database.read() as unit:
-            record = await idle_record(unit, incident_id, now)
+            record = await require_idle_record(unit, incident_id, now)
         if asked.action is None:
             plan = _proposed_plan(record, Digest(asked.plan), environment)
         else:
@@ -71,14 +71,16 @@ class Orders:
         order = Order(
             incident_id=incident_id, plan=plan, by=by, reason=asked.reason, given_at=now, expires_at=now + ORDER_LIFE
         )
-        if refused := order_refusal(await self.gate.decide(record.incident, plan, environment, ordered=True), order):
+        if refused := explain_order_refusal(
+            await self.gate.decide(record.incident, plan, environment, ordered=True), order
+        ):
             raise NotPossible(refused)
         unseen = find_unseen_warnings(plan)
         if asked.shown is not None and not all(warning in asked.shown for warning in unseen):
-            raise NotPossible(text.paragraph("Nothing was run yet.", *unseen))
+            raise NotPossible(text.join_sentences("Nothing was run yet.", *unseen))
         async with self.database.write() as unit:
-            record, order = await idle_record(unit, incident_id, now), unit.ledger.sign_order(order)
-            await append(unit, incident_id, "order.given", by, order.model_dump(mode="json"))
+            record, order = await require_idle_record(unit, incident_id, now), unit.ledger.sign_order(order)
+            await record_manual_change(unit, incident_id, "order.given", by, order.model_dump(mode="json"))
         if record.incident.status == "awaiting_approval":
             reason = f"{by} ordered an action instead"
             await self.answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
@@ -90,7 +92,9 @@ class Orders:
             _require_offered(action, environment)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
-        seen, _ = await observe(environment, wave_began(incident, alerts), await environment.clock.now(), alerts)
+        seen, _ = await collect_telemetry(
+            environment, find_wave_start(incident, alerts), await environment.clock.now(), alerts
+        )
         planner = HostPlanner(seen, self.catalogue, incident.services)
         if may_run_on_hosts and (plan := await asyncio.to_thread(planner.for_order, action)):
             if not plan.checks:
@@ -129,7 +133,7 @@ def _require_offered(action: Action, environment: Environment) -> None:
     files = "IC_RESOURCES_FILE and IC_KUBERNETES_FILE"
     if environment.host_services is not None:
         files = "IC_RESOURCES_FILE, IC_KUBERNETES_FILE and the policy file of the service's host"
-    raise NotPossible(f"nothing is set up to run this: {text.action_text(action)}; see {files}")
+    raise NotPossible(f"nothing is set up to run this: {text.describe_action(action)}; see {files}")
 
 
 def _on_present_service(action: Action, incident: Incident, environment: Environment) -> Action:
@@ -141,17 +145,21 @@ def _on_present_service(action: Action, incident: Incident, environment: Environ
 
 
 def _checks(action: Action, spec: ActionSpec, seen: Observations, incident: Incident) -> tuple[Check, ...]:
-    return checks_for_order(action, spec, seen, incident.services, defects_seen(seen))
+    return build_order_checks(action, spec, seen, incident.services, list_defects_with_impact(seen))
 
 
-def order_refusal(decided: Authorisation, order: Order) -> str:
+def explain_order_refusal(decided: Authorisation, order: Order) -> str:
     """Return why the policy blocks an order, or an empty string if the order may run."""
-    return policy_refusal(decided, order.plan) or missing_approval(decided, order.approval, order.plan, order.given_at)
+    return explain_policy_refusal(decided, order.plan) or explain_missing_approval(
+        decided, order.approval, order.plan, order.given_at
+    )
 
 
-async def idle_record(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
+async def require_idle_record(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
     """Return the record of an open incident, checking that no action is ordered, running or being verified."""
-    record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
+    record = IncidentRecord(
+        await require_open_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
+    )
     if record.is_acting(now):
         raise NotPossible("another action is pending, running or being verified; wait for its result")
     return record

@@ -10,15 +10,15 @@ from pydantic import BaseModel, Field, JsonValue, SecretStr
 
 from incident_commander.core.base import IncidentId, UtcDatetime
 from incident_commander.core.event import Event
-from incident_commander.core.reason_codes import coded_reason
-from incident_commander.core.record import reopens
+from incident_commander.core.reason_codes import read_coded_reason
+from incident_commander.core.record import reopens_incident
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.core.texts.wording import one_line
-from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.oncall.decisions.teams import Responder, load_responder_share
 from incident_commander.oncall.routes.routing import Routing
 
-from .assignment import release, take
+from .assignment import record_acknowledgement, withdraw_assignment
 from .manual import ManualControl
 
 ACKNOWLEDGED = "acknowledged in PagerDuty"
@@ -35,7 +35,7 @@ EVENT_TYPES = (
     *_ALSO_OURS, "incident.unacknowledged", "incident.reopened",
     "incident.reassigned", "incident.escalated", "incident.delegated",
 )  # fmt: skip
-LONGEST_NAME = 40
+MAX_NAME_LENGTH = 40
 _ID = "^[A-Za-z0-9-]{1,64}$"
 
 
@@ -48,8 +48,8 @@ class _Agent(BaseModel):
     def person(self) -> str:
         if self.type not in ("user", "user_reference"):
             return ""
-        name = one_line(self.summary or "", LONGEST_NAME) or "Somebody"
-        return f"{name} (PagerDuty {one_line(self.id, LONGEST_NAME)})"
+        name = format_as_one_line(self.summary or "", MAX_NAME_LENGTH) or "Somebody"
+        return f"{name} (PagerDuty {format_as_one_line(self.id, MAX_NAME_LENGTH)})"
 
 
 class _Incident(BaseModel):
@@ -158,20 +158,24 @@ class PagerDutyWebhooks:
             await self._manual.reopen(incident_id, by, REOPENED, via_pagerduty=True)
         if event.holder:
             pagers = [name for name, channel in self._routing.channels.items() if channel.acknowledges]
-            share = await share_of(self._database, self._routing, incident_id, Responder(event.holder, pagers))
-            await take(self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True, share=share)
+            share = await load_responder_share(
+                self._database, self._routing, incident_id, Responder(event.holder, pagers)
+            )
+            await record_acknowledgement(
+                self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True, share=share
+            )
         else:
             reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED
-            await release(self._database, incident_id, by, reason, via_pagerduty=True)
+            await withdraw_assignment(self._database, incident_id, by, reason, via_pagerduty=True)
         return "reopened" if reopened else "took" if event.holder else "released"
 
 
 def _overrides(ours: Event, theirs: WebhookEvent) -> bool:
     """Return whether a later change in this installation makes a delayed webhook obsolete."""
-    if ours.recorded_at <= theirs.occurred_at or coded_reason(ours.kind, ours.payload).via_pagerduty:
+    if ours.recorded_at <= theirs.occurred_at or read_coded_reason(ours.kind, ours.payload).via_pagerduty:
         return False
     if theirs.event_type == "incident.reopened":
         return ours.kind == "incident.status_changed" and ours.payload.get("to") in ("resolved", "closed")
     if ours.kind in ("incident.taken", "incident.released"):
         return theirs.event_type != "incident.resolved"
-    return reopens(ours)
+    return reopens_incident(ours)

@@ -10,16 +10,16 @@ from pydantic import TypeAdapter
 from incident_commander.core.access import Operator, Unauthenticated
 from incident_commander.core.access.attempts import ClientLimit
 from incident_commander.core.access.identity import Identity
-from incident_commander.core.access.rights import Forbidden, Right, Rights, lowest_role
-from incident_commander.core.access.rules import Rule
+from incident_commander.core.access.rights import Forbidden, Right, Rights, find_lowest_role
+from incident_commander.core.access.rules import AccessRule
 from incident_commander.core.base import Digest, IncidentId
-from incident_commander.core.fixes.manual import silenced_service
+from incident_commander.core.fixes.manual import find_silenced_service
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit, UnknownIncident
 from incident_commander.core.store.repositories.risks import open_risk
-from incident_commander.oncall.silences import silences
+from incident_commander.oncall.silences import list_silences
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
 """The rate limit for a client's simulated runs: the burst size, and the seconds between runs after the burst."""
@@ -53,7 +53,9 @@ class Permission:
         self._runs = ClientLimit(RUNS_BURST, RUNS_SECONDS)
         self._starting = asyncio.Lock()
 
-    async def require(self, who: Operator, rule: Rule, fields: Callable[[], Awaitable[Fields]], client: str) -> None:
+    async def require(
+        self, who: Operator, rule: AccessRule, fields: Callable[[], Awaitable[Fields]], client: str
+    ) -> None:
         """Check that the access rule allows the request.
 
         `fields` is a function that returns the request's fields. It is called only if the decision depends on those
@@ -70,7 +72,7 @@ class Permission:
                 allowed, needed = who.has_account, "a sign-in with your own account, not a token"
             case right:
                 allowed = await self._allows(who.rights, right, rule, fields)
-                needed = f"the role {lowest_role(right)}{_FOR.get(rule.over, '')}"
+                needed = f"the role {find_lowest_role(right)}{_FOR.get(rule.over, '')}"
         if not allowed and not who.name:
             raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
         if not allowed:
@@ -91,7 +93,9 @@ class Permission:
                     raise TooManyRuns(f"{most} practice runs are in progress, which is the limit; wait for one to end")
             yield
 
-    async def _allows(self, rights: Rights, right: Right, rule: Rule, read: Callable[[], Awaitable[Fields]]) -> bool:
+    async def _allows(
+        self, rights: Rights, right: Right, rule: AccessRule, read: Callable[[], Awaitable[Fields]]
+    ) -> bool:
         if rights.has("approve" if rule.over == "kill switch" else right) and rights.has(right):
             return True
         somewhere = rights.has_somewhere(right)
@@ -104,7 +108,7 @@ class Permission:
         if rule.over == "silence":
             with contextlib.suppress(ValueError):  # invalid matchers name no service
                 matchers = _MATCHERS.validate_python(sent.get("matchers") or ())
-                fields["service"] = silenced_service(fields.get("service", "").strip(), matchers)
+                fields["service"] = find_silenced_service(fields.get("service", "").strip(), matchers)
         if rule.over == "kill switch":
             return fields.get("turn") == "on"
         try:
@@ -114,15 +118,15 @@ class Permission:
             return False
 
 
-def incident_named(written: str) -> IncidentId:
+def parse_incident_reference(written: str) -> IncidentId:
     """Extract the incident id from user input, which is either an id or a link to the incident."""
     return IncidentId(written.strip().partition("?")[0].rstrip("/").rpartition("/")[2])
 
 
-async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: dict[str, str]) -> bool:
+async def _covers(unit: Unit, rights: Rights, right: Right, rule: AccessRule, fields: dict[str, str]) -> bool:
     """Return whether a person's service-scoped rights cover every object that the fields refer to."""
     if rule.over == "silence" and fields.get("do") == "end-silence":
-        known = await silences(unit, datetime.now(UTC))
+        known = await list_silences(unit, datetime.now(UTC))
         return rights.has(right, [name for each in known if each.id == fields.get("silence") for name in each.services])
     if rule.over in ("silence", "service"):
         return rights.has(right, [fields.get("service", "").strip()])
@@ -136,7 +140,7 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: 
         if fields.get("plan") or not targets:
             targets.append(plan.action.listed_target if plan and plan.action else "")
         return not fields.get("class") and all(rights.has(right, [target]) for target in targets)
-    other = incident_named(fields.get("other", "")) if rule.over == "both incidents" else None
+    other = parse_incident_reference(fields.get("other", "")) if rule.over == "both incidents" else None
     if other and not rights.has(right, (await _incident(unit, other)).established_services):
         return False
     return rights.has(right, incident.established_services) or (right == "read" and incident.public)

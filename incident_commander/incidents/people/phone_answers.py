@@ -5,23 +5,23 @@ from typing import NamedTuple
 
 from incident_commander.core.oncall.phone_numbers import is_same_number
 from incident_commander.core.store import Database, Unit, UnknownIncident
-from incident_commander.core.store.manual_changes import NotPossible, append
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.channels.twilio import (
     ACKNOWLEDGE_KEY,
     ESCALATE_KEY,
     TwilioAccount,
     TwilioLine,
-    address_key,
+    compute_address_key,
     find_number,
 )
 from incident_commander.oncall.channels.twilio_errors import DeliveryReport
-from incident_commander.oncall.decisions.histories import paging_inputs
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.decisions.histories import load_paging_inputs
+from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.replies.judging import AnsweredIncident, NotApplied
 from incident_commander.oncall.replies.mistakes import Mistakes
-from incident_commander.oncall.replies.outcomes import with_report
+from incident_commander.oncall.replies.outcomes import apply_delivery_report
 from incident_commander.oncall.replies.parsing import Subscription, read_reply, read_subscription
 from incident_commander.oncall.replies.sent_pages import Answer, PagedIncident, SentPage, read_time_key
 from incident_commander.oncall.service import Notifications
@@ -105,7 +105,7 @@ class PhoneAnswers:
     async def _reply(self, account: TwilioAccount, number: str, body: str) -> str:
         if not (people := self._people_at(account, number)):
             return ""
-        reply, sender = read_reply(body, *self._split_names(people)), f"replies\0{address_key(number)}"
+        reply, sender = read_reply(body, *self._split_names(people)), f"replies\0{compute_address_key(number)}"
         async with self._database.write(urgent=True) as unit:
             mistakes = await Mistakes.of(unit, self._database.seal(sender.encode()), self._database.now())
             if mistakes.is_locked:
@@ -119,7 +119,7 @@ class PhoneAnswers:
             if reply.answer in page.answers:
                 return await mistakes.add(_REPEATED)
             result = await self._answer(unit, page, number, reply.answer)
-        link = page_of(self._ops, page.incidents[0].id) if len(page.incidents) == 1 else self._ops
+        link = build_incident_url(self._ops, page.incidents[0].id) if len(page.incidents) == 1 else self._ops
         return result.words if result.is_applied else f"{result.words} {link}"
 
     async def key_press(self, account: TwilioAccount, page_key: str, number: str, digits: str) -> str | None:
@@ -147,7 +147,7 @@ class PhoneAnswers:
                 await self._apply_report(unit, page, find_number(page.numbers, phones.person) or "", report)
 
     async def _apply_report(self, unit: Unit, page: SentPage, number: str, report: DeliveryReport) -> None:
-        changed = await with_report(unit, page, number, report, self._database.now())
+        changed = await apply_delivery_report(unit, page, number, report, self._database.now())
         if changed != page:
             await self._pages.put(unit, changed)
         if page.incidents:
@@ -211,8 +211,8 @@ class PhoneAnswers:
     async def _apply(self, unit: Unit, page: SentPage, paged: PagedIncident, answer: Answer) -> _Result:
         now, how = self._database.now(), "a key press during a call" if page.is_call else "a reply to a text message"
         try:
-            incident, history, known, silences, _ = await paging_inputs(unit, self._routing, paged.id, now)
-            in_trial_mode = await active_trial_mode(unit, now) is not None
+            incident, history, known, silences, _ = await load_paging_inputs(unit, self._routing, paged.id, now)
+            in_trial_mode = await load_active_trial_mode(unit, now) is not None
             answered = AnsweredIncident(
                 paged, page.person, incident, history, known, self._routing, silences, now, in_trial_mode
             )
@@ -235,7 +235,9 @@ class PhoneAnswers:
 
     async def _escalate(self, unit: Unit, answered: AnsweredIncident, reason: str) -> str:
         known, names = answered.to_escalate()
-        to = some_of(names, _MAX_NAMES)
+        to = format_shortened_list(names, _MAX_NAMES)
         await unit.outbox.remember(answered.paged.id, known)
-        await append(unit, answered.paged.id, "page.escalated", answered.person, {"to": to, "reason": reason})
+        await record_manual_change(
+            unit, answered.paged.id, "page.escalated", answered.person, {"to": to, "reason": reason}
+        )
         return f"You have escalated the incident to {to}."

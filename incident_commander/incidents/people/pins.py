@@ -7,14 +7,16 @@ from incident_commander.core.diagnosis.pins import Pin
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.event import INSTALLATION, EventKind
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.store.repositories.pins import load_pins, save_pins
 
 MAX_PINS = 30
 """The number of items that can be pinned to one incident. They fill about three pages of a postmortem."""
 
 
-async def pin(database: Database, incident_id: IncidentId, by: str, summary: TelemetrySummary, item_id: str) -> None:
+async def pin_item(
+    database: Database, incident_id: IncidentId, by: str, summary: TelemetrySummary, item_id: str
+) -> None:
     """Store a copy of an item. Nothing changes if it is already pinned.
 
     Args:
@@ -35,7 +37,7 @@ async def pin(database: Database, incident_id: IncidentId, by: str, summary: Tel
         await _record(unit, "pin.added", incident_id, by, item_id)
 
 
-async def unpin(
+async def unpin_item(
     database: Database, incident_id: IncidentId, by: str, item_id: str, within: Collection[str] | None
 ) -> None:
     """Remove a pin, if it exists and a reader of the services in `within` may see it. Raises UnknownIncident."""
@@ -50,4 +52,4 @@ async def unpin(
 
 async def _record(unit: Unit, kind: EventKind, incident_id: IncidentId, by: str, item_id: str) -> None:
     """Record who changed a pin. This is an event of the installation, because an incident's events may be public."""
-    await append(unit, INSTALLATION, kind, by, {"incident_id": incident_id, "item": item_id})
+    await record_manual_change(unit, INSTALLATION, kind, by, {"incident_id": incident_id, "item": item_id})

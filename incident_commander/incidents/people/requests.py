@@ -4,19 +4,24 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, StringConstraints, model_validator
 
-from incident_commander.core.access.form_fields import Ahead, Line, Name, Reason, filled, plain_text
+from incident_commander.core.access.form_fields import Ahead, Line, Name, Reason, require_non_empty, validate_plain_text
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.manual import HintKind
 from incident_commander.core.fixes.plan import ActionName, Argument
 
-LONGEST_NOTE, LONGEST_POSTMORTEM = 4000, 200_000
+MAX_NOTE_LENGTH, MAX_POSTMORTEM_LENGTH = 4000, 200_000
 
 
 class NoteAsked(Value):
     """A note for the timeline and the postmortem."""
 
-    text: Annotated[str, StringConstraints(max_length=LONGEST_NOTE), AfterValidator(plain_text), AfterValidator(filled)]
+    text: Annotated[
+        str,
+        StringConstraints(max_length=MAX_NOTE_LENGTH),
+        AfterValidator(validate_plain_text),
+        AfterValidator(require_non_empty),
+    ]
 
 
 class EditAsked(Value):
@@ -41,7 +46,7 @@ class PostmortemAsked(Value):
             request is rejected.
     """
 
-    markdown: Annotated[str, StringConstraints(max_length=LONGEST_POSTMORTEM), AfterValidator(plain_text)]
+    markdown: Annotated[str, StringConstraints(max_length=MAX_POSTMORTEM_LENGTH), AfterValidator(validate_plain_text)]
     revision: int | None = None
 
 

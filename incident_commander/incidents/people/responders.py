@@ -10,9 +10,9 @@ from incident_commander.core.access.form_fields import Line, Name
 from incident_commander.core.base import IncidentId
 from incident_commander.core.oncall.responders import ResponderRequest
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, unfinished
-from incident_commander.core.store.responders import record_request, requests_of
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.store.manual_changes import NotPossible, require_open_real_incident
+from incident_commander.core.store.responders import load_responder_requests, record_request
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.routing import Recipient, Routing
 
 from .assignees import UnknownPerson
@@ -56,7 +56,7 @@ async def add_responder(
         UnknownPerson: The name is unknown, or none of its people can be paged now.
     """
     async with database.write(urgent=True) as unit:
-        await unfinished(unit, incident_id)
+        await require_open_real_incident(unit, incident_id)
         name = _known_name(routing, asked.name)
         recipients = _recipients(routing, name, database.now())
         request = ResponderRequest(
@@ -67,7 +67,7 @@ async def add_responder(
             by=by,
             message=asked.message,
         )
-        earlier = (await requests_of(unit, incident_id)).values()
+        earlier = (await load_responder_requests(unit, incident_id)).values()
         if same := next((each for each in earlier if _is_repeated(each, request)), None):
             return ResponderAdded(incident_id=incident_id, request=same, is_new=False)
         if len(earlier) >= MAX_REQUESTS:
@@ -76,7 +76,7 @@ async def add_responder(
     return ResponderAdded(incident_id=incident_id, request=request, is_new=True)
 
 
-def responder_names(routing: Routing) -> tuple[str, ...]:
+def list_responder_names(routing: Routing) -> tuple[str, ...]:
     """Return the names that can be added as responders. A schedule may have nobody on call at the moment."""
     groups = (*routing.file.schedules, *routing.file.teams) if routing.file else ()
     return (*groups, *routing.named, *routing.directory.unlisted)
@@ -90,7 +90,7 @@ def _is_repeated(earlier: ResponderRequest, new: ResponderRequest) -> bool:
 
 def _known_name(routing: Routing, written: str) -> str:
     """Return a name as the routes spell it. A person is also found by their account or another of their names."""
-    names = responder_names(routing)
+    names = list_responder_names(routing)
     if written in names:
         return written
     known = {name.casefold(): name for name in names}
@@ -115,5 +115,7 @@ def _recipients(routing: Routing, name: str, now: datetime) -> tuple[Recipient, 
     if name in routing.named or unlisted:
         raise UnknownPerson(f"{name} cannot be paged, because they have no channel")
     if people := routing.names_of(name, now):
-        raise UnknownPerson(f"{name} cannot be paged, because there is no channel for {some_of(people, _MAX_NAMES)}")
+        raise UnknownPerson(
+            f"{name} cannot be paged, because there is no channel for {format_shortened_list(people, _MAX_NAMES)}"
+        )
     raise UnknownPerson(f"{name} cannot be paged, because nobody is on call for it now")

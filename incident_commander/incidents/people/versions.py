@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from incident_commander.core.base import IncidentId, UtcDatetime, Value
 from incident_commander.core.event import INSTALLATION, Event
 from incident_commander.core.store import Unit
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 
 from .requests import PostmortemAsked
 
@@ -31,7 +31,7 @@ class Version(Value):
     markdown: str
 
 
-def versions_in(events: Iterable[Event], report: str) -> tuple[Version, ...]:
+def find_report_versions(events: Iterable[Event], report: str) -> tuple[Version, ...]:
     """Return the edits of a report that are among the given events, oldest first."""
     edits = (
         event
@@ -44,12 +44,12 @@ def versions_in(events: Iterable[Event], report: str) -> tuple[Version, ...]:
     )
 
 
-async def versions_of(unit: Unit, report: str, incident_id: IncidentId = INSTALLATION) -> tuple[Version, ...]:
+async def read_report_versions(unit: Unit, report: str, incident_id: IncidentId = INSTALLATION) -> tuple[Version, ...]:
     """Return the edits of a report, oldest first."""
-    return versions_in(await unit.ledger.of_incident(incident_id), report)
+    return find_report_versions(await unit.ledger.of_incident(incident_id), report)
 
 
-def text_of(generated: str, versions: Sequence[Version], number: int | None = None) -> str:
+def get_version_text(generated: str, versions: Sequence[Version], number: int | None = None) -> str:
     """Return the text of one version, by default the newest. Raises NotPossible if there is no such version."""
     number = len(versions) if number is None else number
     if not 0 <= number <= len(versions):
@@ -61,10 +61,12 @@ async def save_version(
     unit: Unit, report: str, by: str, asked: PostmortemAsked, incident_id: IncidentId = INSTALLATION
 ) -> None:
     """Add a version. Raises NotPossible if `asked.revision` shows that somebody has saved a newer version."""
-    earlier = await versions_of(unit, report, incident_id)
+    earlier = await read_report_versions(unit, report, incident_id)
     if earlier and asked.revision not in (None, len(earlier)):
         raise NotPossible(f"{earlier[-1].by} has edited this report since you opened it; copy your text and reload")
     if report == POSTMORTEM:
-        await append(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})
+        await record_manual_change(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})
     else:
-        await append(unit, incident_id, "report.edited", by, {"report": report, "markdown": asked.markdown})
+        await record_manual_change(
+            unit, incident_id, "report.edited", by, {"report": report, "markdown": asked.markdown}
+        )

@@ -3,10 +3,18 @@
 Each section has a length limit, so that the document and its chart fit on two pages for any incident.
 """
 
-from .cause import root_cause, with_model_title
-from .document import confidentiality, postmortem
-from .fix import what_fixed_it
-from .markdown import plain
-from .tasks import follow_ups
+from .cause import add_model_title, write_root_cause_section
+from .document import write_confidentiality_note, write_postmortem
+from .fix import write_fix_section
+from .markdown import escape_markdown
+from .tasks import write_follow_up_tasks
 
-__all__ = ["confidentiality", "follow_ups", "plain", "postmortem", "root_cause", "what_fixed_it", "with_model_title"]
+__all__ = [
+    "add_model_title",
+    "escape_markdown",
+    "write_confidentiality_note",
+    "write_fix_section",
+    "write_follow_up_tasks",
+    "write_postmortem",
+    "write_root_cause_section",
+]

@@ -7,27 +7,27 @@ from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Eviden
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import (
-    changed_text,
-    evidence_statement,
-    finding_statement,
+    describe_cause_or_lead,
+    describe_changed_metric,
+    describe_failing_service,
+    format_evidence_sentence,
     has_finding,
-    place_text,
 )
-from incident_commander.core.texts.fault_texts import hypothesis_phrase
-from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
+from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
-    agreement_text,
-    fixed_sentence,
-    in_our_words,
-    opinion_notes,
-    suggested_phrase,
-    without_untrusted_name,
+    describe_checks_agreement,
+    format_safe_opinion,
+    format_suggested_cause_phrase,
+    list_opinion_notes,
+    remove_untrusted_name,
+    replace_model_texts,
 )
 from incident_commander.core.texts.stored_reasons import lacks_source
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.titles import format_diagnosis_title
 
-from ..event_text.words import label_action, label_words
-from .markdown import plain, plain_sentence
+from ..event_text.words import describe_cause_label, describe_label_action
+from .markdown import escape_markdown, escape_markdown_sentence
 
 _MAX_EVIDENCE = 3
 """The number of pieces of evidence that the postmortem's two pages have room for."""
@@ -39,7 +39,7 @@ _MAX_QUOTED_CHARACTERS = 2500
 """Leaves the quotations and the missing data whole, because they were already shortened around what matters."""
 
 
-def cause_paragraphs(record: IncidentRecord) -> tuple[str, ...]:
+def write_cause_paragraphs(record: IncidentRecord) -> tuple[str, ...]:
     """Return the agents' and the model's paragraphs about the cause, beginning with the incident's answer.
 
     The model's own text is omitted, because the postmortem is stored, and not every reader is allowed to see that text.
@@ -47,79 +47,96 @@ def cause_paragraphs(record: IncidentRecord) -> tuple[str, ...]:
     opinion = record.model_opinion
     investigation = record.standing_investigation
     if opinion is None or investigation is None:
-        return root_cause(record), *_suggestion(record)
-    said = plain(fixed_sentence(opinion))
-    conclusion = text.paragraph(
+        return write_root_cause_section(record), *_suggestion(record)
+    said = escape_markdown(format_safe_opinion(opinion))
+    conclusion = text.join_sentences(
         f"**{said}**" if opinion.leads else said,
-        *opinion_notes(in_our_words(opinion)),
-        agreement_text(opinion),
-        f"The model was {plain(investigation.model, 80)}." if investigation.model else "",
+        *list_opinion_notes(replace_model_texts(opinion)),
+        describe_checks_agreement(opinion),
+        f"The model was {escape_markdown(investigation.model, 80)}." if investigation.model else "",
         "The model's quotations were checked, but its conclusion was not.",
     )
     if opinion.leads:
-        return conclusion, root_cause(record, "Result of the built-in checks")
-    return root_cause(record), conclusion
+        return conclusion, write_root_cause_section(record, "Result of the built-in checks")
+    return write_root_cause_section(record), conclusion
 
 
-def with_model_title(markdown: str, record: IncidentRecord) -> str:
+def add_model_title(markdown: str, record: IncidentRecord) -> str:
     """Add the model's title wherever a postmortem states its conclusion, for a reader who may see this record."""
     if (opinion := record.model_opinion) is None or not opinion.conclusion.title:
         return markdown
-    said, title = plain(fixed_sentence(opinion)), text.full_stop(plain(opinion.conclusion.title))
+    said, title = (
+        escape_markdown(format_safe_opinion(opinion)),
+        text.add_full_stop(escape_markdown(opinion.conclusion.title)),
+    )
     return markdown.replace(said, f"The model says: {title} It {said.removeprefix('The model ')}")
 
 
-def root_cause(record: IncidentRecord, label: str = "Root cause") -> str:
+def write_root_cause_section(record: IncidentRecord, label: str = "Root cause") -> str:
     """Write the section with the cause or failing service, the strongest evidence, and what else changed."""
     diagnosis = record.diagnosis
     if diagnosis is None:
-        return f"{stated_cause(record)} No diagnosis was made.".lstrip()
-    finding = plain(finding_statement(diagnosis))
-    quotations = plain(evidence_statement(diagnosis), _MAX_QUOTED_CHARACTERS)
+        return f"{describe_stated_cause(record)} No diagnosis was made.".lstrip()
+    finding = escape_markdown(describe_cause_or_lead(diagnosis))
+    quotations = escape_markdown(format_evidence_sentence(diagnosis), _MAX_QUOTED_CHARACTERS)
     if cause := diagnosis.cause:
         parts = _known_cause(diagnosis, cause, f"{label}: {finding}", quotations)
     elif diagnosis.place:
-        place = text.paragraph(f"**{failing_place(record)}**", missing_data_note(diagnosis))
-        parts = [place, text.paragraph(finding, quotations), *map(_evidence, diagnosis.hypotheses[:1])]
+        place = text.join_sentences(f"**{write_failing_service_note(record)}**", write_missing_data_note(diagnosis))
+        parts = [place, text.join_sentences(finding, quotations), *map(_evidence, diagnosis.hypotheses[:1])]
     else:
         no_cause = _no_cause(diagnosis, has_metrics=bool(record.anomalies))
-        parts = [text.paragraph(no_cause, missing_data_note(diagnosis)), text.paragraph(finding, quotations)]
+        parts = [
+            text.join_sentences(no_cause, write_missing_data_note(diagnosis)),
+            text.join_sentences(finding, quotations),
+        ]
     if changed := diagnosis.also_changed[:_MAX_OTHER_CHANGES]:
-        parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
-    return "\n\n".join(part for part in (stated_cause(record), *parts) if part)
+        parts += [
+            "What else changed:",
+            "\n".join(f"- {escape_markdown(describe_changed_metric(each), 180)}" for each in changed),
+        ]
+    return "\n\n".join(part for part in (describe_stated_cause(record), *parts) if part)
 
 
-def stated_cause(record: IncidentRecord) -> str:
+def describe_stated_cause(record: IncidentRecord) -> str:
     """Describe the cause that a person confirmed or corrected, or return an empty string if there is no such cause."""
     if (label := record.label) is None:
         return ""
     diagnosis = record.diagnosis
-    words = label_words(label)
+    words = describe_cause_label(label)
     if label.confirms and diagnosis and diagnosis.cause and diagnosis.cause.service == label.service:
-        words = diagnosis_title(diagnosis)
-    return f"{plain(label.by, 64)} {label_action(label)}: {plain(words, 200)}."
+        words = format_diagnosis_title(diagnosis)
+    return f"{escape_markdown(label.by, 64)} {describe_label_action(label)}: {escape_markdown(words, 200)}."
 
 
-def failing_place(record: IncidentRecord) -> str:
+def write_failing_service_note(record: IncidentRecord) -> str:
     """Describe the failing service if the cause is unknown. Otherwise, return an empty string."""
     place = record.diagnosis.place if record.diagnosis else None
-    return f"{plain(place_text(place, ended=record.incident.ended_at is not None))}." if place else ""
+    return (
+        f"{escape_markdown(describe_failing_service(place, ended=record.incident.ended_at is not None))}."
+        if place
+        else ""
+    )
 
 
-def missing_data_note(diagnosis: Diagnosis) -> str:
+def write_missing_data_note(diagnosis: Diagnosis) -> str:
     """Say what could not be read, or return an empty string if the cause is known or nothing is missing."""
-    return plain(missing_data(diagnosis), _MAX_QUOTED_CHARACTERS)
+    return escape_markdown(describe_missing_data(diagnosis), _MAX_QUOTED_CHARACTERS)
 
 
-def missing_signals(diagnosis: Diagnosis) -> str:
-    signals = {text.signal_word(gap.signal) for gap in diagnosis.gaps} - {"impact", "details"}
-    return text.listed(sorted(signals, key=lambda signal: (signal != "metrics", signal)))
+def format_missing_signals(diagnosis: Diagnosis) -> str:
+    signals = {text.format_signal_name(gap.signal) for gap in diagnosis.gaps} - {"impact", "details"}
+    return text.join_with_and(sorted(signals, key=lambda signal: (signal != "metrics", signal)))
 
 
 def _known_cause(diagnosis: Diagnosis, cause: Hypothesis, finding: str, quotations: str) -> list[str]:
     """Return the paragraphs about a cause: the verdict, the quotations, the evidence and, for a defect, its fix."""
-    change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
-    kind = f": {plain(hypothesis_phrase(cause), 120)}" if diagnosis.headline and cause.fault != "unknown" else ""
+    change = f" It began with the change {escape_markdown(cause.change, 60)}." if cause.change else ""
+    kind = (
+        f": {escape_markdown(format_hypothesis_phrase(cause), 120)}"
+        if diagnosis.headline and cause.fault != "unknown"
+        else ""
+    )
     verdict = f"**{finding}**{change} The diagnosis is {diagnosis.verdict}{kind}."
     return [verdict, quotations, _evidence(cause), *(_fix(cause.defect) if cause.defect else ())]
 
@@ -137,10 +154,10 @@ def _suggestion(record: IncidentRecord) -> Iterator[str]:
     investigation = record.standing_investigation
     diagnosis = record.diagnosis
     if investigation and investigation.suggestions and not (diagnosis and diagnosis.verdict == "confirmed"):
-        cause = without_untrusted_name(investigation.suggestions[0])
-        name = f" ({plain(investigation.model, 80)})" if investigation.model else ""
+        cause = remove_untrusted_name(investigation.suggestions[0])
+        name = f" ({escape_markdown(investigation.model, 80)})" if investigation.model else ""
         yield (
-            f"Suggested by the model{name}: {plain(suggested_phrase(cause), 120)}. "
+            f"Suggested by the model{name}: {escape_markdown(format_suggested_cause_phrase(cause), 120)}. "
             "Code checked only that its quotations exist."
         )
 
@@ -149,8 +166,10 @@ def _evidence(suspect: Hypothesis) -> str:
     further = (each for each in suspect.evidence if not _repeats(each, suspect.defect))
     evidence = sorted(further, key=lambda each: -each.weight)[:_MAX_EVIDENCE]
     against = sorted(suspect.against, key=lambda each: each.weight)[:1]
-    lines = [f"- {plain_sentence(each.what, 180)}" for each in evidence]
-    return "\n".join((*lines, *(f"- Evidence against it: {plain_sentence(each.what, 160)}" for each in against)))
+    lines = [f"- {escape_markdown_sentence(each.what, 180)}" for each in evidence]
+    return "\n".join(
+        (*lines, *(f"- Evidence against it: {escape_markdown_sentence(each.what, 160)}" for each in against))
+    )
 
 
 def _repeats(evidence: Evidence, defect: Defect | None) -> bool:
@@ -163,7 +182,7 @@ def _fix(defect: Defect) -> Iterator[str]:
 
     The command is never truncated and cannot break out of its code block.
     """
-    yield f"Suggested fix: {plain_sentence(defect.fix, 300)}"
+    yield f"Suggested fix: {escape_markdown_sentence(defect.fix, 300)}"
     if len(defect.command) > _MAX_COMMAND_CHARACTERS:
         yield "The command is on the incident's Evidence tab."
     elif defect.command:

@@ -5,46 +5,46 @@ from collections.abc import Iterator, Sequence
 from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.fault_texts import fault_text
-from incident_commander.core.times import IncidentTimes, incident_times
+from incident_commander.core.texts.fault_texts import get_fault_text
+from incident_commander.core.times import IncidentTimes, compute_incident_times
 
-from .alert_history import Firing, firings
-from .cause import cause_paragraphs
-from .fix import what_fixed_it
-from .key_events import key_events
-from .markdown import plain, time_of_day
-from .summary import impact_section, summary
-from .tasks import follow_ups
+from .alert_history import FiringPeriod, reconstruct_firings
+from .cause import write_cause_paragraphs
+from .fix import write_fix_section
+from .key_events import select_key_events
+from .markdown import escape_markdown, format_postmortem_time
+from .summary import write_impact_section, write_summary_section
+from .tasks import write_follow_up_tasks
 
 
-def postmortem(incident: Incident, events: Sequence[Event]) -> str:
+def write_postmortem(incident: Incident, events: Sequence[Event]) -> str:
     """Write the postmortem: summary, impact, root cause, what fixed it, key events and action items.
 
     Markdown and HTML in external text are escaped and have no effect.
     """
     record = IncidentRecord(incident, tuple(events))
-    times = incident_times(record)
-    alerts = firings(record)
+    times = compute_incident_times(record)
+    alerts = reconstruct_firings(record)
     parts = [
-        f"# {plain(incident.title, 120)}",
-        *confidentiality(record),
+        f"# {escape_markdown(incident.title, 120)}",
+        *write_confidentiality_note(record),
         _heading_facts(incident, times),
-        "## Summary\n\n" + summary(record, times, alerts),
-        "## Impact\n\n" + impact_section(record, times, alerts),
-        "## Root cause\n\n" + "\n\n".join(cause_paragraphs(record)),
-        "## What fixed it\n\n" + what_fixed_it(record),
+        "## Summary\n\n" + write_summary_section(record, times, alerts),
+        "## Impact\n\n" + write_impact_section(record, times, alerts),
+        "## Root cause\n\n" + "\n\n".join(write_cause_paragraphs(record)),
+        "## What fixed it\n\n" + write_fix_section(record),
         "## Key events\n\n" + _key_events(record, times, alerts),
-        "## Action items\n\n" + follow_ups(record),
-        f"*This postmortem is blameless. The timeline of incident {plain(incident.id, 60)} has every event.*",
+        "## Action items\n\n" + write_follow_up_tasks(record),
+        f"*This postmortem is blameless. The timeline of incident {escape_markdown(incident.id, 60)} has every event.*",
     ]
     return "\n\n".join(parts) + "\n"
 
 
-def confidentiality(record: IncidentRecord) -> Iterator[str]:
+def write_confidentiality_note(record: IncidentRecord) -> Iterator[str]:
     """If the cause is confidential, yield a block quote that warns against publishing details."""
     cause = record.diagnosis.cause if record.diagnosis else None
-    if cause is not None and fault_text(cause.fault).withheld:
-        yield f"> {fault_text(cause.fault).withheld}"
+    if cause is not None and get_fault_text(cause.fault).withheld:
+        yield f"> {get_fault_text(cause.fault).withheld}"
 
 
 def _heading_facts(incident: Incident, times: IncidentTimes) -> str:
@@ -59,12 +59,12 @@ def _heading_facts(incident: Incident, times: IncidentTimes) -> str:
     return " · ".join(facts)
 
 
-def _key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> str:
+def _key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> str:
     lines = ["| Time (UTC) | Event |", "|---|---|"]
-    for row in key_events(record, times, alerts):
-        words = plain(row.words, 140) + (f" ({row.times:,} times)" if row.times > 1 else "")
+    for row in select_key_events(record, times, alerts):
+        words = escape_markdown(row.words, 140) + (f" ({row.times:,} times)" if row.times > 1 else "")
         if row.label:
             rest = words.removeprefix(row.label) if words.startswith(row.label) else f": {words}"
             words = f"**{row.label}**{rest}"
-        lines.append(f"| {time_of_day(row.at, times)} | {words} |")
+        lines.append(f"| {format_postmortem_time(row.at, times)} | {words} |")
     return "\n".join(lines)

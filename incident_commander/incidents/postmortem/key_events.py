@@ -7,16 +7,16 @@ from typing import NamedTuple
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import PAGER, Event, EventKind
 from incident_commander.core.fixes.ballot import Tally
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import place_text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.core.texts.diagnosis_texts import describe_failing_service
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 from incident_commander.core.times import IncidentTimes, NamedTime, is_response
 
-from ..event_text import closing_of, event_text, is_closure
-from .alert_history import Firing, around_start, counted_names
+from ..event_text import describe_ledger_event, is_closure, parse_closing_event
+from .alert_history import FiringPeriod, format_name_counts, split_firings_at_start
 
 MAX_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -56,7 +56,7 @@ class KeyEvent(NamedTuple):
     times: int = 1
 
 
-def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> list[KeyEvent]:
+def select_key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> list[KeyEvent]:
     """Return up to `MAX_KEY_EVENTS` key events, oldest first.
 
     Their text includes external input and must be escaped.
@@ -66,7 +66,7 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
     if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
-    _, alerts_since_start = around_start(record, alerts)
+    _, alerts_since_start = split_firings_at_start(record, alerts)
     rows += _later_alerts(alerts_since_start)
     other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
     candidates = _merge_repeats(other_events, record)
@@ -91,24 +91,24 @@ def _merge_repeats(events: Sequence[Event], record: IncidentRecord) -> list[KeyE
 
 def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str:
     if moment.label == "Acknowledged" and response is not None:
-        return event_text(response).title
+        return describe_ledger_event(response).title
     if moment.label == "Resolved" and end is not None:
-        description = event_text(end)
-        if closing_of(end):
+        description = describe_ledger_event(end)
+        if parse_closing_event(end):
             return description.title
         return description.detail.removesuffix(".") or description.title
     return moment.meaning.capitalize()
 
 
-def _later_alerts(alerts: Sequence[Firing]) -> Iterator[KeyEvent]:
-    first: dict[str, Firing] = {}
+def _later_alerts(alerts: Sequence[FiringPeriod]) -> Iterator[KeyEvent]:
+    first: dict[str, FiringPeriod] = {}
     for each in alerts:
         first.setdefault(each.fingerprint, each)
     if later := list(first.values())[1:]:
         span = (later[-1].since - later[0].since).total_seconds()
-        within = f" within {text.duration(round(span))}" if span >= 1 else ""
-        names = counted_names((each.name for each in later), 2)
-        yield KeyEvent(later[0].since, f"{text.counted(len(later), 'more alert')} fired{within}: {names}", rank=1)
+        within = f" within {text.format_duration(round(span))}" if span >= 1 else ""
+        names = format_name_counts((each.name for each in later), 2)
+        yield KeyEvent(later[0].since, f"{text.format_count(len(later), 'more alert')} fired{within}: {names}", rank=1)
 
 
 def _words(event: Event, record: IncidentRecord) -> str:
@@ -118,7 +118,7 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "diagnosis.made":
             return _diagnosis_words(Diagnosis.model_validate(payload))
         case "round.opened":
-            is_again = payload["why"] == "renewed" and coded_reason(event.kind, payload).code != "after_closing"
+            is_again = payload["why"] == "renewed" and read_coded_reason(event.kind, payload).code != "after_closing"
             return "The agents investigated again" if is_again else ""
         case "quorum.reached":
             return _agreement_words(event, record)
@@ -133,18 +133,22 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "incident.status_changed" if not {payload.get("from"), payload["to"]} & {"resolved", "closed"}:
             return ""
         case _:
-            return event_text(event, record.all_plans).title
+            return describe_ledger_event(event, record.all_plans).title
 
 
 def _diagnosis_words(diagnosis: Diagnosis) -> str:
     if diagnosis.cause:
-        return f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)}"
-    title = place_text(diagnosis.place, ended=True) if diagnosis.place else capitalised_title(diagnosis)
-    return text.paragraph(f"{title}.", missing_data(diagnosis)).removesuffix(".")
+        return f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)}"
+    title = (
+        describe_failing_service(diagnosis.place, ended=True)
+        if diagnosis.place
+        else format_capitalised_title(diagnosis)
+    )
+    return text.join_sentences(f"{title}.", describe_missing_data(diagnosis)).removesuffix(".")
 
 
 def _agreement_words(event: Event, record: IncidentRecord) -> str:
-    description = event_text(event, record.all_plans)
+    description = describe_ledger_event(event, record.all_plans)
     tally = Tally.model_validate(event.payload)
     if tally.certificate is None:
         return description.title

@@ -2,16 +2,16 @@
 
 from dataclasses import dataclass
 
-from incident_commander.core.fixes.approval_options import agents_option, model_option
+from incident_commander.core.fixes.approval_options import find_agents_option, find_model_option
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, Proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.texts import wording as text
 
-from ..fixing.authorisation import not_approved
-from ..people.orders import ORDER_LIFE, idle_record, order_refusal
+from ..fixing.authorisation import explain_denial_or_expiry
+from ..people.orders import ORDER_LIFE, explain_order_refusal, require_idle_record
 from ..stage_context import record_in
 from .permission import ProposalPermission
 from .requests import change_status
@@ -38,17 +38,19 @@ class ProposalAnswers:
         order = await self._order(record, proposal, answer) if answer.answer == "approved" else None
         async with self.database.write() as unit:
             current = await record_in(unit, incident_id)
-            option = model_option(current)
+            option = find_model_option(current)
             if option is None or option.plan.digest != proposal.plan.digest:
                 return False
-            await append(unit, incident_id, "approval.answered", answer.by, answer.model_dump(mode="json"))
+            await record_manual_change(
+                unit, incident_id, "approval.answered", answer.by, answer.model_dump(mode="json")
+            )
             if order is not None:
-                idle = await idle_record(unit, incident_id, order.given_at)
+                idle = await require_idle_record(unit, incident_id, order.given_at)
                 await change_status(unit, idle, "open", f"Approved by {answer.by}.")
                 signed = unit.ledger.sign_order(order)
-                await append(unit, incident_id, "order.given", answer.by, signed.model_dump(mode="json"))
+                await record_manual_change(unit, incident_id, "order.given", answer.by, signed.model_dump(mode="json"))
             elif not _agents_set_status(current):
-                await change_status(unit, current, "escalated", not_approved(answer))
+                await change_status(unit, current, "escalated", explain_denial_or_expiry(answer))
         return True
 
     async def _order(self, record: IncidentRecord, proposal: Proposal, answer: ApprovalAnswer) -> Order:
@@ -59,17 +61,17 @@ class ProposalAnswers:
             incident_id=record.incident.id,
             plan=proposal.plan,
             by=answer.by,
-            reason=text.paragraph("The model proposed this fix.", answer.reason),
+            reason=text.join_sentences("The model proposed this fix.", answer.reason),
             given_at=now,
             expires_at=now + ORDER_LIFE,
             proposal=proposal.number,
         )
         decided = await self.permission.decide(record, proposal.plan)
-        if refused := decided.reason if decided.decision == "deny" else order_refusal(decided, order):
+        if refused := decided.reason if decided.decision == "deny" else explain_order_refusal(decided, order):
             raise NotPossible(f"the action cannot run now: {refused.removesuffix('.')}")
         return order
 
 
 def _agents_set_status(record: IncidentRecord) -> bool:
     """Return whether the agents have an open option or may be about to add one, so that the status is theirs to set."""
-    return agents_option(record) is not None or record.incident.stage == "authorise"
+    return find_agents_option(record) is not None or record.incident.stage == "authorise"

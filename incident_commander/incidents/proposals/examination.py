@@ -5,27 +5,27 @@ import logging
 
 from incident_commander.core.fixes.plan import AgentOpinion, Plan
 from incident_commander.core.llm.investigation import ModelFix
-from incident_commander.core.texts.proposal_texts import about_one_fix
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.core.texts.proposal_texts import reword_for_one_fix
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.resolution import tell_a_person
+from incident_commander.fixes.agents.resolution import build_escalation_plan
 
 from ..workers import Workers
 
 log = logging.getLogger(__name__)
 
 
-async def examined(fix: ModelFix | None, case: Case, analysts: Workers) -> ModelFix | None:
+async def add_agent_opinions(fix: ModelFix | None, case: Case, analysts: Workers) -> ModelFix | None:
     """Add the agents' opinions and the dependent services to a fix, unless no approval will be requested for it."""
     if fix is None or fix.withheld or not case.incident.traits.followed_up:
         return fix
     try:
-        votes = (await analysts.examine(panel.votes, case, (fix.plan, tell_a_person()))).value
+        votes = (await analysts.examine(panel.collect_votes, case, (fix.plan, build_escalation_plan()))).value
     except Exception:  # The model's conclusion must not be lost with its fix.
         log.exception("incident=<%s> | the agents could not examine the model's fix", case.incident.id)
         return fix.updated({"withheld": "The agents could not examine this fix. See the server's log."})
-    graph = await asyncio.to_thread(call_graph, case.observations)
+    graph = await asyncio.to_thread(build_call_graph, case.observations)
     dependents = graph.dependents(fix.plan.action.target) if fix.plan.action else ()
     return fix.updated({"opinions": tuple(_opinion(vote, fix.plan) for vote in votes), "dependents": dependents})
 
@@ -38,4 +38,4 @@ def _opinion(vote: panel.Vote, plan: Plan) -> AgentOpinion:
         return AgentOpinion(agent=vote.voter, stance="abstains", reason=judgement.reason)
     if judgement.choice == plan.digest:
         return AgentOpinion(agent=vote.voter, stance="supports", reason=judgement.reason)
-    return AgentOpinion(agent=vote.voter, stance="objects", reason=about_one_fix(judgement.reason))
+    return AgentOpinion(agent=vote.voter, stance="objects", reason=reword_for_one_fix(judgement.reason))

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from incident_commander.core.fixes.approval_options import model_option
+from incident_commander.core.fixes.approval_options import find_model_option
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import Authorisation, Plan, is_same_step
 from incident_commander.core.ports import Environment, Environments
@@ -12,7 +12,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.oncall.silences import is_silenced
 
-from ..fixing.authorisation import ruled_out
+from ..fixing.authorisation import explain_ruled_out_plan
 
 PROPOSAL_RULE = "proposal"
 """The rule name that is reported when the incident's state or history refuses a proposal."""
@@ -28,7 +28,12 @@ class ProposalPermission:
 
     async def decide_request(self, record: IncidentRecord, plan: Plan) -> Authorisation:
         """Decide like `decide`, but also deny a plan that was denied or tried, or would replace an open option."""
-        reason = _waiting(record) or _corrected(record) or ruled_out(plan, record) or _already_ordered(plan, record)
+        reason = (
+            _waiting(record)
+            or _explain_correction_refusal(record)
+            or explain_ruled_out_plan(plan, record)
+            or _already_ordered(plan, record)
+        )
         if reason:
             return Authorisation(decision="deny", rule=PROPOSAL_RULE, reason=reason)
         return await self.decide(record, plan)
@@ -47,10 +52,10 @@ class ProposalPermission:
 
 
 def _waiting(record: IncidentRecord) -> str:
-    return "An earlier proposal of the model is still waiting for an answer." if model_option(record) else ""
+    return "An earlier proposal of the model is still waiting for an answer." if find_model_option(record) else ""
 
 
-def _corrected(record: IncidentRecord) -> str:
+def _explain_correction_refusal(record: IncidentRecord) -> str:
     """Return a refusal if a person has stated a cause in which none of the model's components is at fault."""
     label, standing = record.label, record.standing_investigation
     if label is None or standing is None:

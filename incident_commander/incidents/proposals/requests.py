@@ -7,16 +7,16 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import IncidentId, JsonObject
-from incident_commander.core.fixes.approval_options import agents_option, model_option, open_options
+from incident_commander.core.fixes.approval_options import find_agents_option, find_model_option, open_options
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Proposal, is_same_fix
 from incident_commander.core.incident import IncidentStatus
-from incident_commander.core.llm.proposals import proposal_of, why_not_requested
+from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.texts import wording as text
 
-from ..fixing.authorisation import not_approved
+from ..fixing.authorisation import explain_denial_or_expiry
 from ..stage_context import load_record, record_in
 from .permission import ProposalPermission
 
@@ -60,16 +60,16 @@ class ProposalRequests:
                 await self._refuse(record, proposal, decided.reason)
                 return now + RETRY_REFUSED_AFTER
             record = await self._request(incident_id, proposal, decided)
-        option = model_option(record)
+        option = find_model_option(record)
         return option.request.expires_at if option else None
 
     async def _end(self, incident_id: IncidentId) -> IncidentRecord:
         """End an expired option, and escalate the incident if nothing is left to answer or to run."""
         async with self.database.write() as unit:
             record, now = await record_in(unit, incident_id), self.database.now()
-            option = model_option(record)
+            option = find_model_option(record)
             if option and option.proposal and _has_expired(record, now):
-                reason = f"Nobody answered within {text.duration(self.approval_wait.total_seconds())}."
+                reason = f"Nobody answered within {text.format_duration(self.approval_wait.total_seconds())}."
                 expired = ApprovalAnswer(
                     answer="expired",
                     by="response",
@@ -78,25 +78,27 @@ class ProposalRequests:
                     plan=option.plan.digest,
                     proposal=option.proposal.number,
                 )
-                await append(unit, incident_id, "approval.answered", expired.by, expired.model_dump(mode="json"))
+                await record_manual_change(
+                    unit, incident_id, "approval.answered", expired.by, expired.model_dump(mode="json")
+                )
                 record = await record_in(unit, incident_id)
             if _is_left_waiting(record, now):
                 await change_status(unit, record, "escalated", _why_left(record))
             return await record_in(unit, incident_id)
 
     async def _refuse(self, record: IncidentRecord, proposal: Proposal, reason: str) -> None:
-        if why_not_requested(record, proposal) == (reason := text.as_sentence(reason)):
+        if explain_refused_proposal(record, proposal) == (reason := text.format_clause_as_sentence(reason)):
             return
         refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.plan_text(proposal.plan), "reason": reason}
         async with self.database.write() as unit:
-            await append(unit, record.incident.id, "proposal.refused", "policy", refused)
+            await record_manual_change(unit, record.incident.id, "proposal.refused", "policy", refused)
 
     async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> IncidentRecord:
         """Add the proposal to the incident's request, unless the incident has moved on since it was checked."""
         async with self.database.write() as unit:
             record, now = await record_in(unit, incident_id), self.database.now()
             is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
-            if not is_ongoing or model_option(record) or _due(record, now) != proposal:
+            if not is_ongoing or find_model_option(record) or _due(record, now) != proposal:
                 return record
             request = ApprovalRequest(
                 plan=proposal.plan.digest,
@@ -104,7 +106,9 @@ class ProposalRequests:
                 reason=decided.reason,
                 proposal=proposal.updated({"approvers": decided.approvers, "irreversible": decided.irreversible}),
             )
-            await append(unit, incident_id, "approval.requested", "policy", request.model_dump(mode="json"))
+            await record_manual_change(
+                unit, incident_id, "approval.requested", "policy", request.model_dump(mode="json")
+            )
             if record.incident.status != "awaiting_approval":
                 await change_status(unit, record, "awaiting_approval", decided.reason)
             return await record_in(unit, incident_id)
@@ -115,13 +119,13 @@ async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStat
     incident = record.incident
     await unit.incidents.update(incident.updated({"status": status}))
     change: JsonObject = {"from": incident.status, "to": status, "reason": reason}
-    await append(unit, incident.id, "incident.status_changed", "response", change)
+    await record_manual_change(unit, incident.id, "incident.status_changed", "response", change)
 
 
 def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
     """Return the model's current proposal, if it is time to request its approval or to say why that is refused."""
-    proposal = proposal_of(record.standing_investigation)
-    is_undisturbed = record.is_between_investigations or agents_option(record) is not None
+    proposal = find_proposal(record.standing_investigation)
+    is_undisturbed = record.is_between_investigations or find_agents_option(record) is not None
     if proposal is None or record.incident.ended_at is not None or not is_undisturbed or record.is_acting(now):
         return None
     is_offered = any(is_same_fix(each.plan.action, proposal.plan.action) for each in open_options(record))
@@ -149,7 +153,7 @@ def _was_asked(record: IncidentRecord, proposal: Proposal) -> bool:
 
 
 def _has_expired(record: IncidentRecord, now: datetime) -> bool:
-    option = model_option(record)
+    option = find_model_option(record)
     return option is not None and option.request.expires_at <= now
 
 
@@ -171,4 +175,4 @@ def _why_left(record: IncidentRecord) -> str:
     answer = record.approval
     if answer is None or _has_lapsed_order(record):
         return "The order expired before the action could start."
-    return not_approved(answer)
+    return explain_denial_or_expiry(answer)

@@ -6,12 +6,12 @@ from datetime import datetime, timedelta
 
 import numpy as np
 
-from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.core.diagnosis.risk import Capacity, Risk
 from incident_commander.core.telemetry import Change
-from incident_commander.diagnosis.risks import assess, has_crossed, link_duplicates
+from incident_commander.diagnosis.risks import assess_capacity_risk, has_crossed, link_duplicates
 
-LONGEST_GAP_SHARE = 0.25
+MAX_GAP_SHARE = 0.25
 """A crossing could hide in a gap in the data that is longer than this share of the time since a risk was found."""
 SOON = timedelta(hours=1)
 
@@ -30,16 +30,18 @@ class ScanResult:
     known_until: float = 0.0
 
 
-def readings_of(
+def assess_capacities(
     capacities: Sequence[Capacity], found_at: Mapping[str, datetime], now: datetime, changes: Sequence[Change]
 ) -> dict[str, ScanResult]:
     """Return a reading for each resource that is at risk now, or whose ID is in `found_at`."""
     readings = {}
     for each in capacities:
         named, labels, claim = each, dict(each.labels), each.series.service
-        if labels.get("persistentvolumeclaim") == claim and (owner := identify(labels).service):  # as for an alert
+        if labels.get("persistentvolumeclaim") == claim and (
+            owner := identify_from_labels(labels).service
+        ):  # as for an alert
             named = replace(each, series=replace(each.series, service=owner), subject=f"{each.subject} {claim}".strip())
-        risk = (found := assess(named, now, changes)) and found.updated({"id": each.id})
+        risk = (found := assess_capacity_risk(named, now, changes)) and found.updated({"id": each.id})
         if since := found_at.get(each.id):
             readings[each.id] = ScanResult(risk, has_crossed(each, since), _known_until(each, since))
         elif risk is not None:
@@ -47,7 +49,7 @@ def readings_of(
     return readings
 
 
-def duplicates_among(at_risk: Sequence[tuple[Capacity, ScanResult]]) -> dict[str, ScanResult]:
+def mark_duplicate_risks(at_risk: Sequence[tuple[Capacity, ScanResult]]) -> dict[str, ScanResult]:
     """Return new results for the risks that share their resource with another one."""
     results = {capacity.id: result for capacity, result in at_risk}
     linked = link_duplicates([(capacity, result.risk) for capacity, result in at_risk if result.risk])
@@ -64,6 +66,6 @@ def _known_until(capacity: Capacity, since: datetime) -> float:
     if len(times) < 2 or times[-1] <= since.timestamp():
         return 0.0
     later = np.append(max(since.timestamp(), times[0]), times[times > since.timestamp()])
-    longest = max(3 * np.median(np.diff(times)), LONGEST_GAP_SHARE * (later[-1] - later[0]))
+    longest = max(3 * np.median(np.diff(times)), MAX_GAP_SHARE * (later[-1] - later[0]))
     gaps = np.flatnonzero(np.diff(later) > longest)
     return float(later[gaps[0] if len(gaps) else -1])

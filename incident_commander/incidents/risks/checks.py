@@ -8,16 +8,16 @@ from datetime import datetime, timedelta
 import numpy as np
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, Risk, with_stored_ids
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, Risk, apply_stored_risk_ids
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Receipt
 from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.telemetry import Gap, Window
-from incident_commander.diagnosis.risks import assess, is_clear, risk_of_defect
+from incident_commander.diagnosis.risks import assess_capacity_risk, build_defect_risk, is_clear
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import ActionSpec
 
-from ..collecting.observe import observe
+from ..collecting.observe import collect_telemetry
 from ..stage_context import StageContext
 
 FORECAST_SECONDS, DEFECT_SECONDS = 7200.0, 2100.0
@@ -31,7 +31,7 @@ class Unread(Exception):
     """The state of a risk is unknown. The message says why, as a sentence."""
 
 
-def risk_check(risk: Risk, spec: ActionSpec) -> Check:
+def build_risk_check(risk: Risk, spec: ActionSpec) -> Check:
     """Return the check that a risk is gone after an action."""
     return Check(
         service=risk.service,
@@ -45,9 +45,9 @@ def risk_check(risk: Risk, spec: ActionSpec) -> Check:
     )
 
 
-async def risk_case(incident: Incident, risk: Risk, environment: Environment, now: datetime) -> Case:
+async def build_risk_case(incident: Incident, risk: Risk, environment: Environment, now: datetime) -> Case:
     """Return the data that the agents see about a risk, as of `now`."""
-    observations, impact = await observe(environment, now, now)
+    observations, impact = await collect_telemetry(environment, now, now)
     try:
         read = _defect(risk, environment, now) if risk.defect else _capacity(risk, environment, now - HISTORY, now)
         at_risk = await read
@@ -92,7 +92,7 @@ async def _is_gone(
     clear = is_clear(whole, since, now)
     if clear is None:
         return None, None, "There is too little data since the action for a forecast."
-    if clear and assess(whole, now) is None:
+    if clear and assess_capacity_risk(whole, now) is None:
         return True, float(values[-1]), "The forecast no longer crosses the limit."
     return False, float(values[-1]), "The forecast still crosses the limit."
 
@@ -100,7 +100,7 @@ async def _is_gone(
 async def _capacity(risk: Risk, environment: Environment, start: datetime, end: datetime) -> Capacity:
     with _source(risk, environment) as port:
         found = await port.capacities_of((risk.locator,), Window(start=start, end=end))
-    if (own := next((each for each in with_stored_ids(found, (risk,)) if each.id == risk.id), None)) is None:
+    if (own := next((each for each in apply_stored_risk_ids(found, (risk,)) if each.id == risk.id), None)) is None:
         raise Unread(f"{risk.source} no longer reports this resource.")
     return own
 
@@ -111,7 +111,7 @@ async def _defect(risk: Risk, environment: Environment, now: datetime) -> Defect
     while True:
         with _source(risk, environment) as port:
             read = await port.capacities(Window(start=now - _OVERLAP, end=now), DEFECT_QUERIES, cursor)
-        if own := [each for each in read.defects if risk_of_defect(each, risk.source, now).id == risk.id]:
+        if own := [each for each in read.defects if build_defect_risk(each, risk.source, now).id == risk.id]:
             return own[0]
         gaps += read.gaps
         if not (cursor := read.cursor):

@@ -10,10 +10,10 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.incident import FIX_PREFIX, Incident
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.store.repositories.risks import open_risk, put_risk
 from incident_commander.core.texts import wording as text
-from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.authority import TRIAL_MODE_RULE
 from incident_commander.fixes.policy.gate import Gate
@@ -64,7 +64,7 @@ class FixAhead:
             await unit.incidents.add(record)
             opened: JsonObject = {"title": record.title, "severity": record.severity, "service": risk.service}
             opened |= {"risk": risk.id, "reason": f"It was started by {by}. {risk.what}"}
-            await append(unit, record.id, "incident.opened", by, opened)
+            await record_manual_change(unit, record.id, "incident.opened", by, opened)
             await put_risk(unit.values, risk.updated({"fix": record.id, "fix_result": ""}))
         return record.id
 
@@ -72,7 +72,7 @@ class FixAhead:
         """Start the fixes that a rule of the policy names and that nothing forbids now, once for each risk."""
         environment, started = await self.environments.environment(None), []
         now = await environment.clock.now()
-        async for risk in in_slices(risks):
+        async for risk in iterate_in_time_slices(risks):
             is_snoozed = risk.snoozed_until is not None and risk.snoozed_until > now
             if not risk.is_listed or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
                 continue
@@ -97,7 +97,7 @@ async def _record(risk: Risk, action: Action, environment: Environment) -> Incid
     now = await environment.clock.now()
     record = Incident(
         id=IncidentId(FIX_PREFIX + secrets.token_hex(6)),
-        title=f"Fix ahead of time: {text.action_text(action)}",
+        title=f"Fix ahead of time: {text.describe_action(action)}",
         status="open",
         severity="low",
         services=(risk.service,),

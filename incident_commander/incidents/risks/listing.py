@@ -6,16 +6,16 @@ from datetime import datetime
 from incident_commander.core.diagnosis.risk import TrackedRisk
 
 
-def one_per_resource(risks: Iterable[TrackedRisk], now: datetime) -> list[TrackedRisk]:
+def select_risk_per_resource(risks: Iterable[TrackedRisk], now: datetime) -> list[TrackedRisk]:
     """Return one risk for each resource, in the order of the input.
 
     A snooze or a dismissal of one series holds for all series of its service. The resource remains active as long as
     it is active for any service.
     """
-    return _first_of_each(one_per_service(risks, now), now)
+    return _first_of_each(select_risk_per_service(risks, now), now)
 
 
-def one_per_service(risks: Iterable[TrackedRisk], now: datetime) -> list[TrackedRisk]:
+def select_risk_per_service(risks: Iterable[TrackedRisk], now: datetime) -> list[TrackedRisk]:
     """Return one risk for each resource and service. A series that somebody has handled stands for the others."""
     groups: dict[tuple[str, str], list[TrackedRisk]] = {}
     for risk in risks:

@@ -12,16 +12,16 @@ from incident_commander.core.diagnosis.risk import TrackedRisk
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.texts.wording import counted, one_line
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.texts.wording import format_as_one_line, format_count
 from incident_commander.core.utilities.hours import WeeklyHours
-from incident_commander.core.utilities.time_slices import in_slices
-from incident_commander.diagnosis.risks import headline
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
+from incident_commander.diagnosis.risks import format_risk_headline
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
 from incident_commander.oncall.routes.routing_file import Route
 from incident_commander.oncall.service import Notifications
-from incident_commander.oncall.silenced import covers
-from incident_commander.oncall.silences import active_silences
+from incident_commander.oncall.silenced import covers_alert
+from incident_commander.oncall.silences import list_active_silences
 
 from .fix_ahead import POLICY
 from .routes import RiskRoutes
@@ -30,7 +30,7 @@ DAYTIME = range(9, 17)
 """The hours in which a route that states no working hours gets its summary."""
 TIME_TO_SETTLE = timedelta(hours=1)
 """How long after a fix a risk does not page, because its forecast still rests on the data from before."""
-MOST_LISTED = 10
+MAX_LISTED_RISKS = 10
 BETWEEN_SUMMARIES_SECONDS = 0.03
 """Hundreds of routes begin their day together. Sending all their summaries at once would delay pages."""
 
@@ -45,14 +45,14 @@ async def send_notices(database: Database, notifications: Notifications, routes:
     """
     now, routing, routes = database.now(), notifications.routing, routes or RiskRoutes()
     async with database.read() as unit:
-        if await active_trial_mode(unit, now):
+        if await load_active_trial_mode(unit, now):
             return
         risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
-        silences = await active_silences(unit, now) if risks else ()
+        silences = await list_active_silences(unit, now) if risks else ()
     routes.begin_round(routing, now)
     teams: dict[str, tuple[Route, dict[str, TrackedRisk]]] = {}
     paged = _paged_routes(risks, routes, routing, now)
-    async for risk, route in in_slices(await _to_notify(risks, silences, routes, routing, now)):
+    async for risk, route in iterate_in_time_slices(await _to_notify(risks, silences, routes, routing, now)):
         if (urgent := _route_to_page(risk, routes, routing, now)) and (risk.resource, urgent.key) not in paged:
             paged.add((risk.resource, urgent.key))
             await _page(database, notifications, risk, urgent)
@@ -71,17 +71,17 @@ async def _to_notify(
 
     Every series of a resource takes its own route. A snooze holds for the series with the same service and route.
     """
-    matched = [(risk, *routes.match(risk, "medium", routing, now)) async for risk in in_slices(risks)]
+    matched = [(risk, *routes.match(risk, "medium", routing, now)) async for risk in iterate_in_time_slices(risks)]
     set_aside = {(risk.resource, risk.service, route.key) for risk, _, route in matched if risk.is_set_aside(now)}
     return [
         (risk, route)
-        async for risk, criteria, route in in_slices(matched)
+        async for risk, criteria, route in iterate_in_time_slices(matched)
         if (risk.resource, risk.service, route.key) not in set_aside and not _is_silenced(criteria, silences)
     ]
 
 
 def _is_silenced(criteria: RouteCriteria, silences: Iterable[Silence]) -> bool:
-    return any(covers(each, criteria) for each in silences if each.incident is None)
+    return any(covers_alert(each, criteria) for each in silences if each.incident is None)
 
 
 def _paged_routes(
@@ -95,9 +95,9 @@ def _paged_routes(
 async def _summarise(
     database: Database, notifications: Notifications, risks: Sequence[TrackedRisk], route: Route, now: datetime
 ) -> None:
-    lines = [f"- {headline(each, now)} {each.advice}" for each in risks[:MOST_LISTED]]
-    more = [f"- and {len(risks) - MOST_LISTED:,} more"] if len(risks) > MOST_LISTED else []
-    subject = f"Daily summary: {counted(len(risks), 'risk')}"
+    lines = [f"- {format_risk_headline(each, now)} {each.advice}" for each in risks[:MAX_LISTED_RISKS]]
+    more = [f"- and {len(risks) - MAX_LISTED_RISKS:,} more"] if len(risks) > MAX_LISTED_RISKS else []
+    subject = f"Daily summary: {format_count(len(risks), 'risk')}"
     body = "\n".join((*lines, *more, "", notifications.page))
     async with database.write() as unit:
         sent, day = await unit.values.get(_SENT) or {}, _working_day(route, notifications.routing, now)
@@ -107,13 +107,13 @@ async def _summarise(
 
 
 async def _page(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:
-    what = headline(risk, database.now())
+    what = format_risk_headline(risk, database.now())
     body = "\n".join((what, risk.evidence, risk.advice, "", notifications.page))
     async with database.write() as unit:
         stored = await open_risk(unit.values, risk.id)
         if stored is None or stored.paged_at is not None:
             return
-        if await notifications.tell_route(unit, route, f"Risk: {one_line(what)}", body, pages=True):
+        if await notifications.tell_route(unit, route, f"Risk: {format_as_one_line(what)}", body, pages=True):
             await put_risk(unit.values, stored.updated({"paged_at": database.now()}))
     notifications.courier.wake()
 
@@ -128,8 +128,8 @@ async def _announce_fix(database: Database, notifications: Notifications, risk: 
         if not (stored and fix) or fix.status != "awaiting_approval" or stored.announced_fix == fix.id:
             return
         if any(each.actor == POLICY for each in await unit.ledger.newest_of(fix.id, ("incident.opened",), 1)):
-            body = f"{headline(risk, database.now())}\nReview the fix: {notifications.page}"
-            if await notifications.tell_route(unit, route, f"Approval needed. {one_line(fix.title)}", body):
+            body = f"{format_risk_headline(risk, database.now())}\nReview the fix: {notifications.page}"
+            if await notifications.tell_route(unit, route, f"Approval needed. {format_as_one_line(fix.title)}", body):
                 await put_risk(unit.values, stored.updated({"announced_fix": fix.id}))
 
 

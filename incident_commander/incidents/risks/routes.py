@@ -2,8 +2,8 @@
 
 from datetime import datetime
 
-from incident_commander.alerts.naming.identity import identify
-from incident_commander.alerts.naming.stages import places_of
+from incident_commander.alerts.naming.identity import identify_from_labels
+from incident_commander.alerts.naming.stages import list_environment_names
 from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.oncall.routes.routing import RouteCriteria, Routing
@@ -53,6 +53,6 @@ class RiskRoutes:
 
 def _criteria(risk: Risk, severity: Severity) -> RouteCriteria:
     service = risk.original_service
-    about, labels = identify(risk.labels), {**risk.labels, "service": service}
-    places = places_of(about.environment or "", about.namespace or "", about.scope)
+    about, labels = identify_from_labels(risk.labels), {**risk.labels, "service": service}
+    places = list_environment_names(about.environment or "", about.namespace or "", about.scope)
     return RouteCriteria(severity, (service,), places, ALERT_NAME, labels, about.environment or "")

@@ -8,20 +8,28 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from operator import length_hint
 
-from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, TrackedRisk, with_stored_ids
+from incident_commander.core.diagnosis.risk import HISTORY, Capacity, CapacityPort, TrackedRisk, apply_stored_risk_ids
 from incident_commander.core.ports import ChangesPort, SourceUnavailable
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.risks import forget_outcomes, open_risks, unscored_risks
+from incident_commander.core.store.repositories.risks import forget_outcomes, load_unscored_risks, open_risks
 from incident_commander.core.telemetry import Change, Window
-from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, in_slices, one_slice
-from incident_commander.diagnosis.risks import risk_of_defect
+from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, iterate_for_one_slice, iterate_in_time_slices
+from incident_commander.diagnosis.risks import build_defect_risk
 
 from ..workers import Workers
-from .assessing import ScanResult, duplicates_among, needs_second_sighting, readings_of
-from .coverage import covered
-from .listing import one_per_service
-from .scan_progress import MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
-from .tracking import MISSES_TO_LEAVE, only_waits_for_data, track
+from .assessing import ScanResult, assess_capacities, mark_duplicate_risks, needs_second_sighting
+from .coverage import find_covered_risks
+from .listing import select_risk_per_service
+from .scan_progress import (
+    MAX_QUERIES_PER_SCAN,
+    SWITCHES,
+    ScanProgress,
+    describe_scan_problem,
+    is_scanned,
+    load_scan_progress,
+    store_scan_progress,
+)
+from .tracking import MISSES_TO_LEAVE, is_only_waiting_for_data, track_risk
 
 LOOK_SECONDS = 60.0
 """How often the leader checks whether a scan is due, unless the interval is shorter."""
@@ -35,7 +43,7 @@ _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Scanner:
+class RiskScanner:
     """Reads the sources, and keeps the stored risks up to date.
 
     Attributes:
@@ -73,45 +81,49 @@ class Scanner:
         patience, scanned = time.monotonic() + self.interval.total_seconds(), False
         for port in (ports := self.ports()):
             async with self.database.read() as unit:
-                last = await progress_of(unit.values, port.scan_name)
+                last = await load_scan_progress(unit.values, port.scan_name)
             if last.tried_at is None or abs(self.database.now() - last.tried_at) >= self.interval:
                 await self._make_way(patience)
                 progress, scanned = await self._attempt(port, last, patience), True
                 async with self.database.write() as unit:
-                    await put_progress(unit.values, port.scan_name, progress)
+                    await store_scan_progress(unit.values, port.scan_name, progress)
                     await forget_outcomes(unit.values, self.database.now() - min(self.retention, KEPT))
         await self._forget_except([port.scan_name for port in ports])
         if scanned:
             async with self.database.read() as unit:
                 risks = await open_risks(unit.values)
-            await self.after_scan(one_per_service((each for each in risks if not each.misses), self.database.now()))
+            await self.after_scan(
+                select_risk_per_service((each for each in risks if not each.misses), self.database.now())
+            )
 
-    async def _attempt(self, port: CapacityPort, last: Progress, patience: float) -> Progress:
+    async def _attempt(self, port: CapacityPort, last: ScanProgress, patience: float) -> ScanProgress:
         now = self.database.now()
         try:
             return await self._scan(port, last, now, patience)
         except SourceUnavailable as error:
-            problem = problem_of(error.gaps)
+            problem = describe_scan_problem(error.gaps)
         except Exception as error:  # noqa: BLE001 - the other sources must still be scanned
             _log.exception("source=<%s> | the scan for risks failed", port.scan_name)
             problem = f"{type(error).__name__}; see the server's log"
         return last.updated({"tried_at": now, "problem": problem})
 
-    async def _scan(self, port: CapacityPort, last: Progress, now: datetime, patience: float) -> Progress:
+    async def _scan(self, port: CapacityPort, last: ScanProgress, now: datetime, patience: float) -> ScanProgress:
         name, window = port.scan_name, Window(start=now - HISTORY, end=now)
         async with self.database.read() as unit:
-            known = [each for each in await unscored_risks(unit.values) if each.source == name]
+            known = [each for each in await load_unscored_risks(unit.values) if each.source == name]
             switches = await unit.values.get(SWITCHES) or {}
         async with asyncio.timeout(READ_SECONDS):
-            if switches.get(name) is False or not is_scanned(switches, name, await port.scan_cost(MOST_QUERIES)):
+            if switches.get(name) is False or not is_scanned(
+                switches, name, await port.scan_cost(MAX_QUERIES_PER_SCAN)
+            ):
                 await self._store(known, {}, now)
-                return Progress(cursor=last.cursor, tried_at=now, scanned_at=last.scanned_at)
-            read = await port.capacities(window, MOST_QUERIES, last.cursor)
-            capacities = [each async for each in in_slices(with_stored_ids(read.found, known))]
-            found = {each.id async for each in in_slices(capacities)}
+                return ScanProgress(cursor=last.cursor, tried_at=now, scanned_at=last.scanned_at)
+            read = await port.capacities(window, MAX_QUERIES_PER_SCAN, last.cursor)
+            capacities = [each async for each in iterate_in_time_slices(apply_stored_risk_ids(read.found, known))]
+            found = {each.id async for each in iterate_in_time_slices(capacities)}
             again = tuple({each.locator: None for each in known if each.defect is None and each.id not in found})
-            capacities += with_stored_ids(await port.capacities_of(again, window) if again else (), known)
-        defects = [risk_of_defect(each, name, now) async for each in in_slices(read.defects)]
+            capacities += apply_stored_risk_ids(await port.capacities_of(again, window) if again else (), known)
+        defects = [build_defect_risk(each, name, now) async for each in iterate_in_time_slices(read.defects)]
         readings = {risk.id: ScanResult(risk) for risk in defects}
         found_at = {each.id: each.found_at for each in known}
         readings |= await self._assess(capacities, found_at, window, patience)
@@ -120,7 +132,10 @@ class Scanner:
         # One scan may check only some services, so a defect is missed only if a whole pass has not seen it.
         checked = [each for each in known if not (each.defect and (read.cursor or each.id in seen))]
         await self._store(checked, {key: each for key, each in readings.items() if key not in unconfirmed}, now)
-        done, ids = Progress(tried_at=now, scanned_at=now, problem=problem_of(read.gaps)), tuple(sorted(seen))
+        done, ids = (
+            ScanProgress(tried_at=now, scanned_at=now, problem=describe_scan_problem(read.gaps)),
+            tuple(sorted(seen)),
+        )
         if read.cursor:
             return done.updated({"cursor": read.cursor, "seen": ids, "seen_earlier": last.seen_earlier})
         return done.updated({"seen_earlier": ids})
@@ -133,27 +148,29 @@ class Scanner:
         for start in range(0, len(capacities), RESOURCES_AT_ONCE):
             await self._make_way(patience)
             batch = capacities[start : start + RESOURCES_AT_ONCE]
-            readings |= (await self.workers.run(readings_of, batch, found_at, window.end, changes)).value
-        at_risk = [(each, readings[each.id]) async for each in in_slices(capacities) if each.id in readings]
+            readings |= (await self.workers.run(assess_capacities, batch, found_at, window.end, changes)).value
+        at_risk = [
+            (each, readings[each.id]) async for each in iterate_in_time_slices(capacities) if each.id in readings
+        ]
         if len(at_risk) > 1:
-            readings |= (await self.workers.run(duplicates_among, at_risk)).value
+            readings |= (await self.workers.run(mark_duplicate_risks, at_risk)).value
         return readings
 
     async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, ScanResult], now: datetime) -> None:
         async with self.database.read() as unit:
-            hidden = await covered(unit, [each.risk for each in readings.values() if each.risk])
-        missed = {each.id: ScanResult() for each in known if not only_waits_for_data(each, now)}
+            hidden = await find_covered_risks(unit, [each.risk for each in readings.values() if each.risk])
+        missed = {each.id: ScanResult() for each in known if not is_only_waiting_for_data(each, now)}
         pending = iter((missed | readings).items())
         while length_hint(pending):
             async with self.database.write() as unit:  # briefly, because a page must not wait for the write lock
-                for key, reading in one_slice(pending):
-                    await track(unit, key, reading, now, is_covered=key in hidden)
+                for key, reading in iterate_for_one_slice(pending):
+                    await track_risk(unit, key, reading, now, is_covered=key in hidden)
             await asyncio.sleep(PAUSE_SECONDS)
 
     async def _forget_except(self, sources: Sequence[str]) -> None:
         """Treat the risks of sources that are no longer connected as unreadable."""
         async with self.database.read() as unit:
-            orphans = [each for each in await unscored_risks(unit.values) if each.source not in sources]
+            orphans = [each for each in await load_unscored_risks(unit.values) if each.source not in sources]
         await self._store(orphans, {}, self.database.now())
 
     async def _changes(self, window: Window) -> tuple[Change, ...]:

@@ -7,7 +7,7 @@ from incident_commander.core.base import JsonObject, UtcDatetime, Value
 from incident_commander.core.store.values import Values
 from incident_commander.core.telemetry import Gap
 
-MOST_QUERIES = 100
+MAX_QUERIES_PER_SCAN = 100
 """The budget of one scan for each source. The resources of open risks are read again in addition."""
 SWITCHES = "risk/switches"
 """The name of the stored value that says which sources an admin has switched on or off."""
@@ -15,7 +15,7 @@ SWITCHES = "risk/switches"
 _PROGRESS = "risk/progress/"
 
 
-class Progress(Value):
+class ScanProgress(Value):
     """The last scan of a source.
 
     Attributes:
@@ -41,16 +41,16 @@ def is_scanned(switches: JsonObject, name: str, cost: Decimal | None) -> bool:
     return switches.get(name, cost is None) is True
 
 
-async def progress_of(values: Values, source: str) -> Progress:
+async def load_scan_progress(values: Values, source: str) -> ScanProgress:
     """Return the last scan of a source."""
-    return Progress.model_validate(await values.get(_PROGRESS + source) or {})
+    return ScanProgress.model_validate(await values.get(_PROGRESS + source) or {})
 
 
-async def put_progress(values: Values, source: str, progress: Progress) -> None:
+async def store_scan_progress(values: Values, source: str, progress: ScanProgress) -> None:
     """Store the last scan of a source."""
     await values.put(_PROGRESS + source, progress.model_dump(mode="json"))
 
 
-def problem_of(gaps: Iterable[Gap]) -> str:
+def describe_scan_problem(gaps: Iterable[Gap]) -> str:
     """Describe the first gap and its remedy. Return an empty string if there is none."""
     return next(("; ".join(filter(None, (gap.reason, gap.remedy))) for gap in gaps), "")

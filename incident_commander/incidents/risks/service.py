@@ -10,12 +10,19 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.health import HealthRow
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
-from incident_commander.core.store.repositories.risks import open_risk, open_risks, put_risk, score
-from incident_commander.core.utilities.time_slices import in_slices
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.core.store.repositories.risks import count_risk_outcomes, open_risk, open_risks, put_risk
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
 
-from .listing import one_per_resource
-from .scan_progress import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of, put_progress
+from .listing import select_risk_per_resource
+from .scan_progress import (
+    MAX_QUERIES_PER_SCAN,
+    SWITCHES,
+    describe_scan_problem,
+    is_scanned,
+    load_scan_progress,
+    store_scan_progress,
+)
 
 MONTH = timedelta(days=30)
 USUAL_INTERVAL = timedelta(minutes=15)
@@ -55,8 +62,12 @@ class RiskService:
         """
         now = self._database.now()
         async with self._database.read() as unit:
-            risks = [each async for each in in_slices(await open_risks(unit.values)) if may_read(each.original_service)]
-            return one_per_resource(risks, now), await score(unit.values, now - MONTH, now)
+            risks = [
+                each
+                async for each in iterate_in_time_slices(await open_risks(unit.values))
+                if may_read(each.original_service)
+            ]
+            return select_risk_per_resource(risks, now), await count_risk_outcomes(unit.values, now - MONTH, now)
 
     async def snooze(self, risk_id: str, until: datetime, by: str) -> TrackedRisk:
         """Notify nobody of a risk until a time, or until shortly before its outage is due if that is sooner.
@@ -102,20 +113,24 @@ class RiskService:
         try:
             cost = await self._monthly_cost(port) if on else None
         except SourceUnavailable as error:
-            raise NotPossible(f"the cost of scanning {name} cannot be estimated: {problem_of(error.gaps)}") from error
+            raise NotPossible(
+                f"the cost of scanning {name} cannot be estimated: {describe_scan_problem(error.gaps)}"
+            ) from error
         async with self._database.write() as unit:
             await unit.values.put(SWITCHES, {**(await unit.values.get(SWITCHES) or {}), name: on})
             due = {"tried_at": None, "problem": ""}
-            await put_progress(unit.values, name, (await progress_of(unit.values, name)).updated(due))
+            await store_scan_progress(unit.values, name, (await load_scan_progress(unit.values, name)).updated(due))
             estimate = None if cost is None else str(cost)
-            await append(unit, INSTALLATION, "scan.switched", by, {"source": name, "on": on, "monthly_usd": estimate})
+            await record_manual_change(
+                unit, INSTALLATION, "scan.switched", by, {"source": name, "on": on, "monthly_usd": estimate}
+            )
         return await self._source(port)
 
     async def health(self) -> list[HealthRow]:
         """Return a health row for each source whose last scan failed."""
         async with self._database.read() as unit:
             switches = await unit.values.get(SWITCHES) or {}
-            last = {each.scan_name: await progress_of(unit.values, each.scan_name) for each in self._ports()}
+            last = {each.scan_name: await load_scan_progress(unit.values, each.scan_name) for each in self._ports()}
         return [
             HealthRow(name=f"risk scan of {name}", state="degraded", detail=f"The last scan failed: {each.problem}")
             for name, each in last.items()
@@ -125,16 +140,16 @@ class RiskService:
     async def _source(self, port: CapacityPort) -> ScanSource:
         name = port.scan_name
         async with self._database.read() as unit:
-            switches, last = await unit.values.get(SWITCHES) or {}, await progress_of(unit.values, name)
+            switches, last = await unit.values.get(SWITCHES) or {}, await load_scan_progress(unit.values, name)
         try:
             cost, problem = await self._monthly_cost(port), last.problem
             is_on = is_scanned(switches, name, cost)
         except SourceUnavailable as error:
-            cost, problem, is_on = None, problem_of(error.gaps), switches.get(name) is True
+            cost, problem, is_on = None, describe_scan_problem(error.gaps), switches.get(name) is True
         return ScanSource(name=name, monthly_usd=cost, is_on=is_on, scanned_at=last.scanned_at, problem=problem)
 
     async def _monthly_cost(self, port: CapacityPort) -> Decimal | None:
-        cost, scans = await port.scan_cost(MOST_QUERIES), Decimal(MONTH / (self.interval or USUAL_INTERVAL))
+        cost, scans = await port.scan_cost(MAX_QUERIES_PER_SCAN), Decimal(MONTH / (self.interval or USUAL_INTERVAL))
         return None if cost is None else (cost * scans).quantize(Decimal("0.01"), ROUND_UP)
 
     async def _change(
@@ -148,7 +163,7 @@ class RiskService:
             if (changed := risk.updated(fields(risk))) != risk:
                 await put_risk(unit.values, changed)
                 facts = changed.model_dump(mode="json", include={"id", "service", "what", "snoozed_until"})
-                await append(unit, INSTALLATION, "risk.handled", by, {**facts, "change": change})
+                await record_manual_change(unit, INSTALLATION, "risk.handled", by, {**facts, "change": change})
             for duplicate_id in duplicates:
                 if duplicate := await open_risk(unit.values, duplicate_id):
                     await put_risk(unit.values, duplicate.updated(fields(duplicate)))

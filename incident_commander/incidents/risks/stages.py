@@ -13,16 +13,16 @@ from incident_commander.core.ports import Environment, SourceUnavailable
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.risks import open_risk, put_risk
-from incident_commander.fixes.agents.cures import MORE_MEMORY, cure_for
-from incident_commander.fixes.agents.plan_warnings import with_warnings
-from incident_commander.fixes.agents.resolution import tell_a_person
+from incident_commander.fixes.agents.cures import MORE_MEMORY, choose_action_for_defect
+from incident_commander.fixes.agents.plan_warnings import add_plan_warnings
+from incident_commander.fixes.agents.resolution import build_escalation_plan
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
-from incident_commander.fixes.policy.former_targets import action_as_listed
-from incident_commander.fixes.verification import guards_for_risk
+from incident_commander.fixes.policy.former_targets import retarget_to_listed_name
+from incident_commander.fixes.verification import build_risk_guards
 
 from ..stage_context import Next, StageContext
 from ..stages import Stages
-from .checks import risk_check
+from .checks import build_risk_check
 
 
 class RiskStages(Stages):
@@ -47,8 +47,11 @@ class RiskStages(Stages):
             await context.set_status("escalated", "The action that would remove this risk is no longer set up.")
             return "stop"
         seen = (await self._case(context)).observations
-        checks = (*plan.checks, *guards_for_risk(plan.action.target, seen))
-        plans = [with_warnings(plan.updated({"checks": checks}), seen, risk.defect if risk else None), tell_a_person()]
+        checks = (*plan.checks, *build_risk_guards(plan.action.target, seen))
+        plans = [
+            add_plan_warnings(plan.updated({"checks": checks}), seen, risk.defect if risk else None),
+            build_escalation_plan(),
+        ]
         await context.note("plans.proposed", "resolution", {"plans": plans})
         return "go_on"
 
@@ -98,19 +101,19 @@ class RiskStages(Stages):
         return False
 
     async def _is_over(self, context: StageContext) -> bool:
-        if reason := await why_settled(self.database, context.incident):
+        if reason := await explain_settled_risk(self.database, context.incident):
             await context.set_status("closed", reason)
         return bool(reason)
 
 
 def _objections(record: IncidentRecord) -> str:
-    nothing = tell_a_person().digest
+    nothing = build_escalation_plan().digest
     judged = (each.ballot.judgement for each in record.ballots)
     reasons = dict.fromkeys(each.reason for each in judged if each.choice == nothing)
     return f"The agents did not agree to the fix. {' '.join(reasons)}" if reasons else ""
 
 
-async def why_settled(database: Database, incident: Incident) -> str:
+async def explain_settled_risk(database: Database, incident: Incident) -> str:
     """Return why a record's risk no longer needs a fix. It is empty if it does, or if the record has no risk."""
     if incident.risk is None:
         return ""
@@ -138,7 +141,7 @@ async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -
                 action = catalogue.action(name, risk.service, arguments)
         except OutOfBounds:
             continue
-        action = action_as_listed(action, (risk.original_service, risk.service), environment)
+        action = retarget_to_listed_name(action, (risk.original_service, risk.service), environment)
         listing, kind = environment.listing, "unknown"
         if not environment.offers(action) or (cure and listing and listing.would_miss(action, cure)):
             continue
@@ -150,7 +153,7 @@ async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -
                 addresses=None,
                 undo=catalogue.undo(action),
                 reversible=spec.reversible,
-                checks=(risk_check(risk, spec),),
+                checks=(build_risk_check(risk, spec),),
                 rationale=f"{spec.description} {risk.what}",
                 cure=cure,
             )
@@ -162,6 +165,6 @@ def _remedies(risk: Risk, catalogue: Catalogue) -> list[tuple[ActionName, Cure |
     if cures := risk.cures or (risk.defect.cures if risk.defect else ()):
         return [(cure.action, cure) for cure in cures]
     if risk.defect is not None:
-        return [(name, None)] if (name := cure_for(risk.defect)) else []
+        return [(name, None)] if (name := choose_action_for_defect(risk.defect)) else []
     safest_first = sorted(catalogue.actions, key=lambda name: catalogue[name].risk)
     return [(name, None) for name in safest_first if risk.kind in catalogue[name].prevents]

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from incident_commander.core.diagnosis.risk import Risk, RiskStatus, TrackedRisk
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.repositories.risks import add_outcome, delete_risk, open_risk, put_risk
 
 from .assessing import ScanResult
@@ -20,16 +20,18 @@ _ACTOR = "prediction"
 _RECORDED = {"id", "service", "metric", "subject", "what", "expected_at", "probability", "status", "fixed_by"}
 
 
-async def track(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *, is_covered: bool = False) -> None:
+async def track_risk(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *, is_covered: bool = False) -> None:
     """Store, update or score a risk. `is_covered` says that an open incident is about the same problem."""
     before = await open_risk(unit.values, risk_id)
     if before is None:
         if reading.risk is not None and not is_covered:
-            risk = _updated(TrackedRisk(**dict(reading.risk), found_at=now, due_at=_deadline(reading.risk)), reading)
+            risk = _apply_scan_result(
+                TrackedRisk(**dict(reading.risk), found_at=now, due_at=_deadline(reading.risk)), reading
+            )
             await put_risk(unit.values, risk)
             await _record_finding(unit, risk)
         return
-    risk = _updated(before, reading)
+    risk = _apply_scan_result(before, reading)
     risk = risk.updated({"is_listed": False}) if is_covered else risk
     if risk.defect is not None or before.has_expired:  # not scored; a forecast after a renewal is a new risk
         is_over = risk.misses >= MISSES_TO_LEAVE or before.has_expired != risk.has_expired
@@ -38,21 +40,24 @@ async def track(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *,
         if status == "passed" and reading.risk is not None:  # it stays in the list, and its new forecast is scored too
             unfixed = {"fix": None, "fixed_at": None, "fixed_by": "", "fix_result": ""} if _was_fixed(before) else {}
             again = {"due_at": _deadline(reading.risk), **unfixed}
-            risk, is_over = _updated(risk.updated(again), reading).updated({"is_listed": not is_covered}), False
+            risk, is_over = (
+                _apply_scan_result(risk.updated(again), reading).updated({"is_listed": not is_covered}),
+                False,
+            )
     if is_over:
         await delete_risk(unit.values, risk_id)
     elif risk != before:
         await put_risk(unit.values, risk)
 
 
-def only_waits_for_data(risk: TrackedRisk, now: datetime) -> bool:
+def is_only_waiting_for_data(risk: TrackedRisk, now: datetime) -> bool:
     """Return whether a risk has left the list, and another scan that misses it would change nothing."""
     if risk.is_listed or risk.misses < MISSES_TO_LEAVE or risk.defect is not None or risk.has_expired:
         return False
     return _status(risk, ScanResult(), now) == "open"
 
 
-def _updated(risk: TrackedRisk, reading: ScanResult) -> TrackedRisk:
+def _apply_scan_result(risk: TrackedRisk, reading: ScanResult) -> TrackedRisk:
     if (new := reading.risk) is None:
         misses = min(risk.misses + 1, MISSES_TO_LEAVE)
         stays = risk.is_listed and misses < MISSES_TO_LEAVE and risk.fixed_at is None
@@ -86,7 +91,9 @@ def _status(risk: TrackedRisk, reading: ScanResult, now: datetime) -> RiskStatus
 
 async def _record_finding(unit: Unit, risk: TrackedRisk) -> None:
     if not risk.is_duplicate:
-        await append(unit, INSTALLATION, "risk.found", _ACTOR, risk.model_dump(mode="json", include=_RECORDED))
+        await record_manual_change(
+            unit, INSTALLATION, "risk.found", _ACTOR, risk.model_dump(mode="json", include=_RECORDED)
+        )
 
 
 async def _record(unit: Unit, risk: TrackedRisk, now: datetime) -> None:
@@ -97,4 +104,4 @@ async def _record(unit: Unit, risk: TrackedRisk, now: datetime) -> None:
     elif risk.status != "unknown" and not _was_fixed(risk):
         await add_outcome(unit.values, risk.id, "came_true" if risk.status == "came_true" else "false_warning", now)
     facts = risk.model_dump(mode="json", include={*_RECORDED, "due_at", "before_fix", "fixed_at"})
-    await append(unit, INSTALLATION, "risk.scored", _ACTOR, facts)
+    await record_manual_change(unit, INSTALLATION, "risk.scored", _ACTOR, facts)

@@ -8,15 +8,15 @@ from pydantic import BaseModel, Field, ValidationError
 from incident_commander.alerts import Intake, Overloaded
 from incident_commander.core.access.rights import Forbidden, Rights
 from incident_commander.core.alert import SEVERITIES
-from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.routes.routing import Routing
 
 from ..people.assignees import UnknownPerson
-from ..people.declaring import Declaration, declare
-from ..people.permission import incident_named
+from ..people.declaring import Declaration, record_declaration
+from ..people.permission import parse_incident_reference
 from ..people.responders import ResponderAsked, add_responder
 
 _WORD = r"""(?:["“][^"”]+["”]|\S+)"""
@@ -42,7 +42,7 @@ class SlashCommand(BaseModel):
     @property
     def by(self) -> str:
         """The name under which the ledger records the user."""
-        return slack_name(self.user_name, self.user_id)
+        return format_slack_name(self.user_name, self.user_id)
 
     @property
     def typed(self) -> str:
@@ -75,17 +75,27 @@ class SlashCommands:
 
     async def _declare(self, sent: SlashCommand, service: str, severity: str, title: str, description: str) -> str:
         asked = Declaration.model_validate(
-            {"title": title, "service": _unquoted(service), "severity": severity.lower(), "description": description}
+            {
+                "title": title,
+                "service": _strip_quotes(service),
+                "severity": severity.lower(),
+                "description": description,
+            }
         )
         rights = self._rights(sent)
         if not rights.has("respond", [asked.service]):
             raise Forbidden(f"your account needs the responder role for {asked.service}")
         is_limited = not rights.has("respond")
-        declared = await declare(self.database, self.intake, self.routing, sent.by, asked, is_limited=is_limited)
-        return f"{declared.notice}\n{page_of(self.ops, declared.incident_id)}"
+        declared = await record_declaration(
+            self.database, self.intake, self.routing, sent.by, asked, is_limited=is_limited
+        )
+        return f"{declared.notice}\n{build_incident_url(self.ops, declared.incident_id)}"
 
     async def _page(self, sent: SlashCommand, incident: str, name: str, message: str) -> str:
-        asked, key = ResponderAsked(name=_unquoted(name), message=message), incident_named(incident.strip("<>"))
+        asked, key = (
+            ResponderAsked(name=_strip_quotes(name), message=message),
+            parse_incident_reference(incident.strip("<>")),
+        )
         async with self.database.read() as unit:
             services = (await unit.incidents.get(key)).established_services
         if not self._rights(sent).has("respond", services):
@@ -98,5 +108,5 @@ class SlashCommands:
         return account.rights if account else Rights.everywhere("respond")
 
 
-def _unquoted(word: str) -> str:
+def _strip_quotes(word: str) -> str:
     return word.strip('"“”')

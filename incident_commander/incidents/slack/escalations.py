@@ -11,23 +11,23 @@ from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.repositories.incident_list import Filters
-from incident_commander.core.store.repositories.model_opinions import model_opinions
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.store.upkeep.outage import despite_outages
-from incident_commander.core.texts.model_texts import for_message
+from incident_commander.core.store.repositories.model_opinions import load_model_opinions
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.oncall.channels import Slack
 from incident_commander.oncall.channels.slack import Posted
-from incident_commander.oncall.silences import moment
+from incident_commander.oncall.silences import read_silences_at
 
-from .conclusions import posted_name
-from .message import escalation, escalation_list
+from .conclusions import build_posted_conclusion_key
+from .message import build_escalation_list, build_escalation_message
 from .threads import link_thread
 from .trial_mode import is_real
 
 WINDOW = timedelta(minutes=5)
-MOST_SINGLE = 5
+MAX_SINGLE_MESSAGES = 5
 """The number of incidents that get their own message in one time window. After that, one list is posted per window."""
-NEWEST_INCIDENTS = 1000
+MAX_INCIDENTS = 1000
 _WINDOW_NAME = "slack/escalations"
 
 
@@ -60,7 +60,7 @@ class Escalations:
             window = _Window.model_validate(stored or {"began_at": now})
             if now - window.began_at >= WINDOW:
                 window = _Window(began_at=now)
-            if window.messages > MOST_SINGLE:
+            if window.messages > MAX_SINGLE_MESSAGES:
                 return
             waiting = await self._waiting(unit, now)
         if stored is None:
@@ -68,36 +68,38 @@ class Escalations:
             await self._record(waiting, window)
             return
         while waiting:
-            count = 1 if window.messages < MOST_SINGLE else len(waiting)
+            count = 1 if window.messages < MAX_SINGLE_MESSAGES else len(waiting)
             posted, waiting = waiting[:count], waiting[count:]
             thread, conclusion = None, ""
             if count == 1:
                 message, conclusion = await self._message(posted[0])
                 thread = await self._slack.post(message)
             else:
-                await self._slack.post(escalation_list(posted, self._page))
+                await self._slack.post(build_escalation_list(posted, self._page))
             window = window.updated({"messages": window.messages + 1})
-            await despite_outages(partial(self._record, posted, window, thread, conclusion))
+            await retry_during_outage(partial(self._record, posted, window, thread, conclusion))
 
     async def _waiting(self, unit: Unit, now: datetime) -> list[Incident]:
-        at = await moment(unit, now)
-        listed = await unit.incident_list.page(Filters(), at, "needs_you", "newest", NEWEST_INCIDENTS)
+        at = await read_silences_at(unit, now)
+        listed = await unit.incident_list.page(Filters(), at, "needs_you", "newest", MAX_INCIDENTS)
         escalated = [each for each in listed if each.status == "escalated"]
-        if await active_trial_mode(unit, now):
+        if await load_active_trial_mode(unit, now):
             escalated = [each for each in escalated if not is_real(each)]
         self._posted = {each.id for each in escalated if each.id in self._posted or await unit.values.get(_name(each))}
         waiting = (each for each in escalated if each.id not in self._posted)
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))
 
     async def _message(self, incident: Incident) -> tuple[JsonObject, str]:
-        """Return the message, and the `posted_name` of the model's conclusion in it, which may be empty."""
+        """Return the message, and the `build_posted_conclusion_key` of the model's conclusion in it, which may be empty."""
         async with self._database.read() as unit:
             changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
             found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis
-            opinion = (await model_opinions(unit, [incident])).get(incident.id)
+            opinion = (await load_model_opinions(unit, [incident])).get(incident.id)
         why = str(changes[0].payload["reason"]) if changes else ""
-        shown = opinion and for_message(opinion, incident, may_quote=self._message_text.may_quote_model)
-        return escalation(incident, why, self._page, found, shown), posted_name(incident.id, opinion) if opinion else ""
+        shown = opinion and prepare_opinion_for_message(opinion, incident, may_quote=self._message_text.may_quote_model)
+        return build_escalation_message(incident, why, self._page, found, shown), build_posted_conclusion_key(
+            incident.id, opinion
+        ) if opinion else ""
 
     async def _record(
         self, incidents: Sequence[Incident], window: _Window, thread: Posted | None = None, conclusion: str = ""

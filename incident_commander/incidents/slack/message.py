@@ -11,22 +11,26 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.llm.questions import Exchange
-from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import diagnosis_paragraph
-from incident_commander.core.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
-from incident_commander.core.texts.proposal_texts import source_text
-from incident_commander.core.texts.wording import one_line
-from incident_commander.oncall.advice import LONGEST_SENTENCE
+from incident_commander.core.texts.diagnosis_texts import format_diagnosis_paragraph
+from incident_commander.core.texts.model_texts import (
+    describe_built_in_result,
+    format_opinion_and_agreement,
+    format_quoted_opinion,
+)
+from incident_commander.core.texts.proposal_texts import describe_proposer
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.oncall.advice import MAX_SENTENCE_LENGTH
 from incident_commander.oncall.channels.message import NO_COMMAND
-from incident_commander.oncall.incident_text import fits_a_message, page_of
+from incident_commander.oncall.incident_text import build_incident_url, fits_a_message
 
 from ..fixing.pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny", "take", "close"]
 
 REASON = "reason"
-MOST_LISTED = 10
+MAX_LISTED_INCIDENTS = 10
 HEADER_CHARACTERS = 150
 FIELD_CHARACTERS = 2900
 """The maximum lengths of a header and a section, chosen to stay within Slack's limits."""
@@ -57,7 +61,7 @@ class Press(BaseModel):
     shown: str = ""
 
 
-def question(asked: PendingApproval, page: str, others: Sequence[PendingApproval] = ()) -> JsonObject:
+def build_approval_message(asked: PendingApproval, page: str, others: Sequence[PendingApproval] = ()) -> JsonObject:
     """Return the Slack message for an approval request, with a field for the reason and the buttons.
 
     Args:
@@ -67,7 +71,7 @@ def question(asked: PendingApproval, page: str, others: Sequence[PendingApproval
     facts = (
         ("What", asked.text),
         ("Warnings", "\n".join(asked.warnings)),
-        ("Source", source_text(asked.proposed_by, has_alternative=bool(others))),
+        ("Source", describe_proposer(asked.proposed_by, has_alternative=bool(others))),
         ("Other option", "\n".join(each.text for each in others)),
         ("Root cause", asked.cause or asked.defect),
         ("The agents and the model disagree", "" if asked.disagreement in asked.reason else asked.disagreement),
@@ -80,36 +84,36 @@ def question(asked: PendingApproval, page: str, others: Sequence[PendingApproval
         ("Undo", asked.undo or "Cannot be undone"),
         ("Checks", "\n".join(asked.checks)),
         ("Denied before", "\n".join(asked.denied_before)),
-        ("Expires", f"{text.date_time(asked.expires_at)} UTC"),
+        ("Expires", f"{text.format_utc_date_time(asked.expires_at)} UTC"),
     )
     kind = "Practice, simulated: approval" if asked.simulated else "Approval"
     subject = f"{kind} requested{_FOR_PROPOSAL if asked.proposed_by == 'model' else ''}: {asked.text}"
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
-        *(_section(f"*{name}*\n{escaped(told)}") for name, told in facts if told),
+        *(_section(f"*{name}*\n{escape_slack_text(told)}") for name, told in facts if told),
         _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
-    return {"text": escaped(subject), "blocks": blocks}
+    return {"text": escape_slack_text(subject), "blocks": blocks}
 
 
-def proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
+def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
     """Build the message that reports a model's proposal which cannot be answered in Slack."""
     subject = f"Approval requested{_FOR_PROPOSAL}: {asked.text}"
     value = json.dumps({"incident_id": asked.incident_id})
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
-        *([_section(escaped("\n".join(asked.warnings)))] if asked.warnings else []),
+        *([_section(escape_slack_text("\n".join(asked.warnings)))] if asked.warnings else []),
         _section("Approve or deny it on the incident's page. To answer proposals in Slack, set IC_SLACK_APPROVERS."),
         _reason_field("close"),
         {"type": "actions", "block_id": "answer", "elements": _take_and_close(value)},
     ]
-    return {"text": escaped(subject), "blocks": blocks}
+    return {"text": escape_slack_text(subject), "blocks": blocks}
 
 
-def escalation(
+def build_escalation_message(
     incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None, opinion: ModelOpinion | None = None
 ) -> JsonObject:
     """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it.
@@ -117,11 +121,11 @@ def escalation(
     Args:
         opinion: The model's conclusion, as `for_message` returns it.
     """
-    subject = one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
+    subject = format_as_one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
-        *([_section(f"*Why*\n{escaped(why)}")] if why else []),
+        *([_section(f"*Why*\n{escape_slack_text(why)}")] if why else []),
         *_causes(diagnosis, opinion),
         _reason_field("close"),
         {
@@ -130,27 +134,27 @@ def escalation(
             "elements": _take_and_close(json.dumps({"incident_id": incident.id})),
         },
     ]
-    return {"text": escaped(subject), "blocks": blocks}
+    return {"text": escape_slack_text(subject), "blocks": blocks}
 
 
-def escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
+def build_escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
     """Build one Slack message for many incidents that need a person, with links to the first few."""
     subject = f"{len(incidents)} more incidents need you"
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject)},
-        *(_link(page, each.id, each.title, each.severity) for each in incidents[:MOST_LISTED]),
+        *(_link(page, each.id, each.title, each.severity) for each in incidents[:MAX_LISTED_INCIDENTS]),
         _section(f"<{page}|All incidents>"),
     ]
     return {"text": subject, "blocks": blocks}
 
 
-def model_update(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
+def build_conclusion_message(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
     """Build the message that reports a model's conclusion, as `for_message` returns it."""
-    said = escaped(f"{quoted_opinion(opinion)} {checks_text(opinion)}")
+    said = escape_slack_text(f"{format_quoted_opinion(opinion)} {describe_built_in_result(opinion)}")
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 
 
-def answer_message(exchange: Exchange, link: str) -> JsonObject:
+def build_answer_message(exchange: Exchange, link: str) -> JsonObject:
     """Build the reply to a question. It is plain text, so that Slack does not interpret mentions, links or formatting.
 
     Args:
@@ -160,10 +164,13 @@ def answer_message(exchange: Exchange, link: str) -> JsonObject:
     shown = [(each.text, each.facts) for each in exchange.statements] or [(stored.text, stored.facts)]
     for said, facts in shown:
         if said:
-            blocks.append({"type": "section", "text": _bounded(said)})
+            blocks.append({"type": "section", "text": _build_bounded_field(said)})
         if facts:
-            lines = (one_line(each.text, LONGEST_SENTENCE) + (each.source and f" ({each.source})") for each in facts)
-            quoted = _bounded("\n".join(f"• {line}" for line in lines))
+            lines = (
+                format_as_one_line(each.text, MAX_SENTENCE_LENGTH) + (each.source and f" ({each.source})")
+                for each in facts
+            )
+            quoted = _build_bounded_field("\n".join(f"• {line}" for line in lines))
             blocks.append({"type": "context", "elements": [quoted]} if said else {"type": "section", "text": quoted})
     if stored.command and not exchange.statements:
         blocks.append(_command(stored.command))
@@ -173,7 +180,7 @@ def answer_message(exchange: Exchange, link: str) -> JsonObject:
         exchange.note,
         "The model is working on its answer…" if exchange.is_running else "",
     )
-    footer: list[JsonValue] = [_bounded(" ".join(filter(None, about)))] if any(about) else []
+    footer: list[JsonValue] = [_build_bounded_field(" ".join(filter(None, about)))] if any(about) else []
     if link:
         footer.append({"type": "mrkdwn", "text": f"<{link}|Open the incident>", "verbatim": True})
     if footer:
@@ -182,23 +189,23 @@ def answer_message(exchange: Exchange, link: str) -> JsonObject:
     return {"text": "Incident Commander replied to a question.", "blocks": blocks}
 
 
-def announcement(outcome: str) -> JsonObject:
+def build_public_reply(outcome: str) -> JsonObject:
     """Return a reply that is visible to everyone. The original message and its buttons stay in place."""
-    return {"replace_original": False, "response_type": "in_channel", "text": escaped(outcome)}
+    return {"replace_original": False, "response_type": "in_channel", "text": escape_slack_text(outcome)}
 
 
-def told(outcome: str, *, replace: bool) -> JsonObject:
+def build_button_reply(outcome: str, *, replace: bool) -> JsonObject:
     """Build the reply to a button press.
 
     If `replace` is true, the reply replaces the original message for everyone. Otherwise only the person who pressed
     the button sees the reply.
     """
     if replace:
-        return {"replace_original": True, "text": escaped(outcome)}
-    return {"replace_original": False, "response_type": "ephemeral", "text": escaped(outcome)}
+        return {"replace_original": True, "text": escape_slack_text(outcome)}
+    return {"replace_original": False, "response_type": "ephemeral", "text": escape_slack_text(outcome)}
 
 
-def press_of(payload: JsonValue) -> Press:
+def parse_button_press(payload: JsonValue) -> Press:
     """Read which button was pressed from a Slack payload.
 
     Raises:
@@ -218,7 +225,7 @@ def press_of(payload: JsonValue) -> Press:
         plan=Digest(about.plan),
         pressed=action.action_id,
         user_id=sent.user.id,
-        by=slack_name(sent.user.username or sent.user.name, sent.user.id),
+        by=format_slack_name(sent.user.username or sent.user.name, sent.user.id),
         reason=(typed.value if typed else None) or "",
         reply_to=sent.response_url,
         shown=about.shown,
@@ -274,7 +281,7 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
             }
         return made
 
-    for_class = button("approve_class", f"Approve every {text.words(asked.action)} here"[:75])
+    for_class = button("approve_class", f"Approve every {text.format_identifier(asked.action)} here"[:75])
     return [
         button("approve", "Approve", "primary"),
         *([] if asked.proposed_by == "model" else [for_class]),
@@ -289,20 +296,20 @@ def _causes(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> list[J
     found = list(_diagnosis(diagnosis, "Built-in checks" if leads else "Root cause")) if diagnosis else []
     if opinion is None:
         return found
-    said = escaped(opinion_with_agreement(opinion))
+    said = escape_slack_text(format_opinion_and_agreement(opinion))
     return [_section(f"*Root cause*\n{said}"), *found] if leads else [*found, _section(said)]
 
 
 def _diagnosis(diagnosis: Diagnosis, heading: str) -> Iterator[JsonValue]:
-    yield _section(f"*{heading}*\n{escaped(diagnosis_paragraph(diagnosis))}")
+    yield _section(f"*{heading}*\n{escape_slack_text(format_diagnosis_paragraph(diagnosis))}")
     if defect := diagnosis.defect:
-        yield _section(f"*Fix*\n{escaped(one_line(defect.fix, LONGEST_SENTENCE))}")
+        yield _section(f"*Fix*\n{escape_slack_text(format_as_one_line(defect.fix, MAX_SENTENCE_LENGTH))}")
         if defect.command:
             yield _command(defect.command)
 
 
 def _command(command: str) -> JsonValue:
-    code = f"```{escaped(command)}```"
+    code = f"```{escape_slack_text(command)}```"
     return _section(code if fits_a_message(command) and len(code) <= FIELD_CHARACTERS else NO_COMMAND)
 
 
@@ -324,21 +331,23 @@ def _reason_field(needed_to: str) -> JsonValue:
 
 
 def _link(page: str, incident_id: str, title: str, severity: str) -> JsonValue:
-    return _section(f"<{page_of(page, incident_id)}|{escaped(one_line(title))}> ({escaped(severity)})")
+    return _section(
+        f"<{build_incident_url(page, incident_id)}|{escape_slack_text(format_as_one_line(title))}> ({escape_slack_text(severity)})"
+    )
 
 
 def _plain(written: str) -> JsonObject:
     return {"type": "plain_text", "text": written, "emoji": False}
 
 
-def _bounded(written: str) -> JsonObject:
-    return _plain(escaped(written)[:FIELD_CHARACTERS])
+def _build_bounded_field(written: str) -> JsonObject:
+    return _plain(escape_slack_text(written)[:FIELD_CHARACTERS])
 
 
 def _section(written: str) -> JsonValue:
     return {"type": "section", "text": {"type": "mrkdwn", "text": written[:FIELD_CHARACTERS], "verbatim": True}}
 
 
-def escaped(written: str) -> str:
+def escape_slack_text(written: str) -> str:
     """Escape text that Slack would interpret as links, mentions or commands."""
     return written.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")

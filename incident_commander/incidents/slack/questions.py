@@ -11,15 +11,15 @@ from functools import partial
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
-from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.oncall.channels import Slack, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
-from incident_commander.oncall.silences import moment
+from incident_commander.oncall.silences import read_silences_at
 
 from ..fixing.pending_approval import PendingApproval
 from .conclusions import post_conclusions
 from .escalations import Escalations
-from .message import proposal_notice, question
+from .message import build_approval_message, build_proposal_notice
 from .threads import link_thread
 from .trial_mode import is_held_back
 
@@ -127,7 +127,9 @@ class SlackAsking:
             async with self._database.read() as unit:
                 if name in self._rejected or await unit.values.get(name) is not None:
                     continue
-                group = await unit.incident_list.group_of(asked.incident_id, await moment(unit, now, asked.incident_id))
+                group = await unit.incident_list.group_of(
+                    asked.incident_id, await read_silences_at(unit, now, asked.incident_id)
+                )
                 if group == "quiet" or await is_held_back(unit, await unit.incidents.find(asked.incident_id), now):
                     continue
             await asyncio.sleep(pause_seconds)
@@ -142,12 +144,12 @@ class SlackAsking:
                     "incident=<%s>, reason=<%s> | Slack rejected an approval request", asked.incident_id, refusal
                 )
                 continue
-            await despite_outages(partial(self._record, name, asked, posted))
+            await retry_during_outage(partial(self._record, name, asked, posted))
 
     def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
         if asked.proposed_by == "model" and not self._offers_proposals:
-            return proposal_notice(asked, self._page)
-        return question(asked, self._page, [each for each in request.options if each.plan != asked.plan])
+            return build_proposal_notice(asked, self._page)
+        return build_approval_message(asked, self._page, [each for each in request.options if each.plan != asked.plan])
 
     async def _record(self, name: str, asked: PendingApproval, posted: Posted | None) -> None:
         async with self._database.write() as unit:

@@ -7,17 +7,17 @@ import re
 
 from pydantic import BaseModel, Field
 
-from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value, utc_now
+from incident_commander.core.base import IncidentId, JsonObject, UtcDatetime, Value, get_utc_now
 from incident_commander.core.store import Unit
 from incident_commander.oncall.channels.slack import Posted
 
-MOST_WAITING = 20
-_MOST_SEEN = 200
+MAX_WAITING_QUESTIONS = 20
+_MAX_SEEN_EVENTS = 200
 """The number of Slack events that are remembered in order to detect duplicates.
 
 Slack retries an event for about five minutes, and far fewer questions than this are answered in that time.
 """
-_LONGEST_STORED = 4_000
+_MAX_STORED_TEXT_LENGTH = 4_000
 _INBOX = "slack/questions"
 _ID, _TS = "^[A-Z0-9]{1,30}$", r"^\d{1,12}\.\d{1,9}$"
 _USER = re.compile(r"<@[^<>]*>")
@@ -25,10 +25,10 @@ _LINK = re.compile(r"<([^<>|]*)(?:\|([^<>]*))?>")
 
 
 class TooManyQuestions(Exception):
-    """The limit of MOST_WAITING unanswered questions has been reached."""
+    """The limit of MAX_WAITING_QUESTIONS unanswered questions has been reached."""
 
 
-class Mention(Value):
+class SlackMention(Value):
     """A person's message that mentions the app.
 
     Attributes:
@@ -66,7 +66,7 @@ class SlackEvent(BaseModel):
     challenge: str = Field(default="", max_length=1000)
     event: JsonObject = {}
 
-    def mention(self) -> Mention | None:
+    def mention(self) -> SlackMention | None:
         """Return the mention in this event, or None for other events and for messages from bots.
 
         Raises ValidationError.
@@ -76,14 +76,14 @@ class SlackEvent(BaseModel):
         if self.type != "event_callback" or event.get("type") != "app_mention" or is_from_bot:
             return None
         sent = _AppMention.model_validate(event)
-        text = _LINK.sub(lambda link: link[2] or link[1], _USER.sub("", sent.text[:_LONGEST_STORED]))
-        return Mention(
+        text = _LINK.sub(lambda link: link[2] or link[1], _USER.sub("", sent.text[:_MAX_STORED_TEXT_LENGTH]))
+        return SlackMention(
             channel=sent.channel,
             ts=sent.ts,
             thread_ts=sent.thread_ts or sent.ts,
             user=sent.user,
             text=text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&").strip(" \n,:"),
-            received_at=utc_now(),
+            received_at=get_utc_now(),
         )
 
 
@@ -96,7 +96,7 @@ class _AppMention(BaseModel):
 
 
 class _Inbox(Value):
-    waiting: tuple[Mention, ...] = ()
+    waiting: tuple[SlackMention, ...] = ()
     seen: tuple[str, ...] = ()
 
 
@@ -108,34 +108,34 @@ async def link_thread(unit: Unit, thread: Posted, incident: IncidentId) -> None:
     await unit.values.put(_prefix(thread) + incident, {})
 
 
-async def incident_of(unit: Unit, thread: Posted) -> IncidentId | None:
+async def find_thread_incident(unit: Unit, thread: Posted) -> IncidentId | None:
     """Return the incident that a Slack thread is linked to, or None if there is none."""
     names = await unit.values.names(_prefix(thread))
     return IncidentId(names[0].removeprefix(_prefix(thread))) if names else None
 
 
-async def first_thread(unit: Unit, incident: IncidentId) -> str:
+async def find_first_thread(unit: Unit, incident: IncidentId) -> str:
     """Return the timestamp of an incident's oldest thread, or an empty string if it has none."""
     return min((name.split("/")[3] for name in await unit.values.names("slack/thread/", f"/{incident}")), default="")
 
 
-async def add_waiting(unit: Unit, mention: Mention) -> bool:
+async def add_waiting(unit: Unit, mention: SlackMention) -> bool:
     """Store a question until it is answered. Return False if it was received before. Raises TooManyQuestions."""
     inbox = await _inbox(unit)
     if mention.key in inbox.seen:
         return False
-    if len(inbox.waiting) >= MOST_WAITING:
-        raise TooManyQuestions(f"{MOST_WAITING} questions from Slack are waiting for an answer")
-    await _store(unit, _Inbox(waiting=(*inbox.waiting, mention), seen=(*inbox.seen, mention.key)[-_MOST_SEEN:]))
+    if len(inbox.waiting) >= MAX_WAITING_QUESTIONS:
+        raise TooManyQuestions(f"{MAX_WAITING_QUESTIONS} questions from Slack are waiting for an answer")
+    await _store(unit, _Inbox(waiting=(*inbox.waiting, mention), seen=(*inbox.seen, mention.key)[-_MAX_SEEN_EVENTS:]))
     return True
 
 
-async def waiting(unit: Unit) -> tuple[Mention, ...]:
+async def list_unanswered_mentions(unit: Unit) -> tuple[SlackMention, ...]:
     """Return the questions without a final answer, oldest first."""
     return (await _inbox(unit)).waiting
 
 
-async def update_waiting(unit: Unit, mention: Mention, *, is_done: bool = False) -> None:
+async def update_waiting(unit: Unit, mention: SlackMention, *, is_done: bool = False) -> None:
     """Store the new state of a waiting question, or remove the question if `is_done` is true."""
     inbox = await _inbox(unit)
     kept = [mention if each.key == mention.key else each for each in inbox.waiting]

@@ -13,18 +13,18 @@ from sqlalchemy import Engine, func, inspect, select, table
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database
-from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.telemetry.source import SourceGroup
 
-from ..readings import Purpose, Read, SharedReading, no_reading
-from ..workflows.engine import client_of, connections_to
+from ..readings import Purpose, Read, SharedReading, skip_remote_reading
+from ..workflows.engine import create_workflow_client, create_workflow_pool
 from ..workflows.queue import InvestigationQueue
-from .offers import OFFER, READ, SCHEMA, VERSION, Offer, store_terms
-from .terms import Terms, reads_all
+from .offers import OFFER, READ, SCHEMA, VERSION, FollowerOffer, store_terms
+from .terms import Terms, can_read_all_sources
 
 SILENT_SECONDS = 5.0
 """How long a follower may fail to renew its offer, or to start a reading, before the leader takes its work back."""
-LONGEST_READING_SECONDS = 60.0
+MAX_READING_SECONDS = 60.0
 FRESH = timedelta(seconds=60)
 """A stage that begins this long after a reading does not reuse it, but reads the telemetry again."""
 FORGOTTEN_SECONDS = 60.0
@@ -41,14 +41,14 @@ class Dispatcher:
     def __init__(self, database: Database, url: str, queue: InvestigationQueue) -> None:
         self._database, self._url, self._queue = database, url, queue
         self._client: DBOSClient | None = None
-        self._read_here: Read = no_reading
+        self._read_here: Read = skip_remote_reading
         self._heard: dict[str, tuple[int, float]] = {}
         self._awaited: set[str] = set()
 
     async def run(self, own: Terms, sources: SourceGroup, read_here: Read) -> None:
         """Tell the queue which slots the followers offer, until cancelled. `read_here` replaces a failed follower."""
-        connections = connections_to(self._url)
-        self._client = client = client_of(self._url, SCHEMA, connections)
+        connections = create_workflow_pool(self._url)
+        self._client = client = create_workflow_client(self._url, SCHEMA, connections)
         self._read_here, self._heard, tidy_at = read_here, {}, 0.0
         try:
             while not await asyncio.to_thread(_has_follower, connections):  # noqa: ASYNC110 - there is no event
@@ -56,7 +56,7 @@ class Dispatcher:
             await sources.check()
             while True:
                 states = sources.seen()
-                await self._look(client, own.with_sources(states), leader_reads_all=reads_all(states))
+                await self._look(client, own.with_sources(states), leader_reads_all=can_read_all_sources(states))
                 if time.monotonic() > tidy_at:
                     tidy_at = time.monotonic() + FORGOTTEN_SECONDS
                     await self._tidy(client)
@@ -89,13 +89,15 @@ class Dispatcher:
         reading = None
         self._awaited.add(name)
         try:
-            async with asyncio.timeout(LONGEST_READING_SECONDS):
+            async with asyncio.timeout(MAX_READING_SECONDS):
                 await client.enqueue_async(options, incident_id, now, purpose)
                 reading = await self._result(client, worker, name)
             async with asyncio.timeout(_LOOK_SECONDS):  # a frozen follower may have locked the row
                 await client.delete_workflow_async(name)  # so that a late result has nowhere to go
         except Exception as error:  # noqa: BLE001 - the leader can always do the work itself
-            _log.warning("incident=<%s>, error=<%s> | the queue did not work", incident_id, brief(error))
+            _log.warning(
+                "incident=<%s>, error=<%s> | the queue did not work", incident_id, summarise_database_error(error)
+            )
         finally:
             self._awaited.remove(name)
         _READINGS.labels("delivered" if reading else "taken_back").inc()
@@ -118,7 +120,7 @@ class Dispatcher:
     async def _look(self, client: DBOSClient, terms: Terms, *, leader_reads_all: bool) -> None:
         await store_terms(self._database, terms)
         found = await client.list_workflows_async(name=OFFER, load_input=False, load_output=False)
-        offers = {each.workflow_id: Offer.model_validate(each.attributes or {}) for each in found}
+        offers = {each.workflow_id: FollowerOffer.model_validate(each.attributes or {}) for each in found}
         # A follower is alive if its offer keeps changing, so the workers' clocks need not agree.
         now, before, self._heard = time.monotonic(), self._heard, {}
         for name, offer in offers.items():

@@ -18,8 +18,8 @@ from incident_commander.telemetry.source import SourceGroup
 
 from ..readings import Purpose, SharedReading
 from ..workflows.engine import Engine
-from .offers import OFFER, READ, SCHEMA, VERSION, Offer, load_terms
-from .terms import Terms, objection, reads_all
+from .offers import OFFER, READ, SCHEMA, VERSION, FollowerOffer, load_terms
+from .terms import Terms, can_read_all_sources, find_worker_objection
 
 PART = "shared investigations"
 """The name of the follower's row in /health."""
@@ -77,8 +77,11 @@ class Follower:
                         await self._create_offer()
                     await DBOS.register_queue_async(name, polling_interval_sec=_POLL_SECONDS)
                 slots = self._slots if await self._is_fit(own) else 0
-                offer = Offer(
-                    beat=beat, slots=slots, terms=own.shared_digest(), reads_all=reads_all(self._sources.seen())
+                offer = FollowerOffer(
+                    beat=beat,
+                    slots=slots,
+                    terms=own.shared_digest(),
+                    reads_all=can_read_all_sources(self._sources.seen()),
                 )
                 await DBOS.update_workflow_attributes_async(name, offer.model_dump())
                 await asyncio.sleep(_OFFER_SECONDS)
@@ -86,7 +89,7 @@ class Follower:
     async def _is_fit(self, own: Terms) -> bool:
         if (leader := await load_terms(self._database)) is None:
             return False
-        self._objection = lambda: objection(own, self._sources.seen(), leader)
+        self._objection = lambda: find_worker_objection(own, self._sources.seen(), leader)
         if why := self._objection():
             if PART not in self._problems:
                 _log.warning("%s %s", NO_WORK, why)
@@ -97,4 +100,4 @@ class Follower:
 
 
 async def _hold_offer() -> None:
-    """The empty workflow whose attributes hold an `Offer`."""
+    """The empty workflow whose attributes hold an `FollowerOffer`."""

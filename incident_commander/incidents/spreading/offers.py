@@ -17,7 +17,7 @@ READ, OFFER = "read", "offer"
 _TERMS = "queue/terms"
 
 
-class Offer(Value):
+class FollowerOffer(Value):
     """A follower's slots and the digest of its terms. `beat` increases for as long as the follower is alive.
 
     An offer is stored in the attributes of an empty workflow, whose ID is the name of the follower's queue. A write to

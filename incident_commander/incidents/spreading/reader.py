@@ -8,8 +8,8 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.agents import detection, diagnosis, prediction
 
-from ..learning.memory import recall
-from ..readings import Purpose, SharedReading, examine
+from ..learning.memory import recall_similar_incidents
+from ..readings import Purpose, SharedReading, obtain_agent_answer
 from ..stage_context import load_record
 from ..stages import Stages
 
@@ -24,13 +24,13 @@ async def read_incident(
     if purpose is None:
         return reading
     if purpose == "recheck":
-        await examine(stages.analysts, prediction.examine, case, reading)
+        await obtain_agent_answer(stages.analysts, prediction.examine, case, reading)
     else:
-        found = (await examine(stages.analysts, detection.examine, case, reading)).value
+        found = (await obtain_agent_answer(stages.analysts, detection.examine, case, reading)).value
         # Similar incidents are recalled by the anomalies, which the leader has not recorded yet.
         payload = {"anomalies": [each.model_dump(mode="json") for each in found.anomalies], "evidence": []}
         detected = record.events[-1].model_copy(update={"kind": "anomalies.detected", "payload": payload})
         record = IncidentRecord(record.incident, (*record.events, detected))
-        case = replace(case, recalled=await recall(stages.memory, record, case.alerts))
-    await examine(stages.analysts, diagnosis.examine, case, reading)
+        case = replace(case, recalled=await recall_similar_incidents(stages.memory, record, case.alerts))
+    await obtain_agent_answer(stages.analysts, diagnosis.examine, case, reading)
     return reading

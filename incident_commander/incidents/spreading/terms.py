@@ -50,7 +50,7 @@ class Terms(Value):
         return self.updated({"sources": sources})
 
 
-def objection(own: Terms, states: Sequence[SourceState], leader: Terms) -> str:
+def find_worker_objection(own: Terms, states: Sequence[SourceState], leader: Terms) -> str:
     """Return why a worker must take no work, or an empty string if it may. `states` are the worker's sources."""
     if own.code != leader.code:
         return "It runs a different version than the leader."
@@ -65,7 +65,7 @@ def objection(own: Terms, states: Sequence[SourceState], leader: Terms) -> str:
     return ""
 
 
-def reads_all(states: Sequence[SourceState]) -> bool:
+def can_read_all_sources(states: Sequence[SourceState]) -> bool:
     """Return whether a worker's sources were all fully readable when they were last used."""
     return all(each.state not in ("degraded", "down") for each in states)
 

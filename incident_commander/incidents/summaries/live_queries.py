@@ -14,20 +14,20 @@ from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Observations, Signal
 from incident_commander.fixes.agents.case import Case
-from incident_commander.llm.investigation.briefing.coverage import true_gaps
-from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_QUERY_SECONDS, earlier_window
+from incident_commander.llm.investigation.briefing.coverage import list_true_gaps
+from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_QUERY_SECONDS, compute_earlier_window
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.hosts.telemetry.series import host_details
-from incident_commander.telemetry.sources import Sources, connected
-from incident_commander.telemetry.unconfigured import blindfolded
+from incident_commander.platforms.hosts.telemetry.series import build_host_details
+from incident_commander.telemetry.sources import Sources, open_live_environment
+from incident_commander.telemetry.unconfigured import remove_telemetry
 
-from ..collecting.details import suspect_named
+from ..collecting.details import build_suspect
 from ..collecting.observe import LOOKBACK
-from ..model.wider_telemetry import WiderTelemetry, newest_lines
+from ..model.wider_telemetry import WiderTelemetry, select_newest_matches
 from ..stage_context import load_record
 from ..stages import Stages
-from .content.texts import shown
-from .searching import Found, LiveQuery, found_in
+from .content.texts import mask_summary_text
+from .searching import LiveQuery, LiveQueryResult, search_service_telemetry
 from .storage import load_collected, store_queried
 
 PERSON_BURST, PERSON_SECONDS = MAX_QUERIES, 15.0
@@ -60,7 +60,7 @@ class LiveQueries:
         self._in_total = ClientLimit(TOTAL_BURST, TOTAL_SECONDS)
         self._places = asyncio.Semaphore(MAX_CONCURRENT_QUERIES)
 
-    async def run(self, incident_id: IncidentId, query: LiveQuery, person: str, rights: Rights) -> Found:
+    async def run(self, incident_id: IncidentId, query: LiveQuery, person: str, rights: Rights) -> LiveQueryResult:
         """Run a query for a person, and return what it found.
 
         Raises:
@@ -76,21 +76,21 @@ class LiveQueries:
         policy = (await self._environments.environment(None)).policy
         self._admit(person)
         async with self._places:
-            async with connected(partial(self._sources_for, query), policy) as environment:
+            async with open_live_environment(partial(self._sources_for, query), policy) as environment:
                 try:
                     case = await self._case(record, environment, query)
                     service = _service_named(query.service, known, case.observations)
                     case = await asyncio.to_thread(_of_service, case, service, query)
                     sources = WiderTelemetry(case, environment, metric_words=query.words, log_search=query.matches_line)
                     window = case.observations.window
-                    earlier = earlier_window(window, window.start + LOOKBACK, query.minutes)
+                    earlier = compute_earlier_window(window, window.start + LOOKBACK, query.minutes)
                     async with asyncio.timeout(MAX_QUERY_SECONDS):
                         seen = await sources.read(query.signal, service, earlier)
                 except TimeoutError:
                     raise QueryRefused(
                         "The data source timed out. Try again, or select a shorter time range."
                     ) from None
-            found = await asyncio.to_thread(found_in, seen, service, query, onset)
+            found = await asyncio.to_thread(search_service_telemetry, seen, service, query, onset)
         if found.items:
             result = TelemetrySummary(window=seen.window, onset=onset, items=found.items, is_partial=True)
             await store_queried(database, incident_id, result)
@@ -111,7 +111,7 @@ class LiveQueries:
 
     async def _case(self, record: IncidentRecord, environment: Environment, query: LiveQuery) -> Case:
         """Read the incident's window as an investigation does, but only the signal of the query."""
-        needed = replace(blindfolded(environment, _UNNEEDED - {query.signal}), details=(), rules=(), clusters=())
+        needed = replace(remove_telemetry(environment, _UNNEEDED - {query.signal}), details=(), rules=(), clusters=())
         async with asyncio.timeout(READ_SECONDS):
             return await self._stages.case_at(record, needed, await environment.clock.now())
 
@@ -141,12 +141,14 @@ def _of_service(case: Case, service: ServiceName, query: LiveQuery) -> Case:
     """Return a case with only the lines of one service, and with the series that its hosts report."""
     seen = case.observations
     gaps = list(seen.gaps)
-    lines = newest_lines([each for each in seen.logs if each.service == service], gaps, query.matches_line)
-    on_hosts = host_details(seen.hosts, [suspect_named(service, seen)], seen.window, seen.metrics)
+    lines = select_newest_matches([each for each in seen.logs if each.service == service], gaps, query.matches_line)
+    on_hosts = build_host_details(seen.hosts, [build_suspect(service, seen)], seen.window, seen.metrics)
     own = replace(seen, logs=tuple(lines), discovered=on_hosts.discovered, constant=on_hosts.constant, gaps=tuple(gaps))
     return replace(case, observations=own)
 
 
 def _gaps(seen: Observations, query: LiveQuery) -> tuple[Gap, ...]:
     signals: tuple[Signal, ...] = ("metrics", "details") if query.signal == "metrics" else ("logs",)
-    return tuple(each.updated({"reason": shown(each.reason, Masks())}) for each in true_gaps(seen, *signals))
+    return tuple(
+        each.updated({"reason": mask_summary_text(each.reason, Masks())}) for each in list_true_gaps(seen, *signals)
+    )

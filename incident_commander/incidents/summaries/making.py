@@ -7,10 +7,10 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceSummary, TelemetrySummary
 from incident_commander.core.telemetry import Window
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.diagnosis import alerting_since
+from incident_commander.fixes.agents.diagnosis import find_first_alert_times
 
-from .content.clues import ranked_clues
-from .content.summarising import MAX_SERVICES, in_order, summarise
+from .content.clues import rank_clues
+from .content.summarising import MAX_SERVICES, sort_summary_items, summarise_telemetry
 from .content.weights import SLIGHT_WEIGHT
 
 MAX_KEPT_ITEMS = 100
@@ -20,13 +20,15 @@ MAX_RECORDED_ITEMS = 60
 _NO_LONGER = "At an earlier check: "
 
 
-def summary_of(case: Case, diagnosis: Diagnosis | None, earlier: TelemetrySummary | None = None) -> TelemetrySummary:
+def summarise_case(
+    case: Case, diagnosis: Diagnosis | None, earlier: TelemetrySummary | None = None
+) -> TelemetrySummary:
     """Summarise a case. This runs in a worker process.
 
     Args:
         earlier: The incident's previous summary. What it showed of the fault is kept.
     """
-    summary = summarise(case.observations, alerting_since(case), diagnosis)
+    summary = summarise_telemetry(case.observations, find_first_alert_times(case), diagnosis)
     return summary if earlier is None or earlier.is_partial else with_earlier(summary, earlier, diagnosis)
 
 
@@ -42,7 +44,7 @@ def with_earlier(summary: TelemetrySummary, earlier: TelemetrySummary, diagnosis
         return summary
     is_same_burst = summary.window.start <= earlier.onset
     kept = {each.id: _kept(each, present.get(each.id), is_same_burst=is_same_burst) for each in faded}
-    items = in_order(*(present | kept).values())
+    items = sort_summary_items(*(present | kept).values())
     start = max(min(summary.window.start, earlier.window.start), summary.window.end - MAX_WINDOW)
     has_lost_alerts = any(_is_of_alert(each) for each in faded)
     return summary.updated(
@@ -50,13 +52,13 @@ def with_earlier(summary: TelemetrySummary, earlier: TelemetrySummary, diagnosis
             "window": Window(start=start, end=summary.window.end),
             "onset": earlier.onset if is_same_burst and has_lost_alerts else summary.onset,
             "items": items,
-            "clues": tuple(each.id for each in ranked_clues(items, diagnosis)),
+            "clues": tuple(each.id for each in rank_clues(items, diagnosis)),
             "services": tuple(_services(summary.services, earlier.services, faded))[:MAX_SERVICES],
         }
     )
 
 
-def for_recording(summary: TelemetrySummary) -> TelemetrySummary:
+def trim_summary_for_recording(summary: TelemetrySummary) -> TelemetrySummary:
     """Return a summary with only its clues and its most telling items, so that a recording stays small."""
     items = (each for place, each in enumerate(summary.items) if place < MAX_RECORDED_ITEMS or each.id in summary.clues)
     return summary.updated({"items": tuple(items)})

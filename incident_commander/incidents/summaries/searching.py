@@ -7,18 +7,18 @@ from typing import Literal
 from pydantic import Field
 
 from incident_commander.core.base import ServiceName, Value
-from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, item_id
+from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, build_summary_item_id
 from incident_commander.core.telemetry import Gap, LogRecord, Observations, Window
 from incident_commander.llm.investigation.briefing.log_groups import is_complaint
-from incident_commander.llm.investigation.briefing.metric_lines import family_of, importance_of
-from incident_commander.llm.investigation.matching import matches_masked
+from incident_commander.llm.investigation.briefing.metric_lines import compute_series_importance, get_series_family
+from incident_commander.llm.investigation.matching import matches_masked_text
 from incident_commander.llm.investigation.source_queries import MAX_RANGE_MINUTES
-from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.investigation.telemetry_tools import interleave_groups
 from incident_commander.llm.masking import Masks
 
-from .content.logs import log_items
-from .content.metrics import metric_item
-from .content.texts import shown
+from .content.logs import build_log_items
+from .content.metrics import build_metric_item
+from .content.texts import mask_summary_text
 
 MAX_FOUND_ITEMS = 12
 """The number of plots or log patterns that one query adds to a summary."""
@@ -48,11 +48,11 @@ class LiveQuery(Value):
 
     def matches_line(self, line: LogRecord) -> bool:
         """Return whether a log line matches the search when it is masked."""
-        return matches_masked(self.search, " ".join((line.level, line.message, *map("=".join, line.attributes))))
+        return matches_masked_text(self.search, " ".join((line.level, line.message, *map("=".join, line.attributes))))
 
 
 @dataclass(frozen=True, slots=True)
-class Found:
+class LiveQueryResult:
     """The result of a live query.
 
     Attributes:
@@ -75,22 +75,29 @@ class Found:
     gaps: tuple[Gap, ...] = ()
 
 
-def found_in(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+def search_service_telemetry(
+    seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime
+) -> LiveQueryResult:
     """Return what a query matches in the telemetry of a service."""
     return (_logs if query.signal == "logs" else _metrics)(seen, service, query, onset)
 
 
-def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> LiveQueryResult:
     """Return the matching series. Those with exactly the given name come first, and then the largest changes."""
     every = (*seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
     own = [each for each in every if each.service == service and each.values.size]
-    matching = [each for each in own if matches_masked(query.search, f"{each.metric} {each.instance}")]
-    matching.sort(key=lambda each: (family_of(each)[1].casefold() not in query.words, -importance_of(each, onset)))
-    chosen = in_turns(matching, family_of, _SERIES_PER_METRIC)[:MAX_FOUND_ITEMS]
+    matching = [each for each in own if matches_masked_text(query.search, f"{each.metric} {each.instance}")]
+    matching.sort(
+        key=lambda each: (
+            get_series_family(each)[1].casefold() not in query.words,
+            -compute_series_importance(each, onset),
+        )
+    )
+    chosen = interleave_groups(matching, get_series_family, _SERIES_PER_METRIC)[:MAX_FOUND_ITEMS]
     masks = Masks()
-    items = tuple(filter(None, (metric_item(each, onset, masks) for each in chosen)))
+    items = tuple(filter(None, (build_metric_item(each, onset, masks) for each in chosen)))
     has_others = any(each.service == service for each in (*seen.discovered, *seen.constant))
-    return Found(
+    return LiveQueryResult(
         items=items,
         window=seen.window,
         read=len(own),
@@ -100,11 +107,11 @@ def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: 
     )
 
 
-def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> LiveQueryResult:
     own = tuple(each for each in seen.logs if each.service == service)
     matching = {id(each) for each in own if query.matches_line(each)}
-    patterns = log_items(replace(seen, logs=own), onset, is_wanted=lambda line: id(line) in matching)
-    return Found(
+    patterns = build_log_items(replace(seen, logs=own), onset, is_wanted=lambda line: id(line) in matching)
+    return LiveQueryResult(
         items=tuple(_of_search(each, query) for each in patterns[:MAX_FOUND_ITEMS]),
         window=seen.window,
         read=len(own),
@@ -117,8 +124,8 @@ def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: dat
 
 def _of_search(item: LogItem, query: LiveQuery) -> LogItem:
     """Tell an item that counts only some lines of a pattern from the item of the whole pattern."""
-    if matches_masked(query.search, f"{item.level} {item.template}"):
+    if matches_masked_text(query.search, f"{item.level} {item.template}"):
         return item
-    search = shown(query.search, Masks())
+    search = mask_summary_text(query.search, Masks())
     meaning = f"only the lines of {item.service} that match “{search}” are counted"
-    return item.updated({"id": item_id("search", item.id, search), "meaning": meaning})
+    return item.updated({"id": build_summary_item_id("search", item.id, search), "meaning": meaning})

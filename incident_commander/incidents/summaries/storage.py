@@ -12,7 +12,7 @@ from pydantic_core import from_json
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
 from incident_commander.core.privacy.concealment import conceal_summary
-from incident_commander.core.privacy.log_access import current_log_access
+from incident_commander.core.privacy.log_access import get_current_log_access
 from incident_commander.core.privacy.masking import mask_json
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import MetricTrace
@@ -29,15 +29,17 @@ async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary 
 
     It has only the log lines that the current reader may see. Redrawing a page parses nothing.
     """
-    whole = _combined(await unit.values.document(_name(incident_id)), await unit.values.document(_queried(incident_id)))
-    if whole is None or current_log_access() is None:
+    whole = _combine_summaries(
+        await unit.values.document(_name(incident_id)), await unit.values.document(_build_queried_key(incident_id))
+    )
+    if whole is None or get_current_log_access() is None:
         return whole
     return conceal_summary(whole) if (await unit.incidents.get(incident_id)).traits.own_monitoring else whole
 
 
 async def load_collected(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
     """Return an incident's summary without the results of live queries, or None if none is stored."""
-    return _combined(await unit.values.document(_name(incident_id)), None)
+    return _combine_summaries(await unit.values.document(_name(incident_id)), None)
 
 
 async def store_summary(database: Database, incident_id: IncidentId, summary: TelemetrySummary) -> None:
@@ -50,11 +52,13 @@ async def store_summary(database: Database, incident_id: IncidentId, summary: Te
 async def store_queried(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
     """Add the result of a live query to an incident's summary, and redraw its page. Raises UnknownIncident."""
     async with database.write() as unit:
-        stored = await unit.values.document(_queried(incident_id))
+        stored = await unit.values.document(_build_queried_key(incident_id))
         earlier = _parse(stored).items if stored else ()
         new = {each.id for each in found.items}
         items = (*found.items, *(each for each in earlier if each.id not in new))[:MAX_QUERIED_ITEMS]
-        await _put(unit, incident_id, _queried(incident_id), found.updated({"items": items}).model_dump_json())
+        await _put(
+            unit, incident_id, _build_queried_key(incident_id), found.updated({"items": items}).model_dump_json()
+        )
 
 
 async def _put(unit: Unit, incident_id: IncidentId, name: str, document: str) -> None:
@@ -68,7 +72,7 @@ def _parse(document: str) -> TelemetrySummary:
 
 
 @lru_cache(maxsize=_CACHED_SUMMARIES)
-def _combined(collected: str | None, queried: str | None) -> TelemetrySummary | None:
+def _combine_summaries(collected: str | None, queried: str | None) -> TelemetrySummary | None:
     summary = _parse(collected) if collected else None
     if not queried:
         return summary
@@ -107,5 +111,5 @@ def _name(incident_id: IncidentId) -> str:
     return f"summary/{incident_id}"
 
 
-def _queried(incident_id: IncidentId) -> str:
+def _build_queried_key(incident_id: IncidentId) -> str:
     return f"{_name(incident_id)}/queried"

@@ -15,7 +15,7 @@ from incident_commander.core.telemetry import Gap, Observations
 from incident_commander.fixes.agents.case import Case
 
 from ..workers import Workers
-from .making import summary_of
+from .making import summarise_case
 from .storage import load_collected, store_summary
 
 MAX_WAITING_CASES = 16
@@ -108,7 +108,7 @@ class Summariser:
             earlier = await load_collected(unit, incident_id)
         try:
             async with asyncio.timeout(MAX_SUMMARY_SECONDS):
-                summary = (await self._workers.run(summary_of, request.case, request.diagnosis, earlier)).value
+                summary = (await self._workers.run(summarise_case, request.case, request.diagnosis, earlier)).value
         except Exception as error:  # noqa: BLE001 - it is logged, and the page shows it as a gap
             _log.exception("incident=<%s> | its telemetry could not be summarised", incident_id)
             self._workers.close()  # The process may still be computing.

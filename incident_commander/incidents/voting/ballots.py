@@ -17,7 +17,7 @@ from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.panel import Vote
 from incident_commander.fixes.consensus.ballots import BallotTooLong, Signer
-from incident_commander.fixes.consensus.faults import Knowledge, submissions
+from incident_commander.fixes.consensus.faults import FaultyVoterKnowledge, build_submissions
 from incident_commander.fixes.consensus.keys import Keyring
 from incident_commander.fixes.consensus.known_keys import UnusableKey
 from incident_commander.fixes.consensus.poll import Poll, Submission
@@ -29,7 +29,7 @@ _SEED = 0
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class VoteQuestion:
     """The input that the voters of one round receive. It can be pickled.
 
     Attributes:
@@ -57,7 +57,7 @@ class VoteResult:
 class Voters(Protocol):
     """The five voters. Each sends its ballots over its own channel."""
 
-    async def cast(self, question: Question) -> VoteResult:
+    async def cast(self, question: VoteQuestion) -> VoteResult:
         """Have every voter judge the plans and sign a ballot.
 
         A voter that fails or times out has an error instead of a ballot.
@@ -86,8 +86,10 @@ class VotersHere:
         self._analysts = analysts
         self._keyring = keyring
 
-    async def cast(self, question: Question) -> VoteResult:
-        judged = (await self._analysts.examine(panel.votes, question.case, question.plans, question.shared)).value
+    async def cast(self, question: VoteQuestion) -> VoteResult:
+        judged = (
+            await self._analysts.examine(panel.collect_votes, question.case, question.plans, question.shared)
+        ).value
         keyring = await asyncio.to_thread(self._keyring)
         told = tuple(
             vote.judgement
@@ -96,7 +98,10 @@ class VotersHere:
         )
         # Signing may wait for a request to AWS.
         signed = await asyncio.gather(
-            *(asyncio.to_thread(answer, vote, question, keyring.signer(vote.voter), told) for vote in judged)
+            *(
+                asyncio.to_thread(create_signed_ballots, vote, question, keyring.signer(vote.voter), told)
+                for vote in judged
+            )
         )
         return VoteResult(tuple(vote for vote, _ in signed), tuple(each for _, sent in signed for each in sent))
 
@@ -104,8 +109,8 @@ class VotersHere:
         return self._keyring().public_keys
 
 
-def answer(
-    vote: Vote, question: Question, signer: Signer, told: tuple[Judgement, ...] = ()
+def create_signed_ballots(
+    vote: Vote, question: VoteQuestion, signer: Signer, told: tuple[Judgement, ...] = ()
 ) -> tuple[Vote, tuple[Submission, ...]]:
     """Create and sign the ballots for one voter's judgement.
 
@@ -114,15 +119,15 @@ def answer(
     Args:
         told: The judgements of the colluding voters, which they share when collusion is injected as a fault.
     """
-    fault, knows = question.faults.get(vote.voter), Knowledge(known=told, seen=question.seen)
+    fault, knows = question.faults.get(vote.voter), FaultyVoterKnowledge(known=told, seen=question.seen)
     try:
-        sent = submissions(fault, vote.voter, vote.judgement, question.plans, question.poll, signer, _SEED, knows)
+        sent = build_submissions(fault, vote.voter, vote.judgement, question.plans, question.poll, signer, _SEED, knows)
     except (UnusableKey, BallotTooLong) as error:
         return replace(vote, judgement=None, error=str(error)[:500]), ()
-    return shown(vote, tuple(each.ballot for each in sent)), sent
+    return apply_sent_ballot(vote, tuple(each.ballot for each in sent)), sent
 
 
-def shown(vote: Vote, sent: tuple[SignedBallot, ...]) -> Vote:
+def apply_sent_ballot(vote: Vote, sent: tuple[SignedBallot, ...]) -> Vote:
     """Return the vote, updated to match the signed ballot that the voter sent.
 
     Evidence that the ballot does not reference is removed from the vote.

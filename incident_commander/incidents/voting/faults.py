@@ -8,7 +8,7 @@ from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
 
 class FaultChange(Value):
@@ -18,7 +18,7 @@ class FaultChange(Value):
     at: UtcDatetime
 
 
-class Faults:
+class InjectedFaults:
     """Reads and changes injected faults. They are stored only in the ledger."""
 
     def __init__(self, database: Database) -> None:
@@ -26,7 +26,7 @@ class Faults:
 
     async def live(self) -> Mapping[Voter, VoterFault]:
         """Return the active faults of the live voters."""
-        return standing(await self.changes())
+        return find_active_voter_faults(await self.changes())
 
     async def changes(self) -> tuple[FaultChange, ...]:
         """Return every fault that was injected into or removed from the live voters, oldest first."""
@@ -48,10 +48,10 @@ class Faults:
         """
         injection = FaultInjection(voter=voter, fault=fault, by=by, reason=reason)
         async with self._database.write() as unit:
-            await append(unit, INSTALLATION, "fault.injected", by, injection.model_dump(mode="json"))
+            await record_manual_change(unit, INSTALLATION, "fault.injected", by, injection.model_dump(mode="json"))
 
 
-def standing(changes: Iterable[FaultChange]) -> dict[Voter, VoterFault]:
+def find_active_voter_faults(changes: Iterable[FaultChange]) -> dict[Voter, VoterFault]:
     """Return the faults that are active after applying the changes, which must be ordered oldest first."""
     faults: dict[Voter, VoterFault] = {}
     for change in changes:

@@ -8,8 +8,13 @@ from incident_commander.core.event import INSTALLATION, Event
 from incident_commander.core.fixes.ballot import Quarantined, Released, Tally, Voter
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
-from incident_commander.fixes.consensus.quarantine import QuarantineRules, quarantines, standing, uncounted
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.fixes.consensus.quarantine import (
+    QuarantineRules,
+    decide_quarantines,
+    find_uncounted_voters,
+    list_active_quarantines,
+)
 
 from ..stage_context import StageContext
 
@@ -29,8 +34,10 @@ class Quarantine:
         """Return the voters whose ballots do not count in an incident."""
         incident = record.incident
         if not incident.traits.shares_quarantine:
-            return uncounted(standing(_history(record.of_kind("agent.quarantined"))), incident.id)
-        return uncounted(await self.held(), incident.id)
+            return find_uncounted_voters(
+                list_active_quarantines(_history(record.of_kind("agent.quarantined"))), incident.id
+            )
+        return find_uncounted_voters(await self.held(), incident.id)
 
     async def held(self) -> tuple[Quarantined, ...]:
         """Return the active quarantines, oldest first."""
@@ -43,7 +50,7 @@ class Quarantine:
         The events are written together with the round's outcome.
         """
         where = INSTALLATION if context.environment.traits.shares_quarantine else context.incident.id
-        for quarantined in quarantines(outcome, self._rules, await context.environment.clock.now()):
+        for quarantined in decide_quarantines(outcome, self._rules, await context.environment.clock.now()):
             await context.note("agent.quarantined", "consensus", quarantined, name=quarantined.voter, of=where)
 
     async def release(self, voter: Voter, by: str, reason: str) -> None:
@@ -56,12 +63,12 @@ class Quarantine:
         async with self._database.write() as unit:
             if voter not in {each.voter for each in await _held(unit)}:
                 raise NotQuarantined(f"{voter} is not quarantined; its ballots count")
-            await append(unit, INSTALLATION, "agent.released", by, released.model_dump(mode="json"))
+            await record_manual_change(unit, INSTALLATION, "agent.released", by, released.model_dump(mode="json"))
 
 
 async def _held(unit: Unit) -> tuple[Quarantined, ...]:
     events = await unit.ledger.of_kinds(("agent.quarantined", "agent.released"))
-    return standing(_history(tuple(event for event in events if event.incident_id == INSTALLATION)))
+    return list_active_quarantines(_history(tuple(event for event in events if event.incident_id == INSTALLATION)))
 
 
 def _history(events: tuple[Event, ...]) -> tuple[Quarantined | Released, ...]:

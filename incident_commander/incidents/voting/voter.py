@@ -25,11 +25,11 @@ from incident_commander.core.fixes.ballot import SignedBallot, Voter
 from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.panel import Vote
 from incident_commander.fixes.consensus.ballots import MAX_BALLOT_BYTES
-from incident_commander.fixes.consensus.keys import GivenKeys, key_source, load_key
+from incident_commander.fixes.consensus.keys import GivenKeys, create_key_source, load_key
 from incident_commander.fixes.consensus.known_keys import UnusableKey
 from incident_commander.fixes.consensus.poll import Submission
 
-from .ballots import Question, answer
+from .ballots import VoteQuestion, create_signed_ballots
 
 KEY_VARIABLE = "VOTER_KEY"
 """The environment variable that holds this voter's key in hex, if the server gets its keys from IC_SECRET_KEY."""
@@ -41,10 +41,10 @@ _LATE_SECONDS = 0.3
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class TimedQuestion:
     """A question with the time it was asked, on the machine's monotonic clock."""
 
-    question: Question
+    question: VoteQuestion
     at: float
 
 
@@ -95,16 +95,18 @@ def _serve(voter: Voter, keys: str, directory: Path, channel: BinaryIO) -> int:
     raw = sys.stdin.buffer.read()
     try:
         given = bytes.fromhex(os.environ.get(KEY_VARIABLE, ""))
-        key = load_key(GivenKeys({voter: given}) if given else key_source(keys, directory), voter, directory)
+        key = load_key(GivenKeys({voter: given}) if given else create_key_source(keys, directory), voter, directory)
     except UnusableKey as error:
         print(error, file=sys.stderr)
         if raw:
             write_answer(channel, VoterAnswer(error=str(error)[:500]))
         return 1
     if raw:
-        asked: Asked = pickle.loads(raw)
+        asked: TimedQuestion = pickle.loads(raw)
         question = asked.question
-        vote, sent = answer(panel.vote(voter, question.case, question.plans, question.shared), question, key.signer)
+        vote, sent = create_signed_ballots(
+            panel.cast_vote(voter, question.case, question.plans, question.shared), question, key.signer
+        )
         _delay_late_ballot(asked, sent)
         write_answer(channel, _answer(vote, sent))
     return 0
@@ -122,7 +124,7 @@ def _answer(vote: Vote, sent: tuple[Submission, ...]) -> VoterAnswer:
     return VoterAnswer(ballots=ballots, cited=vote.cited, error="" if ballots else vote.error)
 
 
-def _delay_late_ballot(asked: Asked, sent: tuple[Submission, ...]) -> None:
+def _delay_late_ballot(asked: TimedQuestion, sent: tuple[Submission, ...]) -> None:
     """Wait until after the deadline if an injected fault requires the ballot to be late."""
     poll = asked.question.poll
     if any(each.received_at > poll.deadline for each in sent):

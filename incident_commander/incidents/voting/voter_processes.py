@@ -21,17 +21,17 @@ from typing import IO
 
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.fixes.agents.panel import Vote
-from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
+from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
 from incident_commander.fixes.consensus.poll import Submission
 
-from .ballots import Question, VoteResult, shown
-from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, Asked, BadVoterAnswer, VoterAnswer, read_answer
+from .ballots import VoteQuestion, VoteResult, apply_sent_ballot
+from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, BadVoterAnswer, TimedQuestion, VoterAnswer, read_answer
 
 log = logging.getLogger(__name__)
 
 GRACE_SECONDS = 2.0
 """How long after the deadline an answer is still read, so that it can be recorded as late."""
-ROUNDS_AT_ONCE = 2
+MAX_CONCURRENT_ROUNDS = 2
 """The maximum number of concurrent rounds of voting, each of which uses five processes. Further rounds wait."""
 _KEY_SECONDS = 60.0
 _ERROR_BYTES = 400
@@ -76,12 +76,12 @@ class VoterProcesses:
         self._command = command
         self._keys_dir = keys_dir
         self._grace = timedelta(seconds=grace_seconds)
-        self._rounds = asyncio.Semaphore(ROUNDS_AT_ONCE)
+        self._rounds = asyncio.Semaphore(MAX_CONCURRENT_ROUNDS)
         self._known: Mapping[Voter, str] | None = None
 
-    async def cast(self, question: Question) -> VoteResult:
+    async def cast(self, question: VoteQuestion) -> VoteResult:
         async with self._rounds:
-            raw = await asyncio.to_thread(pickle.dumps, Asked(question, time.monotonic()))
+            raw = await asyncio.to_thread(pickle.dumps, TimedQuestion(question, time.monotonic()))
             answered = await asyncio.gather(*(self._ask(voter, question, raw) for voter in VOTERS))
         return VoteResult(tuple(vote for vote, _ in answered), tuple(each for _, sent in answered for each in sent))
 
@@ -91,10 +91,10 @@ class VoterProcesses:
             for voter in VOTERS:
                 if not (self._keys_dir / f"{voter}.pub").exists():
                     _make_key(self._command(voter), self._given.get(voter))
-            self._known = known_keys(self._keys_dir)
+            self._known = read_public_keys(self._keys_dir)
         return self._known
 
-    async def _ask(self, voter: Voter, question: Question, raw: bytes) -> tuple[Vote, tuple[Submission, ...]]:
+    async def _ask(self, voter: Voter, question: VoteQuestion, raw: bytes) -> tuple[Vote, tuple[Submission, ...]]:
         poll = question.poll
         timeout_seconds = (poll.deadline - poll.opened_at + self._grace).total_seconds()
         started_at, start = datetime.now(UTC), time.perf_counter()
@@ -110,10 +110,12 @@ class VoterProcesses:
             log.warning("voter=<%s>, error=<%s> | voter cast no ballot", voter, failure)
         received_at = poll.opened_at + timedelta(seconds=took)
         vote = Vote(voter, None, answer.cited, failure or answer.error, started_at, took * 1000)
-        return shown(vote, answer.ballots), tuple(Submission(voter, each, received_at) for each in answer.ballots)
+        return apply_sent_ballot(vote, answer.ballots), tuple(
+            Submission(voter, each, received_at) for each in answer.ballots
+        )
 
 
-def voter_command(keys: str, directory: Path) -> Command:
+def create_voter_command_builder(keys: str, directory: Path) -> Command:
     """Return a function that builds the command for starting a voter of this installation.
 
     Args:

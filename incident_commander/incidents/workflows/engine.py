@@ -18,9 +18,9 @@ from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DBAPIError
 
 from incident_commander.core.store.dialect import ABANDONED_MS
-from incident_commander.core.store.upkeep.outage import brief, is_outage
+from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
 from incident_commander.core.store.upkeep.workflow_database import check_workflow_file
-from incident_commander.core.store.url import blocking_url, make_folder, sqlite_file
+from incident_commander.core.store.url import build_blocking_database_url, find_sqlite_file, make_folder
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -172,7 +172,7 @@ class Engine:
         """
 
         def as_client() -> None:
-            client = client_of(self.url)
+            client = create_workflow_client(self.url)
             try:
                 client.send(workflow, message, topic)
             finally:
@@ -204,7 +204,11 @@ class Engine:
                 self._failure = error
             elif not is_outage(error):
                 raise
-            _log.warning("workflow=<%s>, error=<%s> | paused until the database works", self._tasks[task], brief(error))
+            _log.warning(
+                "workflow=<%s>, error=<%s> | paused until the database works",
+                self._tasks[task],
+                summarise_database_error(error),
+            )
             raise asyncio.CancelledError from error
         finally:
             del self._tasks[task]
@@ -243,7 +247,7 @@ def is_needed_by_leader() -> bool:
     return any(_USERS.values())
 
 
-def client_of(url: str, schema: str = "dbos", connections: sqlalchemy.Engine | None = None) -> DBOSClient:
+def create_workflow_client(url: str, schema: str = "dbos", connections: sqlalchemy.Engine | None = None) -> DBOSClient:
     """Return a client that connects at its first use. The caller must destroy it."""
     return DBOSClient(
         system_database_url=url,
@@ -255,14 +259,14 @@ def client_of(url: str, schema: str = "dbos", connections: sqlalchemy.Engine | N
     )
 
 
-def connections_to(url: str) -> sqlalchemy.Engine:
+def create_workflow_pool(url: str) -> sqlalchemy.Engine:
     """Return a connection pool with the same time limits as the engine's own."""
-    return sqlalchemy.create_engine(blocking_url(url), pool_pre_ping=True, **_engine_options(url) or {})
+    return sqlalchemy.create_engine(build_blocking_database_url(url), pool_pre_ping=True, **_engine_options(url) or {})
 
 
 def _engine_options(url: str) -> dict[str, object] | None:
     """Return the SQLAlchemy options that limit how long the engine waits for PostgreSQL to answer."""
-    if sqlite_file(url):
+    if find_sqlite_file(url):
         return None
     from incident_commander.core.store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
 

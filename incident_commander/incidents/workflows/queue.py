@@ -26,7 +26,7 @@ PRECEDENCE_SECONDS = 5.0
 An investigation that takes longer is assumed to be waiting for a telemetry source or a model.
 """
 
-STORM_PAUSE_FACTOR, LONGEST_STORM_PAUSE_SECONDS = 9.0, 1.0
+STORM_PAUSE_FACTOR, MAX_STORM_PAUSE_SECONDS = 9.0, 1.0
 """The pause between investigations during an alert storm.
 
 The next incident waits nine times as long as the previous one took, but at most one second.
@@ -54,7 +54,7 @@ class Rank(NamedTuple):
 
 
 @dataclass(slots=True)
-class Turn:
+class SlotTurn:
     """An incident's use of a slot.
 
     Attributes:
@@ -92,8 +92,8 @@ class InvestigationQueue:
         self._at_once = at_once
         self._in_storm = in_storm
         self._waiting: dict[IncidentId, Rank] = {}
-        self._turns: dict[IncidentId, Turn] = {}
-        self._last: Turn | None = None
+        self._turns: dict[IncidentId, SlotTurn] = {}
+        self._last: SlotTurn | None = None
         self._storm_pause_ends = -math.inf
         self._changed = asyncio.Event()
 
@@ -110,7 +110,7 @@ class InvestigationQueue:
             turn.rank = min(turn.rank, rank)
         self._changed.set()
 
-    def turn_of(self, incident_id: IncidentId) -> Turn | None:
+    def turn_of(self, incident_id: IncidentId) -> SlotTurn | None:
         """Return an incident's turn, or None if it holds no slot."""
         return self._turns.get(incident_id)
 
@@ -140,7 +140,7 @@ class InvestigationQueue:
         while (turn := self._turns.get(incident_id)) and self._is_outranked(turn.rank):  # noqa: ASYNC110 - also by time
             await asyncio.sleep(_RECHECK_SECONDS)
 
-    async def hold_slot(self, turn: Turn) -> None:
+    async def hold_slot(self, turn: SlotTurn) -> None:
         """Wait until a turn holds its follower's slot, ahead of new incidents. It never waits for less urgent turns."""
         while turn.slot != "held":
             own = (each for each in self._turns.values() if each.worker == turn.worker and each.rank <= turn.rank)
@@ -179,8 +179,8 @@ class InvestigationQueue:
 
     def _begin(self, incident_id: IncidentId, worker: str, work: Work) -> None:
         task = asyncio.create_task(work(incident_id), name=f"investigate {incident_id}")
-        self._last = self._turns[incident_id] = Turn(self._waiting.pop(incident_id), time.monotonic(), task, worker)
-        self._storm_pause_ends = self._last.began + LONGEST_STORM_PAUSE_SECONDS
+        self._last = self._turns[incident_id] = SlotTurn(self._waiting.pop(incident_id), time.monotonic(), task, worker)
+        self._storm_pause_ends = self._last.began + MAX_STORM_PAUSE_SECONDS
         task.add_done_callback(lambda _: self._end(incident_id))
 
     def _end(self, incident_id: IncidentId) -> None:
@@ -190,7 +190,7 @@ class InvestigationQueue:
         self._changed.set()
 
 
-def _free_slots(follower: str, slots: int, turns: Sequence[Turn]) -> int:
+def _free_slots(follower: str, slots: int, turns: Sequence[SlotTurn]) -> int:
     """Return how many more incidents a follower may read.
 
     A slot is free once its reading is delivered. So that a busy leader does not fall behind, it may have only as many

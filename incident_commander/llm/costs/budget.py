@@ -32,7 +32,7 @@ class Spending(Protocol):
     async def unpriced_tokens(self, since: datetime) -> int: ...
 
 
-class Limits(Value):
+class BudgetLimits(Value):
     """The budgets in USD. None means that there is no limit.
 
     Attributes:
@@ -44,7 +44,7 @@ class Limits(Value):
     day_tokens: int | None = None
 
 
-def midnight(now: datetime) -> datetime:
+def compute_day_start(now: datetime) -> datetime:
     """Return the start of the day."""
     return now.replace(hour=0, minute=0, second=0, microsecond=0)
 
@@ -59,7 +59,7 @@ class Budget:
     """
 
     def __init__(
-        self, limits: Limits, spending: Spending, now: Callable[[], datetime] = lambda: datetime.now(UTC)
+        self, limits: BudgetLimits, spending: Spending, now: Callable[[], datetime] = lambda: datetime.now(UTC)
     ) -> None:
         self._limits = limits
         self._spending = spending
@@ -79,7 +79,7 @@ class Budget:
         if self._limits.day_tokens is None:
             return None
         held = sum(count for _, _, count in self._under_way)
-        return self._limits.day_tokens - held - await self._spending.unpriced_tokens(midnight(self._now()))
+        return self._limits.day_tokens - held - await self._spending.unpriced_tokens(compute_day_start(self._now()))
 
     @asynccontextmanager
     async def reserved(self, incident_id: IncidentId | None, most: Cost, most_tokens: int = 0) -> AsyncIterator[None]:
@@ -126,6 +126,6 @@ class Budget:
             found.append(("incident's", self._limits.incident_usd - spent - held, "IC_AI_BUDGET_INCIDENT_USD"))
         if self._limits.day_usd is not None:
             held = sum((usd for _, usd, _ in self._under_way), Decimal(0))
-            spent = await self._spending.since(midnight(self._now()))
+            spent = await self._spending.since(compute_day_start(self._now()))
             found.append(("day's", self._limits.day_usd - spent - held, "IC_AI_BUDGET_DAY_USD, or wait"))
         return found

@@ -21,7 +21,7 @@ _USABLE_SHARE = Decimal("0.9")
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class CallSize:
     """The size of a call in tokens. `cached_tokens` are the input tokens that the prompt cache probably holds."""
 
     input_tokens: int
@@ -42,35 +42,35 @@ class Funds:
     tokens: int | None
     price: TokenPrice
 
-    def is_last(self, call: Call) -> bool:
+    def is_last(self, call: CallSize) -> bool:
         """Return whether the model must answer in this call, because another call might not be paid for."""
         with_tools = replace(call, output_tokens=min(call.output_tokens, _TOOL_TURN_TOKENS))
         return not self._covers(with_tools, _answer_after(call))
 
-    def output_tokens(self, call: Call, *, is_last: bool) -> int:
+    def output_tokens(self, call: CallSize, *, is_last: bool) -> int:
         """Return how many of a call's output tokens can be paid for. Unless it is the last, an answer can follow it."""
 
         def is_too_expensive(tokens: int) -> bool:
             leaves_enough = is_last or self._covers(replace(call, output_tokens=tokens), _answer_after(call))
-            return not (leaves_enough and self._covers(Call(call.input_tokens, tokens)))
+            return not (leaves_enough and self._covers(CallSize(call.input_tokens, tokens)))
 
         if call.output_tokens <= MIN_OUTPUT_TOKENS or not is_too_expensive(call.output_tokens):
             return call.output_tokens
         longer = range(MIN_OUTPUT_TOKENS + 1, call.output_tokens)
         return MIN_OUTPUT_TOKENS + bisect_left(longer, True, key=is_too_expensive)
 
-    def _covers(self, *calls: Call) -> bool:
+    def _covers(self, *calls: CallSize) -> bool:
         costs = [self._usd(call) for call in calls]
         if None in costs:
             tokens = sum(call.input_tokens + call.output_tokens for call in calls)
             return self.tokens is None or tokens <= _USABLE_SHARE * self.tokens
         return self.usd is None or sum(filter(None, costs)) <= _USABLE_SHARE * self.usd
 
-    def _usd(self, call: Call) -> Decimal | None:
+    def _usd(self, call: CallSize) -> Decimal | None:
         cached = call.cached_tokens, call.input_tokens - call.cached_tokens
         return self.price(call.input_tokens, call.output_tokens, cached).usd
 
 
-def _answer_after(call: Call) -> Call:
+def _answer_after(call: CallSize) -> CallSize:
     """Return the call that concludes after this one. Forcing the answer invalidates the prompt cache."""
-    return Call(call.input_tokens + _RESULT_TOKENS, min(call.output_tokens, _LAST_TURN_TOKENS))
+    return CallSize(call.input_tokens + _RESULT_TOKENS, min(call.output_tokens, _LAST_TURN_TOKENS))

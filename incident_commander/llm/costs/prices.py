@@ -98,7 +98,7 @@ class Prices:
 
 
 @cache
-def listed_context_tokens(model: str, url: str) -> int | None:
+def find_listed_context_size(model: str, url: str) -> int | None:
     """Return the context size that the price list gives for a model, or None if the list does not know the model.
 
     The entry of the provider at `url` is preferred. The first call blocks, so make it in a thread.

@@ -15,7 +15,7 @@ _PATTERNS: dict[AccountLimit, str] = {
 """The words for each limit. The first match applies."""
 
 
-def account_limit_in(error: str) -> AccountLimit | None:
+def detect_account_limit(error: str) -> AccountLimit | None:
     """Return the lasting limit that an error message reports, or None if it reports none."""
     if limit := next((name for name, words in _PATTERNS.items() if re.search(words, error, re.IGNORECASE)), None):
         return limit

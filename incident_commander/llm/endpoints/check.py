@@ -5,11 +5,11 @@ import time
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.health import HealthRow
-from incident_commander.core.texts.wording import exact_usd
+from incident_commander.core.texts.wording import format_exact_usd
 
-from ..chat import ANSWER, TOO_LITTLE_ROOM, Turn, TurnRequest
-from ..reasoner import CallFailed, Reply, Unusable
-from .context_size import LEAST_TOKENS, Size
+from ..chat import ANSWER, TOO_LITTLE_ROOM, ChatTurn, TurnRequest
+from ..reasoner import EndpointCallFailed, Reply, UnusableAnswer
+from .context_size import MIN_CONTEXT_TOKENS, SourcedContextSize
 from .provider import EndpointProvider
 
 NAME = "models"
@@ -41,23 +41,23 @@ async def check_endpoint(provider: EndpointProvider) -> HealthRow:
     who = f"{endpoint.model} at {endpoint.host}"
     try:
         reply = await _ask(provider)
-    except CallFailed as error:
+    except EndpointCallFailed as error:
         return HealthRow(name=NAME, state="down", detail=str(error))
     except TimeoutError:
         late = f"{who} gave no answer within {endpoint.request_seconds:g} seconds."
         return HealthRow(name=NAME, state="down", detail=f"{late} Check the server, or raise IC_AI_REQUEST_SECONDS.")
-    except Unusable as error:
+    except UnusableAnswer as error:
         return HealthRow(name=NAME, state="degraded", detail=f"{who} was reached, but is not usable. {error}")
     seconds, size = time.monotonic() - begun, await provider.context.get()
-    if size.tokens < LEAST_TOKENS:
-        small = f"{who} has a context of {size.tokens:,} tokens, but an investigation needs {LEAST_TOKENS:,}."
+    if size.tokens < MIN_CONTEXT_TOKENS:
+        small = f"{who} has a context of {size.tokens:,} tokens, but an investigation needs {MIN_CONTEXT_TOKENS:,}."
         return HealthRow(name=NAME, state="down", detail=f"{small} {_MORE_CONTEXT}")
     mode = "tool calling" if provider.calls_tools else "JSON output"
     detail = f"{who} answered in {seconds:.1f} s, with {mode}. {_context(size)} {_price(reply)}"
     return HealthRow(name=NAME, state="ok", detail=detail)
 
 
-async def _ask(provider: EndpointProvider) -> Reply[Turn]:
+async def _ask(provider: EndpointProvider) -> Reply[ChatTurn]:
     request = TurnRequest(
         task="investigate",
         system=f"This is a test of the connection. Reply by calling the tool `{ANSWER}`.",
@@ -68,7 +68,7 @@ async def _ask(provider: EndpointProvider) -> Reply[Turn]:
         must_use=ANSWER,
     )
     remedy = "Choose another model" if provider.endpoint.tool_calling == "auto" else "Set IC_AI_TOOL_CALLING=auto"
-    wrong_form = Unusable(f"The model did not answer in the requested form. {remedy}.")
+    wrong_form = UnusableAnswer(f"The model did not answer in the requested form. {remedy}.")
     problem = wrong_form
     for candidate in await provider.turn(request, None):
         async with asyncio.timeout(candidate.seconds):
@@ -76,18 +76,18 @@ async def _ask(provider: EndpointProvider) -> Reply[Turn]:
         try:
             if any(isinstance(use.input, dict) and "ready" in use.input for use in reply.read().uses):
                 return reply
-            problem = Unusable(TOO_LITTLE_ROOM) if reply.read().is_cut else wrong_form
-        except Unusable as error:
+            problem = UnusableAnswer(TOO_LITTLE_ROOM) if reply.read().is_cut else wrong_form
+        except UnusableAnswer as error:
             problem = error
     raise problem
 
 
-def context_warning(size: Size) -> str:
+def describe_small_context(size: SourcedContextSize) -> str:
     """Return what to do if a context is too small for tools, or an empty string if it is large enough."""
     return _context(size) if size.tokens < _TOOLS_FROM_TOKENS else ""
 
 
-def _context(size: Size) -> str:
+def _context(size: SourcedContextSize) -> str:
     said = f"Its context is {size.tokens:,} tokens ({size.origin})."
     if size.tokens < _TOOLS_FROM_TOKENS:
         return f"{said} With fewer than {_TOOLS_FROM_TOKENS:,}, it gets few tools or none. {_MORE_CONTEXT}"
@@ -99,7 +99,7 @@ def _context(size: Size) -> str:
     return said
 
 
-def _price(reply: Reply[Turn]) -> str:
+def _price(reply: Reply[ChatTurn]) -> str:
     if reply.cost.usd is None:
         return "Its price is not known, so IC_AI_BUDGET_DAY_TOKENS limits its use."
-    return f"This test cost {exact_usd(reply.cost.usd)} ({reply.cost.price})."
+    return f"This test cost {format_exact_usd(reply.cost.usd)} ({reply.cost.price})."

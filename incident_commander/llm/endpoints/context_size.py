@@ -8,11 +8,11 @@ from typing import Any
 
 import httpx
 
-from ..costs.prices import listed_context_tokens
-from .endpoint import Endpoint
-from .http import certificates, client_for
+from ..costs.prices import find_listed_context_size
+from .endpoint import ModelEndpoint
+from .http import create_endpoint_client, load_trusted_certificates
 
-LEAST_TOKENS = 4_096
+MIN_CONTEXT_TOKENS = 4_096
 """The minimum context size for an investigation, which is also Ollama's smallest default."""
 UNKNOWN_TOKENS, GATEWAY_TOKENS, VENDOR_TOKENS = 8_192, 32_000, 128_000
 """The sizes to assume for an unknown model: on any server, on another server with Anthropic's API, and at a vendor.
@@ -23,7 +23,7 @@ _ASKING_SECONDS, _VALID_SECONDS = 5.0, 600.0
 
 
 @dataclass(frozen=True, slots=True)
-class Size:
+class SourcedContextSize:
     """A context size, with a description of where the number comes from."""
 
     tokens: int
@@ -37,22 +37,22 @@ class ContextSize:
     conservative default.
     """
 
-    def __init__(self, endpoint: Endpoint) -> None:
+    def __init__(self, endpoint: ModelEndpoint) -> None:
         self._endpoint = endpoint
-        self._known: Size | None = None
+        self._known: SourcedContextSize | None = None
         self._valid_until = 0.0
 
-    async def get(self) -> Size:
+    async def get(self) -> SourcedContextSize:
         """Return the context size. It is refreshed after ten minutes, because a server restart can change the size."""
         if self._known is not None and time.monotonic() < self._valid_until:
             return self._known
         endpoint = self._endpoint
         if endpoint.context_tokens is not None:
-            return Size(endpoint.context_tokens, "set by IC_AI_CONTEXT_TOKENS")
+            return SourcedContextSize(endpoint.context_tokens, "set by IC_AI_CONTEXT_TOKENS")
         if endpoint.vendor or endpoint.api == "anthropic":
             return await self._assumed(VENDOR_TOKENS if endpoint.vendor else GATEWAY_TOKENS)
         try:
-            reported = await _reported(endpoint)
+            reported = await _fetch_reported_size(endpoint)
         except (httpx.HTTPError, TimeoutError):  # The request to the model that follows reports the problem.
             return await self._assumed(UNKNOWN_TOKENS)
         return self._remember(reported or await self._assumed(UNKNOWN_TOKENS))
@@ -61,34 +61,38 @@ class ContextSize:
         """Reduce the context size after the server rejected a request as too long."""
         tokens = (await self.get()).tokens
         if reported_tokens is not None and reported_tokens < tokens:
-            self._remember(Size(reported_tokens, "reported by the server"))
+            self._remember(SourcedContextSize(reported_tokens, "reported by the server"))
         else:
-            smaller = max(min(tokens, 2 * UNKNOWN_TOKENS) // 2, min(tokens, LEAST_TOKENS))
-            self._remember(Size(smaller, "reduced after a request was too long"))
+            smaller = max(min(tokens, 2 * UNKNOWN_TOKENS) // 2, min(tokens, MIN_CONTEXT_TOKENS))
+            self._remember(SourcedContextSize(smaller, "reduced after a request was too long"))
 
-    async def _assumed(self, otherwise: int) -> Size:
-        listed = await asyncio.to_thread(listed_context_tokens, self._endpoint.model, self._endpoint.url)
-        return Size(min(listed, VENDOR_TOKENS), "assumed for this model") if listed else Size(otherwise, "assumed")
+    async def _assumed(self, otherwise: int) -> SourcedContextSize:
+        listed = await asyncio.to_thread(find_listed_context_size, self._endpoint.model, self._endpoint.url)
+        return (
+            SourcedContextSize(min(listed, VENDOR_TOKENS), "assumed for this model")
+            if listed
+            else SourcedContextSize(otherwise, "assumed")
+        )
 
-    def _remember(self, size: Size) -> Size:
+    def _remember(self, size: SourcedContextSize) -> SourcedContextSize:
         self._known, self._valid_until = size, time.monotonic() + _VALID_SECONDS
         return size
 
 
-async def _reported(endpoint: Endpoint) -> Size | None:
-    await asyncio.to_thread(certificates)
-    async with client_for(endpoint) as http, asyncio.timeout(_ASKING_SECONDS):
-        for ask in (_listed, _llama_cpp, _ollama, _litellm):
+async def _fetch_reported_size(endpoint: ModelEndpoint) -> SourcedContextSize | None:
+    await asyncio.to_thread(load_trusted_certificates)
+    async with create_endpoint_client(endpoint) as http, asyncio.timeout(_ASKING_SECONDS):
+        for ask in (_ask_model_list, _llama_cpp, _ollama, _litellm):
             try:
                 tokens = await ask(http, endpoint)
             except (LookupError, TypeError, ValueError, AttributeError):  # It is another kind of server.
                 continue
             if isinstance(tokens, int) and tokens > 0:
-                return Size(tokens, "reported by the server")
+                return SourcedContextSize(tokens, "reported by the server")
     return None
 
 
-async def _listed(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
+async def _ask_model_list(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size from the list of models, where vLLM, OpenRouter, Groq and Mistral report it."""
     models = (await http.get(f"{endpoint.url}/models", params=endpoint.query)).json()["data"]
     model = {each["id"]: each for each in models}[endpoint.model]
@@ -96,13 +100,13 @@ async def _listed(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
     return next((model[name] for name in names if model.get(name)), None)
 
 
-async def _llama_cpp(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
+async def _llama_cpp(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size of one llama.cpp slot. With several slots, this size is less than `--ctx-size`."""
     answer = await http.get(f"{_root(endpoint)}/props", params={"model": endpoint.model})
     return answer.json()["default_generation_settings"]["n_ctx"]
 
 
-async def _ollama(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
+async def _ollama(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size from Ollama.
 
     Ollama's context size is often far below the model's maximum, and Ollama truncates longer requests without an error.
@@ -113,13 +117,13 @@ async def _ollama(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
             return model["context_length"]
     shown = (await http.post(f"{_root(endpoint)}/api/show", json={"model": endpoint.model})).json()
     found = re.search(r"^num_ctx\s+(\d+)", shown.get("parameters", ""), re.MULTILINE)
-    return int(found[1]) if found else LEAST_TOKENS
+    return int(found[1]) if found else MIN_CONTEXT_TOKENS
 
 
-async def _litellm(http: httpx.AsyncClient, endpoint: Endpoint) -> object:
+async def _litellm(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
     models = (await http.get(f"{_root(endpoint)}/model/info")).json()["data"]
     return min(each["model_info"]["max_input_tokens"] for each in models if each["model_name"] == endpoint.model)
 
 
-def _root(endpoint: Endpoint) -> str:
+def _root(endpoint: ModelEndpoint) -> str:
     return endpoint.url.removesuffix("/v1")

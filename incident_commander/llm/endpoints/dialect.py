@@ -7,7 +7,7 @@ from typing import Any, Literal
 from incident_commander.core.base import JsonObject
 
 from ..chat import TurnRequest
-from .reasoning_blocks import encoded, for_model, is_returned, without_reasoning
+from .reasoning_blocks import encode_content_block, is_returned, remove_foreign_reasoning, remove_reasoning_blocks
 
 SAFE_OUTPUT_TOKENS = 4_000
 """An output limit that every model with a large context accepts."""
@@ -121,8 +121,8 @@ class Dialect:
 
     def history(self, request: TurnRequest, origin: str) -> list[Any]:
         """Return a request's messages with the reasoning that the model named `origin` gets back."""
-        messages = [for_model(each, origin) for each in request.messages]
-        return messages if self.has_thinking else [*map(without_reasoning, messages)]
+        messages = [remove_foreign_reasoning(each, origin) for each in request.messages]
+        return messages if self.has_thinking else [*map(remove_reasoning_blocks, messages)]
 
     def messages(self, request: TurnRequest, origin: str) -> list[Any]:
         """Return the messages for Bedrock or Anthropic. A tool that cannot be forced is requested in words."""
@@ -133,12 +133,12 @@ class Dialect:
         return [*earlier, last | {"content": [*last["content"], *added]}]
 
 
-def verbatim(last_sent: dict[str, Any], content: list[Any], origin: str) -> tuple[JsonObject, ...]:
+def build_verbatim_messages(last_sent: dict[str, Any], content: list[Any], origin: str) -> tuple[JsonObject, ...]:
     """Return the value of `Turn.verbatim` for an answer with the given content blocks, from the model `origin`."""
     if not any(map(is_returned, content)):
         return ()
     question = last_sent | {"content": [block for block in last_sent["content"] if "cachePoint" not in block]}
     # The APIs refuse blank text.
-    kept = [encoded(block) for block in content if "text" not in block or block["text"].strip()]
+    kept = [encode_content_block(block) for block in content if "text" not in block or block["text"].strip()]
     answer: dict[str, Any] = {"role": "assistant", "content": kept, "origin": origin}
     return question, answer

@@ -24,7 +24,7 @@ _OWN_PARAMETERS = frozenset(
 
 
 @dataclass(frozen=True, slots=True)
-class Endpoint:
+class ModelEndpoint:
     """A server with a language model.
 
     Attributes:
@@ -84,7 +84,7 @@ class Endpoint:
         return {"authorization": f"Bearer {self.key}"}
 
 
-def endpoint_of(settings: Settings) -> Endpoint | None:
+def build_model_endpoint(settings: Settings) -> ModelEndpoint | None:
     """Return the configured endpoint, or None if IC_AI is neither `openai` nor `anthropic`.
 
     Raises:
@@ -101,9 +101,9 @@ def endpoint_of(settings: Settings) -> Endpoint | None:
         raise BadSettings("IC_AI_API_KEY contains a space or another invalid character. Copy the key again.")
     if own := sorted(_OWN_PARAMETERS & set(settings.ai_parameters)):
         raise BadSettings(f"IC_AI_PARAMETERS sets {', '.join(own)}, which Incident Commander sets itself. Remove it.")
-    if problem := missing_package(settings.ai):
+    if problem := describe_missing_package(settings.ai):
         raise BadSettings(problem)
-    endpoint = Endpoint(
+    endpoint = ModelEndpoint(
         api=settings.ai,
         url=url,
         model=model,
@@ -121,7 +121,7 @@ def endpoint_of(settings: Settings) -> Endpoint | None:
     return endpoint
 
 
-def missing_package(provider: str) -> str:
+def describe_missing_package(provider: str) -> str:
     """Return how to install a package that a provider's models need, or an empty string if none is missing."""
     needed = ("strands",) if provider == "aws" else ("strands", provider)
     if (missing := next((name for name in needed if find_spec(name) is None), None)) is None:

@@ -3,11 +3,11 @@
 import re
 from dataclasses import dataclass, field
 
-from ..investigation.citations import printable
+from ..investigation.citations import remove_control_characters
 from ..masking import Masks
-from ..reasoner import CallFailed
-from .account_limits import AccountLimit, account_limit_in
-from .endpoint import Endpoint
+from ..reasoner import EndpointCallFailed
+from .account_limits import AccountLimit, detect_account_limit
+from .endpoint import ModelEndpoint
 
 _OVERFLOW = re.compile(
     r"context[ _](length|size|window|limit)|max_model_len|maximum model length|(prompt|input) is too long", re.I
@@ -21,7 +21,7 @@ _FIREWALL = re.compile(r"virtual network|firewall rules|public access is disable
 _OVERLOADED = re.compile(r"overloaded", re.I)
 _OUT_OF_MEMORY = re.compile(r"requires more system memory|out of memory", re.I)
 _LOADING = re.compile(r"loading model", re.I)
-_MOST_QUOTED = 300
+_MAX_QUOTE_LENGTH = 300
 _LIMIT_REMEDIES: dict[AccountLimit, str] = {
     "spending": "The account has reached its spend limit. Raise it in the vendor's console, or wait until it resets.",
     "credit": "The account has no credit left. Add credit or a payment method in the vendor's billing settings.",
@@ -32,7 +32,7 @@ _LIMIT_REMEDIES: dict[AccountLimit, str] = {
 
 
 @dataclass
-class Refused(Exception):
+class EndpointRefused(Exception):
     """A server answered with an error.
 
     Attributes:
@@ -54,7 +54,7 @@ class Refused(Exception):
     @property
     def account_limit(self) -> AccountLimit | None:
         """The limit of the account that was reached, if a retry does not help against it."""
-        limit = account_limit_in(f"{self.message} {self.body}")
+        limit = detect_account_limit(f"{self.message} {self.body}")
         if self.status == 402:
             return limit or "credit"
         # A proxy also says that a request is too large, but it means the size in bytes.
@@ -81,18 +81,18 @@ class Refused(Exception):
         return int(found[1]) if found else None
 
 
-def explained(refused: Refused, endpoint: Endpoint) -> CallFailed:
+def explain_endpoint_refusal(refused: EndpointRefused, endpoint: ModelEndpoint) -> EndpointCallFailed:
     """Convert a server's error response to a failure that says what to do."""
     if refused.status == 401 and not refused.is_overflow:
         # Servers quote a part of the key in this error.
         what = "rejected the API key. Check" if endpoint.key else "needs an API key. Set"
-        return CallFailed(f"The server {what} {endpoint.setting('key')}.")
+        return EndpointCallFailed(f"The server {what} {endpoint.setting('key')}.")
     problem, is_down = _problem(refused, endpoint)
-    said = "" if refused.message.lstrip().startswith("<") else quoted(refused.message, endpoint).rstrip(".")
-    return CallFailed(f'{problem} It said: "{said}".' if said else problem, is_down=is_down)
+    said = "" if refused.message.lstrip().startswith("<") else quote_server_text(refused.message, endpoint).rstrip(".")
+    return EndpointCallFailed(f'{problem} It said: "{said}".' if said else problem, is_down=is_down)
 
 
-def _problem(refused: Refused, endpoint: Endpoint) -> tuple[str, bool]:
+def _problem(refused: EndpointRefused, endpoint: ModelEndpoint) -> tuple[str, bool]:
     """Return the problem with its remedy, and whether the next call is likely to fail too."""
     if refused.is_overflow:
         return "The request was too long for the model. Give it a larger context on the server.", False
@@ -105,7 +105,7 @@ def _problem(refused: Refused, endpoint: Endpoint) -> tuple[str, bool]:
     return f"{failed} {remedy}", True
 
 
-def _account_problem(refused: Refused, endpoint: Endpoint) -> str:
+def _account_problem(refused: EndpointRefused, endpoint: ModelEndpoint) -> str:
     """Explain a refusal that concerns the account. Vendors use different statuses for these, so the words decide."""
     if limit := refused.account_limit:
         return _LIMIT_REMEDIES[limit]
@@ -120,7 +120,7 @@ def _account_problem(refused: Refused, endpoint: Endpoint) -> str:
     return f"The server denied access. Check that {endpoint.setting('key')} may use this model."
 
 
-def _server_problem(refused: Refused, endpoint: Endpoint) -> str:
+def _server_problem(refused: EndpointRefused, endpoint: ModelEndpoint) -> str:
     """Explain a refusal that concerns the model or the server."""
     status, model = refused.status, endpoint.model
     if status == 529 or refused.says(_OVERLOADED):
@@ -139,22 +139,26 @@ def _server_problem(refused: Refused, endpoint: Endpoint) -> str:
     return ""
 
 
-def unreachable(reason: str, endpoint: Endpoint) -> CallFailed:
+def build_connection_failure(reason: str, endpoint: ModelEndpoint) -> EndpointCallFailed:
     """Return the error for a failed connection."""
     remedy = f"Check {endpoint.setting('URL')}, and that the server is running."
     if "CERTIFICATE_VERIFY_FAILED" in reason:
         remedy = "If the server uses a private CA, set SSL_CERT_FILE to the path of the CA certificate."
-    return CallFailed(f"The connection to {endpoint.host} failed ({quoted(reason, endpoint)}). {remedy}", sent=False)
+    return EndpointCallFailed(
+        f"The connection to {endpoint.host} failed ({quote_server_text(reason, endpoint)}). {remedy}", sent=False
+    )
 
 
-def not_the_api(endpoint: Endpoint) -> CallFailed:
+def build_protocol_failure(endpoint: ModelEndpoint) -> EndpointCallFailed:
     """Return the failure for an answer that does not follow the protocol."""
     check = f"{'the provider' if endpoint.is_saved else 'IC_AI'} and {endpoint.setting('URL')}"
-    return CallFailed(f"The answer from {endpoint.url} is incomplete or is not from a model API. Check {check}.")
+    return EndpointCallFailed(
+        f"The answer from {endpoint.url} is incomplete or is not from a model API. Check {check}."
+    )
 
 
-def quoted(text: str, endpoint: Endpoint) -> str:
+def quote_server_text(text: str, endpoint: ModelEndpoint) -> str:
     """Shorten a server's text to one line, and remove secrets from it."""
     for secret in (endpoint.key, *(value for name, value in endpoint.query.items() if name != "api-version")):
         text = text.replace(secret, "***") if secret else text
-    return Masks().hide(" ".join(printable(text[: 10 * _MOST_QUOTED]).split()))[:_MOST_QUOTED]
+    return Masks().hide(" ".join(remove_control_characters(text[: 10 * _MAX_QUOTE_LENGTH]).split()))[:_MAX_QUOTE_LENGTH]

@@ -5,7 +5,7 @@ from functools import cache
 
 import httpx
 
-from .endpoint import Endpoint
+from .endpoint import ModelEndpoint
 
 CONNECT_SECONDS = 5.0
 _SENT_HEADERS = frozenset(
@@ -13,7 +13,7 @@ _SENT_HEADERS = frozenset(
 )
 
 
-def client_for(endpoint: Endpoint) -> httpx.AsyncClient:
+def create_endpoint_client(endpoint: ModelEndpoint) -> httpx.AsyncClient:
     """Return a client that does not follow redirects and sends no credentials other than the endpoint's own key.
 
     The vendors' libraries add keys, account IDs and headers from variables such as OPENAI_API_KEY. These values may be
@@ -26,14 +26,14 @@ def client_for(endpoint: Endpoint) -> httpx.AsyncClient:
         request.headers.update(endpoint.credentials)
 
     return httpx.AsyncClient(
-        verify=certificates(),
+        verify=load_trusted_certificates(),
         timeout=httpx.Timeout(None, connect=CONNECT_SECONDS),
         event_hooks={"request": [authenticate]},
     )
 
 
 @cache
-def certificates() -> ssl.SSLContext:
+def load_trusted_certificates() -> ssl.SSLContext:
     """Return an SSL context with the default trusted certificates, or with those in SSL_CERT_FILE.
 
     Loading the certificates blocks, so make the first call in a thread.

@@ -21,61 +21,64 @@ _THINKING = re.compile(r"\A\s*<(think|thinking)>.*?(</\1>|\Z)|\A[^{]*?</think>",
 _ANSWER_BEGINS = re.compile(rf'"name"\s*:\s*"{ANSWER}"\s*,\s*"arguments"\s*:\s*(?=\{{)')
 
 
-def offered(request: TurnRequest) -> list[Any]:
+def list_offered_tools(request: TurnRequest) -> list[Any]:
     """Return the tools that may be called in this turn."""
     return [tool for tool in request.tools if request.must_use in ("", tool["name"])]
 
 
-def without_tools(request: TurnRequest) -> TurnRequest:
+def replace_tools_with_text(request: TurnRequest) -> TurnRequest:
     """Rewrite a request to describe its tools in the instructions, and to give earlier calls and results as text."""
     described = (
         f"{tool['name']}: {tool['description']} Arguments: {_compact(tool['inputSchema']['json'])}"
-        for tool in offered(request)
+        for tool in list_offered_tools(request)
     )
     system = "\n".join((request.system, "", _INSTRUCTIONS, *described))
     return replace(request, system=system, messages=[_as_text(each) for each in request.messages], tools=())
 
 
-def call_schema(request: TurnRequest) -> JsonObject:
+def build_tool_call_schema(request: TurnRequest) -> JsonObject:
     """Return the JSON schema of a reply that contains a tool call.
 
     The call is nested under the key `call`, because OpenAI does not allow `anyOf` at the top level of a schema.
     """
     calls: list[JsonValue] = [
         _object(name={"type": "string", "enum": [tool["name"]]}, arguments=tool["inputSchema"]["json"])
-        for tool in offered(request)
+        for tool in list_offered_tools(request)
     ]
     return _object(call=calls[0] if len(calls) == 1 else {"anyOf": calls})
 
 
-def call_in(text: str, tools: Sequence[JsonObject]) -> ToolUse | None:
+def extract_tool_call(text: str, tools: Sequence[JsonObject]) -> ToolUse | None:
     """Extract the tool call from a model's text, even if the call is inside a code fence or a tag.
 
     A JSON object that is not a call to a known tool is treated as the arguments of the `answer` tool.
     """
-    found = parsed(_first_object(text[max(text.find("{"), 0) :]))
+    found = parse_json_or_keep_text(_first_object(text[max(text.find("{"), 0) :]))
     if not isinstance(found, dict):
         return None
     call = found.get("call", found.get("tool_call", found))
     if isinstance(call, dict) and call.get("name") in [tool["name"] for tool in tools]:
         arguments = call.get("arguments", call.get("parameters", {}))
-        return ToolUse(name=str(call["name"]), input=parsed(arguments) if isinstance(arguments, str) else arguments)
+        return ToolUse(
+            name=str(call["name"]),
+            input=parse_json_or_keep_text(arguments) if isinstance(arguments, str) else arguments,
+        )
     return ToolUse(name=ANSWER, input=found)
 
 
-def answer_so_far(text: str) -> str:
+def extract_partial_answer(text: str) -> str:
     """Return the arguments of the `answer` tool from an incomplete reply, or "" if they have not begun yet."""
-    text = without_thinking(text)
+    text = remove_thinking_text(text)
     begins = _ANSWER_BEGINS.search(text)
     return _first_object(text[begins.end() :]) if begins else ""
 
 
-def without_thinking(text: str) -> str:
+def remove_thinking_text(text: str) -> str:
     """Remove the reasoning that some models write at the start of a text."""
     return _THINKING.sub("", text, count=1).strip()
 
 
-def parsed(text: str) -> JsonValue:
+def parse_json_or_keep_text(text: str) -> JsonValue:
     """Parse a JSON text. If it is invalid, return the text itself so that the caller can reject it."""
     try:
         value: JsonValue = from_json(text or "{}", allow_inf_nan=False)

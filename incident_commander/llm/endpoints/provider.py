@@ -7,21 +7,21 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.usage import UNPRICED, Cost
 
-from ..chat import CUT_REASONS, ToolUse, Turn, TurnRequest, digest, estimated_tokens
+from ..chat import CUT_REASONS, ChatTurn, ToolUse, TurnRequest, compute_cache_key, estimate_json_tokens
 from ..costs.funds import TokenPrice
 from ..costs.prices import Prices
 from ..models import ModelTask
-from ..reasoner import CallFailed, Candidate, Reply, Unusable
+from ..reasoner import CandidateCall, EndpointCallFailed, Reply, UnusableAnswer
 from .context_size import ContextSize
-from .dialect import SAFE_OUTPUT_TOKENS, Dialect, verbatim
-from .endpoint import Endpoint
-from .failures import Refused, explained
-from .http import certificates
-from .json_calls import call_in, parsed, without_thinking
-from .retries import is_brief_response, retry_after_seconds
+from .dialect import SAFE_OUTPUT_TOKENS, Dialect, build_verbatim_messages
+from .endpoint import ModelEndpoint
+from .failures import EndpointRefused, explain_endpoint_refusal
+from .http import load_trusted_certificates
+from .json_calls import extract_tool_call, parse_json_or_keep_text, remove_thinking_text
+from .retries import is_brief_response, parse_retry_after_seconds
 
 if TYPE_CHECKING:
     from .streams import Streamed
@@ -40,7 +40,7 @@ class EndpointProvider:
     `has_answered` is true if the server has answered since startup or the last test.
     """
 
-    def __init__(self, endpoint: Endpoint, prices: Prices) -> None:
+    def __init__(self, endpoint: ModelEndpoint, prices: Prices) -> None:
         self.endpoint = endpoint
         self.context = ContextSize(endpoint)
         self.dialect = Dialect(has_tools=endpoint.tool_calling != "json")
@@ -54,14 +54,14 @@ class EndpointProvider:
         """Whether the server supports tool calls, and the model has not ignored its tools since it last called one."""
         return self.dialect.has_tools and not self._json_conversations
 
-    def load(self) -> Callable[[Endpoint, Dialect, TurnRequest], Awaitable["Streamed"]]:
+    def load(self) -> Callable[[ModelEndpoint, Dialect, TurnRequest], Awaitable["Streamed"]]:
         """Return the function that sends a request. The first call blocks for seconds, so make it in a thread."""
         from . import streams
 
-        streams.load(self.endpoint.api)
-        certificates()
+        streams.import_client_library(self.endpoint.api)
+        load_trusted_certificates()
         self._cost(1, 1)
-        return streams.send
+        return streams.send_model_request
 
     async def context_tokens(self) -> int:
         return (await self.context.get()).tokens
@@ -71,13 +71,13 @@ class EndpointProvider:
         await asyncio.to_thread(self.load)
         return self._cost
 
-    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[Candidate[Turn]]:
+    async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[CandidateCall[ChatTurn]]:
         """Return the calls to try for one turn."""
         ends = time.monotonic() + request.seconds
         await asyncio.to_thread(self.load)
         return self._candidates(request, ends)
 
-    def _candidates(self, request: TurnRequest, ends: float) -> Iterator[Candidate[Turn]]:
+    def _candidates(self, request: TurnRequest, ends: float) -> Iterator[CandidateCall[ChatTurn]]:
         """Yield a call, and then a call that asks for JSON text if the model's first answer ignored the tools."""
         may_switch = self.endpoint.tool_calling == "auto" and self._dialect_for(request).has_tools
         is_trial = may_switch and not self._has_called_tool
@@ -91,14 +91,14 @@ class EndpointProvider:
         needs_json = _conversation(request) in ignored_in or len(ignored_in) >= MAX_TOOL_TRIALS
         return replace(self.dialect, has_tools=False) if needs_json else self.dialect
 
-    def _candidate(self, request: TurnRequest, ends: float, is_trial: bool) -> Candidate[Turn]:
+    def _candidate(self, request: TurnRequest, ends: float, is_trial: bool) -> CandidateCall[ChatTurn]:
         endpoint = self.endpoint
         most_input = request.input_tokens()
         most = self._cost(most_input, request.max_tokens, (0, most_input))
         seconds_left = max(ends - time.monotonic(), 0)
         tried: list[Dialect] = []
 
-        async def call() -> Reply[Turn]:
+        async def call() -> Reply[ChatTurn]:
             tried[:] = [self._dialect_for(request)]
             streamed = await self._send(request, tried)
             ignored_tools = self._learn(tried, request, streamed)
@@ -109,7 +109,7 @@ class EndpointProvider:
                 output_tokens=streamed.output_tokens,
             )
 
-        return Candidate(
+        return CandidateCall(
             service=endpoint.service,
             via=endpoint.host,
             aws=None,
@@ -128,9 +128,9 @@ class EndpointProvider:
         while True:
             try:
                 return await send(self.endpoint, tried[-1], request)
-            except Refused as refused:
+            except EndpointRefused as refused:
                 tried.append(await self._adapted(tried[-1], refused, request))
-            except CallFailed as failure:
+            except EndpointCallFailed as failure:
                 if self.has_answered:  # The address is right, so the server is probably restarting.
                     failure.as_brief()
                 raise
@@ -148,7 +148,7 @@ class EndpointProvider:
         is_rambling = is_cut and self._was_cut and not self._has_called_tool
         self._was_cut = is_cut
         is_complete = not is_cut and streamed.stop_reason not in _FILTERED_REASONS
-        wrote_text = not streamed.calls and (is_complete or is_rambling) and bool(without_thinking(streamed.text))
+        wrote_text = not streamed.calls and (is_complete or is_rambling) and bool(remove_thinking_text(streamed.text))
         may_write = self._has_called_tool and not dialect.has_tool_choice
         ignored_tools = self.endpoint.tool_calling == "auto" and dialect.has_tools and wrote_text and not may_write
         refused_tools = tried[0].has_tools and not dialect.has_tools
@@ -159,7 +159,7 @@ class EndpointProvider:
             self._json_conversations.clear()
         return ignored_tools
 
-    async def _adapted(self, dialect: Dialect, refused: Refused, request: TurnRequest) -> Dialect:
+    async def _adapted(self, dialect: Dialect, refused: EndpointRefused, request: TurnRequest) -> Dialect:
         """Return the dialect to try next. Raises CallFailed if there is none."""
         is_brief = not refused.is_overflow and is_brief_response(refused.status, f"{refused.message} {refused.body}")
         # A refusal that gives the context size is about the whole request, even if it mentions the output limit.
@@ -171,14 +171,16 @@ class EndpointProvider:
         other = dialect.after_refusal(refused.message, may_drop_tools=self.endpoint.tool_calling == "auto")
         if other is not None and refused.is_about_request:
             return other
-        failure = explained(refused, self.endpoint)
-        raise (failure.as_brief(retry_after_seconds(refused.headers, refused.body)) if is_brief else failure) from None
+        failure = explain_endpoint_refusal(refused, self.endpoint)
+        raise (
+            failure.as_brief(parse_retry_after_seconds(refused.headers, refused.body)) if is_brief else failure
+        ) from None
 
     def _charged(self, streamed: "Streamed", request: TurnRequest) -> Cost:
         if streamed.input_tokens is not None and streamed.output_tokens is not None:
             return self._cost(streamed.input_tokens, streamed.output_tokens, streamed.cached)
         # The model may have thought without showing it.
-        written = max(SAFE_OUTPUT_TOKENS, estimated_tokens(streamed.content))
+        written = max(SAFE_OUTPUT_TOKENS, estimate_json_tokens(streamed.content))
         usd = self._cost(request.input_tokens(), min(written, request.max_tokens)).usd
         if usd is None:
             return UNPRICED
@@ -191,28 +193,28 @@ class EndpointProvider:
             usd = (input_tokens * for_input + output_tokens * for_output) / 1_000_000
             return Cost(usd=usd, price="assumed", basis="IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD")
         # A model's name says nothing about its price on a server that the price list does not know.
-        return self._prices.of_tokens(endpoint.model, input_tokens, output_tokens, utc_now(), endpoint.url, cached)
+        return self._prices.of_tokens(endpoint.model, input_tokens, output_tokens, get_utc_now(), endpoint.url, cached)
 
 
 def _conversation(request: TurnRequest) -> str:
     """Return a key that is the same for all turns of one conversation."""
     opening: Any = request.messages[0]
-    return digest(request.system, opening["content"][0])
+    return compute_cache_key(request.system, opening["content"][0])
 
 
-def _turn(streamed: "Streamed", request: TurnRequest, *, must_call: bool) -> Turn:
+def _turn(streamed: "Streamed", request: TurnRequest, *, must_call: bool) -> ChatTurn:
     if streamed.stop_reason in _FILTERED_REASONS:
-        raise Unusable("The provider's content filter blocked the answer.")
-    is_cut, text = streamed.stop_reason in CUT_REASONS, without_thinking(streamed.text)
-    use = None if is_cut else call_in(text, request.tools)
+        raise UnusableAnswer("The provider's content filter blocked the answer.")
+    is_cut, text = streamed.stop_reason in CUT_REASONS, remove_thinking_text(streamed.text)
+    use = None if is_cut else extract_tool_call(text, request.tools)
     if must_call and use is None:
-        raise Unusable("The model did not call a tool, so it is asked for JSON instead.")
+        raise UnusableAnswer("The model did not call a tool, so it is asked for JSON instead.")
     if is_cut:
-        return Turn(is_cut=True)
-    received = verbatim(streamed.last_sent, streamed.content, streamed.origin)
+        return ChatTurn(is_cut=True)
+    received = build_verbatim_messages(streamed.last_sent, streamed.content, streamed.origin)
     if streamed.calls:
-        uses = tuple(ToolUse(name=name, input=parsed(arguments)) for name, arguments in streamed.calls)
-        return Turn(uses=uses, verbatim=received)
+        uses = tuple(ToolUse(name=name, input=parse_json_or_keep_text(arguments)) for name, arguments in streamed.calls)
+        return ChatTurn(uses=uses, verbatim=received)
     if not text:
-        raise Unusable("The model's answer was empty.")
-    return Turn(texts=(text,), verbatim=received) if use is None else Turn(uses=(use,))
+        raise UnusableAnswer("The model's answer was empty.")
+    return ChatTurn(texts=(text,), verbatim=received) if use is None else ChatTurn(uses=(use,))

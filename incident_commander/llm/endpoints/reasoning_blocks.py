@@ -32,24 +32,24 @@ def is_returned(block: Mapping[str, Any]) -> bool:
     )
 
 
-def without_reasoning(message: Mapping[str, Any]) -> JsonObject:
+def remove_reasoning_blocks(message: Mapping[str, Any]) -> JsonObject:
     """Return a message without its reasoning."""
     return {**message, "content": [block for block in message["content"] if "reasoningContent" not in block]}
 
 
-def for_model(message: Mapping[str, Any], origin: str) -> dict[str, Any]:
+def remove_foreign_reasoning(message: Mapping[str, Any], origin: str) -> dict[str, Any]:
     """Return a message as it is sent to a model, which gets no reasoning but its own."""
-    own: Mapping[str, Any] = message if message.get("origin", origin) == origin else without_reasoning(message)
+    own: Mapping[str, Any] = message if message.get("origin", origin) == origin else remove_reasoning_blocks(message)
     return {"role": own["role"], "content": own["content"]}
 
 
-def encoded(block: dict[str, Any]) -> dict[str, Any]:
+def encode_content_block(block: dict[str, Any]) -> dict[str, Any]:
     """Return a content block that can be stored as JSON."""
     redacted = block.get("reasoningContent", {}).get("redactedContent")
     return {"reasoningContent": {"redactedContent": redacted.hex()}} if isinstance(redacted, bytes) else block
 
 
-def decoded(message: dict[str, Any]) -> dict[str, Any]:
+def decode_redacted_thinking(message: dict[str, Any]) -> dict[str, Any]:
     """Return a message whose redacted thinking is in bytes again, as Bedrock's client and Strands expect."""
 
     def as_bytes(block: dict[str, Any]) -> dict[str, Any]:
@@ -73,7 +73,7 @@ class ReasoningFields:
             if isinstance(part, str) and isinstance(before, str):
                 self._fields[name] = before + part
             elif isinstance(part, list):
-                self._fields[name] = _joined(before if isinstance(before, list) else [], part)
+                self._fields[name] = _append_fragments(before if isinstance(before, list) else [], part)
             else:
                 self._fields[name] = part
 
@@ -110,7 +110,7 @@ def _present(part: object, names: Sequence[str]) -> dict[str, Any]:
     return {name: value for name in names if (value := getattr(part, name, None)) not in (None, [], {})}
 
 
-def _joined(blocks: list[Any], fragments: list[Any]) -> list[Any]:
+def _append_fragments(blocks: list[Any], fragments: list[Any]) -> list[Any]:
     """Add streamed fragments to a list of blocks. A signature covers a whole block, so its text must be one piece."""
     for fragment in fragments:
         if blocks and _continues(blocks[-1], fragment):

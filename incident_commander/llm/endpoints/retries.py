@@ -8,9 +8,9 @@ from datetime import UTC
 from email.utils import parsedate_to_datetime
 
 from incident_commander.core.aws.sdk.errors import AwsError, NoAnswer, ServerFault, Throttled, Unreachable
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 
-from .account_limits import account_limit_in
+from .account_limits import detect_account_limit
 
 MAX_RETRIES = 6
 """With this many retries, the waits add up to more than a minute, which is the period of most rate limits."""
@@ -33,7 +33,7 @@ _RETRY_DELAY = re.compile(r"retryDelay\W+([\d.]+)s")
 
 def is_brief_response(status: int, text: str) -> bool:
     """Return whether an error response is likely to pass. An error in the middle of a stream has the status 200."""
-    if account_limit_in(text):
+    if detect_account_limit(text):
         return False
     if status == 200:
         return not _LASTING_IN_STREAM.search(text)
@@ -44,10 +44,10 @@ def is_brief_aws_error(error: AwsError) -> bool:
     """Return whether an error of AWS is likely to pass. A request that timed out is not repeated."""
     if isinstance(error, NoAnswer):
         return "read timeout" not in str(error).lower()
-    return isinstance(error, (Throttled, ServerFault, Unreachable)) and not account_limit_in(str(error))
+    return isinstance(error, (Throttled, ServerFault, Unreachable)) and not detect_account_limit(str(error))
 
 
-def retry_after_seconds(headers: Mapping[str, str], body: str = "") -> float:
+def parse_retry_after_seconds(headers: Mapping[str, str], body: str = "") -> float:
     """Return how long a server asked its client to wait, or 0 if it did not say. Header names are in lower case."""
     delay = _RETRY_DELAY.search(body)
     after = headers.get("retry-after", delay[1] if delay else "")
@@ -79,4 +79,4 @@ def _seconds_until(http_date: str) -> float:
         moment = parsedate_to_datetime(http_date)
     except (ValueError, OverflowError):
         return 0
-    return max((moment.replace(tzinfo=moment.tzinfo or UTC) - utc_now()).total_seconds(), 0)
+    return max((moment.replace(tzinfo=moment.tzinfo or UTC) - get_utc_now()).total_seconds(), 0)

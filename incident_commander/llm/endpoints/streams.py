@@ -19,30 +19,36 @@ from strands.types.streaming import StreamEvent
 from strands.types.tools import ToolChoice, ToolSpec
 
 from ..chat import ANSWER, TurnRequest
-from ..reasoner import CallFailed
+from ..reasoner import EndpointCallFailed
 from .dialect import Dialect
-from .endpoint import Endpoint
-from .failures import Refused, not_the_api, unreachable
-from .http import client_for
-from .json_calls import answer_so_far, call_schema, offered, parsed, without_tools
-from .reasoning_blocks import ReasoningFields, decoded, restore_fields, without_reasoning
+from .endpoint import ModelEndpoint
+from .failures import EndpointRefused, build_connection_failure, build_protocol_failure
+from .http import create_endpoint_client
+from .json_calls import (
+    build_tool_call_schema,
+    extract_partial_answer,
+    list_offered_tools,
+    parse_json_or_keep_text,
+    replace_tools_with_text,
+)
+from .reasoning_blocks import ReasoningFields, decode_redacted_thinking, remove_reasoning_blocks, restore_fields
 
 if TYPE_CHECKING:
     from openai.types import CompletionUsage
     from openai.types.chat.chat_completion_chunk import ChoiceDeltaToolCall
 
-_MOST_CHARACTERS_PER_TOKEN = 40
+_MAX_CHARACTERS_PER_TOKEN = 40
 """An answer is cut off when its length exceeds this many characters per allowed output token.
 
 This protects against a server that ignores the limit on output tokens. Real answers are much shorter.
 """
-_MOST_COUNTED = 10_000_000
+_MAX_REPORTED_TOKENS = 10_000_000
 _BROKEN_OFF = ("error", "insufficient_system_resource")
 """The finish reasons with which OpenRouter and DeepSeek end an answer that failed."""
 _DROPPED = (httpx.ReadError, httpx.WriteError, httpx.RemoteProtocolError)
 _ANY_TOOL = cast(ToolChoice, {"any": {}})
 _UNUSED_KEY = "unused"
-"""A dummy key that stops a vendor's library from looking for credentials. `client_for` sends the real key."""
+"""A dummy key that stops a vendor's library from looking for credentials. `create_endpoint_client` sends the real key."""
 
 
 @dataclass(slots=True)
@@ -69,7 +75,7 @@ class Streamed:
     cached: tuple[int, int] = (0, 0)
 
 
-async def send(endpoint: Endpoint, dialect: Dialect, request: TurnRequest) -> Streamed:
+async def send_model_request(endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest) -> Streamed:
     """Send one HTTP request without retries, and return the model's answer.
 
     Raises:
@@ -81,7 +87,7 @@ async def send(endpoint: Endpoint, dialect: Dialect, request: TurnRequest) -> St
     ask = _anthropic if endpoint.api == "anthropic" else _openai
     try:
         async with (
-            client_for(endpoint) as http,
+            create_endpoint_client(endpoint) as http,
             aclosing(ask(endpoint, dialect, request, http, collector)) as events,
         ):
             async for event in events:
@@ -100,7 +106,7 @@ async def send(endpoint: Endpoint, dialect: Dialect, request: TurnRequest) -> St
     return streamed
 
 
-def load(api: str) -> None:
+def import_client_library(api: str) -> None:
     """Import the client library for an API. The import takes several seconds."""
     if api == "anthropic":
         import strands.models.anthropic
@@ -120,7 +126,7 @@ class _Collector:
         self.streamed = Streamed(origin)
         self.has_begun = False
         self._on_answer = request.on_answer
-        self._characters_left = request.max_tokens * _MOST_CHARACTERS_PER_TOKEN
+        self._characters_left = request.max_tokens * _MAX_CHARACTERS_PER_TOKEN
         self._shown = ""
 
     def add(self, event: StreamEvent) -> None:
@@ -132,7 +138,7 @@ class _Collector:
             self.count(text)
             streamed.text += text
             if self._on_answer is not None:
-                self.show(ANSWER, answer_so_far(streamed.text))
+                self.show(ANSWER, extract_partial_answer(streamed.text))
         self.count(delta.get("reasoningContent", {}).get("text") or "")
         if more := delta.get("toolUse"):
             self.count(more["input"])
@@ -146,7 +152,7 @@ class _Collector:
         """Store the token counts. Some servers report zero if they did not count the tokens."""
         if not isinstance(input_tokens, int) or not isinstance(output_tokens, int):
             return
-        if 0 < input_tokens <= _MOST_COUNTED and 0 <= output_tokens <= _MOST_COUNTED:
+        if 0 < input_tokens <= _MAX_REPORTED_TOKENS and 0 <= output_tokens <= _MAX_REPORTED_TOKENS:
             self.streamed.input_tokens, self.streamed.output_tokens = input_tokens, output_tokens
             self.streamed.cached = (read, written) if 0 <= read <= read + written <= input_tokens else (0, 0)
 
@@ -162,7 +168,7 @@ class _Collector:
 
 
 async def _anthropic(
-    endpoint: Endpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
+    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
 ) -> AsyncGenerator[StreamEvent, None]:
     from strands.models.anthropic import AnthropicModel
 
@@ -175,7 +181,7 @@ async def _anthropic(
             redacted = base64.b64decode(block["data"])
             return {"contentBlockDelta": {"delta": {"reasoningContent": {"redactedContent": redacted}}}}
 
-    request = request if dialect.has_tools else without_tools(request)
+    request = request if dialect.has_tools else replace_tools_with_text(request)
     messages = dialect.messages(request, collector.streamed.origin)
     collector.streamed.last_sent = messages[-1]
     model = Model(
@@ -187,7 +193,7 @@ async def _anthropic(
     choice = cast(ToolChoice, {"tool": {"name": request.must_use}}) if request.must_use else _ANY_TOOL
     forced = choice if dialect.has_tools and dialect.has_tool_choice else None
     tools = cast(list[ToolSpec], request.tools)
-    sent = cast(Messages, [*map(decoded, messages)])
+    sent = cast(Messages, [*map(decode_redacted_thinking, messages)])
     async with aclosing(model.stream(sent, tools, request.system, tool_choice=forced)) as events:
         async for each in process_stream(events):
             collector.has_begun = True
@@ -200,7 +206,7 @@ async def _anthropic(
 
 
 def _openai(
-    endpoint: Endpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
+    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
 ) -> AsyncGenerator[StreamEvent, None]:
     from openai import AsyncOpenAI
     from strands.models.openai import OpenAIModel
@@ -210,16 +216,16 @@ def _openai(
         if dialect.json_format:
             params["response_format"] = {"type": dialect.json_format}
         if dialect.json_format == "json_schema":
-            params["response_format"]["json_schema"] = {"name": "call", "schema": call_schema(request)}
-        request = without_tools(request)
+            params["response_format"]["json_schema"] = {"name": "call", "schema": build_tool_call_schema(request)}
+        request = replace_tools_with_text(request)
     messages = dialect.history(request, collector.streamed.origin)
     collector.streamed.last_sent = messages[-1]
     create = AsyncOpenAI(**_client_arguments(endpoint, http)).chat.completions.create
     client = _Completions(create, dialect, collector, messages)
     # llama.cpp ignores a choice that names a tool, so a tool is forced by offering no other.
     return OpenAIModel(client=client, model_id=endpoint.model, params=params).stream(
-        cast(Messages, [*map(without_reasoning, messages)]),
-        offered(request),
+        cast(Messages, [*map(remove_reasoning_blocks, messages)]),
+        list_offered_tools(request),
         request.system,
         tool_choice=_ANY_TOOL if dialect.has_tools and dialect.has_tool_choice else None,
     )
@@ -293,7 +299,7 @@ class _Completions:
         for given, (name, arguments) in zip(self._ids, self._calls, strict=True):
             id = f"made{len(taken):05}" if given in taken else given
             taken.add(id)
-            content.append({"toolUse": {"toolUseId": id, "name": name, "input": parsed(arguments)}})
+            content.append({"toolUse": {"toolUseId": id, "name": name, "input": parse_json_or_keep_text(arguments)}})
         return content
 
     def _add(self, call: "ChoiceDeltaToolCall") -> None:
@@ -340,7 +346,7 @@ async def _as_one_chunk(response: httpx.Response) -> AsyncIterator[Any]:
     yield ChatCompletionChunk.construct(choices=[choice], usage=whole.get("usage"))
 
 
-def _client_arguments(endpoint: Endpoint, http: httpx.AsyncClient) -> dict[str, Any]:
+def _client_arguments(endpoint: ModelEndpoint, http: httpx.AsyncClient) -> dict[str, Any]:
     return {
         "base_url": endpoint.url,
         "default_query": endpoint.query,
@@ -350,13 +356,13 @@ def _client_arguments(endpoint: Endpoint, http: httpx.AsyncClient) -> dict[str, 
     }
 
 
-def _optional(endpoint: Endpoint, dialect: Dialect) -> dict[str, Any]:
+def _optional(endpoint: ModelEndpoint, dialect: Dialect) -> dict[str, Any]:
     effort = {} if dialect.may_reason else {"reasoning_effort": "none"}
     return {**({"temperature": 0} if dialect.has_temperature else {}), **endpoint.parameters, **effort}
 
 
-def _failure(error: BaseException, endpoint: Endpoint, has_begun: bool) -> Refused | CallFailed:
-    """Convert an error from the OpenAI or Anthropic library to `Refused` or `CallFailed`.
+def _failure(error: BaseException, endpoint: ModelEndpoint, has_begun: bool) -> EndpointRefused | EndpointCallFailed:
+    """Convert an error from the OpenAI or Anthropic library to `EndpointRefused` or `EndpointCallFailed`.
 
     The errors of both libraries have the same attributes.
 
@@ -364,13 +370,13 @@ def _failure(error: BaseException, endpoint: Endpoint, has_begun: bool) -> Refus
         has_begun: Whether a part of the answer had arrived, which shows that the server has the right API.
     """
     if isinstance(cause := error.__cause__ or error, httpx.TransportError) or isinstance(error, httpx.TransportError):
-        failure = unreachable(str(cause) or type(cause).__name__, endpoint)
+        failure = build_connection_failure(str(cause) or type(cause).__name__, endpoint)
         was_dropped = any(isinstance(each, _DROPPED) for each in (cause, error))
         return failure.as_brief() if was_dropped else failure
     if not hasattr(error, "body"):
-        return not_the_api(endpoint).as_brief() if has_begun else not_the_api(endpoint)
+        return build_protocol_failure(endpoint).as_brief() if has_begun else build_protocol_failure(endpoint)
     said = error.body
     while isinstance(said, dict) and (inner := said.get("error") or said.get("message") or said.get("detail")):
         said = inner
     headers = dict(error.response.headers) if hasattr(error, "response") else {}
-    return Refused(getattr(error, "status_code", 200), str(said or ""), str(error.body or ""), headers)
+    return EndpointRefused(getattr(error, "status_code", 200), str(said or ""), str(error.body or ""), headers)

@@ -9,20 +9,20 @@ from pydantic import BaseModel, Field, ValidationError
 from pydantic_core import from_json
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.llm.investigation import Citation, Step
-from incident_commander.core.llm.questions import Exchange, Fact, Inquiry, ModelReply, Statement
+from incident_commander.core.llm.investigation import Citation, ConversationStep
+from incident_commander.core.llm.questions import CitableFact, Exchange, Inquiry, ModelReply, Statement
 from incident_commander.core.llm.requests import Asked
 
 from ..chat import Chat
 from ..masking import Masks
 from ..ports import Guard
-from .citations import LONGEST_LINE, Section, Shown, printable
-from .conversation import Allowance, Participants, Question, Rejected, ask, why_unanswered
+from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
+from .conversation import Allowance, AnswerRejected, ModelQuestion, Participants, ask_model, explain_missing_answer
 from .tools import Tool
 
-MOST_STATEMENTS, MOST_FACTS, MOST_EARLIER = 8, 100, 4
+MAX_STATEMENTS, MAX_FACTS, MAX_EARLIER_ANSWERS = 8, 100, 4
 _FACTS = "stored facts"
-_MOST_SCREENED = 24_000
+_MAX_SCREENED_CHARACTERS = 24_000
 """The maximum number of characters that the guardrail checks.
 
 The limit fits into one guardrail request, and exceeds the length of any text that is sent to a model.
@@ -35,7 +35,7 @@ class _StatementForm(BaseModel):
 
 
 class _AnswerForm(BaseModel):
-    statements: list[_StatementForm] = Field(max_length=MOST_STATEMENTS)
+    statements: list[_StatementForm] = Field(max_length=MAX_STATEMENTS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +63,7 @@ class _Answering:
         self._asked, self._inquiry, self._show = asked, inquiry, show
         self._masks = Masks()
         self._reply = ModelReply()
-        self._steps: list[Step] = []
+        self._steps: list[ConversationStep] = []
         self._arrived: list[_StatementForm] = []
         self._checked: list[Statement] = []
         self._has_checked = asyncio.Event()
@@ -73,15 +73,19 @@ class _Answering:
 
     async def run(self, allowance: Allowance) -> ModelReply:
         sections = self._sections()
-        given = "\n".join(line[: LONGEST_LINE * 20] for section in reversed(sections) for line in section.lines)
-        if (await self._guard.check(self._asked, Masks().mask(given)[:_MOST_SCREENED], "input")).value.blocked:
+        given = "\n".join(line[: MAX_LINE_LENGTH * 20] for section in reversed(sections) for line in section.lines)
+        if (
+            await self._guard.check(self._asked, Masks().mask(given)[:_MAX_SCREENED_CHARACTERS], "input")
+        ).value.blocked:
             return ModelReply(notes=("The guardrail blocked the question or the evidence, so no model was asked.",))
         tools = [self._announced(each) for each in self._with.tools]
         participants = Participants(self._with.chat, self._asked, tools, allowance, self._note, self._masks)
-        question = Question("answer", "A person's question", sections, _AnswerForm, self._accept, on_answer=self._hear)
+        question = ModelQuestion(
+            "answer", "A person's question", sections, _AnswerForm, self._accept, on_answer=self._hear
+        )
         streaming = asyncio.create_task(self._stream())
         try:
-            accepted = await ask(participants, question)
+            accepted = await ask_model(participants, question)
             statements = await self._screen(accepted or [])
         finally:
             streaming.cancel()
@@ -96,15 +100,15 @@ class _Answering:
         elif accepted == []:
             notes.append("The model found nothing in the evidence that answers this question.")
         elif accepted is None:
-            notes.append(allowance.spent or why_unanswered(self._steps))
+            notes.append(allowance.spent or explain_missing_answer(self._steps))
         dropped = self._dropped - {each.text for each in accepted or []}
         return self._reply.updated({"statements": statements, "dropped": len(dropped), "notes": tuple(notes)})
 
     def _sections(self) -> list[Section]:
         inquiry = self._inquiry
-        earlier = [line for each in reversed(inquiry.earlier[-MOST_EARLIER:]) for line in _lines_of(each)]
+        earlier = [line for each in reversed(inquiry.earlier[-MAX_EARLIER_ANSWERS:]) for line in _lines_of(each)]
         return [
-            Section(_FACTS, [" ".join(each.text.split()) for each in inquiry.facts[:MOST_FACTS]]),
+            Section(_FACTS, [" ".join(each.text.split()) for each in inquiry.facts[:MAX_FACTS]]),
             *self._with.runbooks,
             Section(
                 "services that the tools know",
@@ -129,7 +133,7 @@ class _Answering:
 
         return replace(tool, run=run)
 
-    async def _note(self, step: Step) -> None:
+    async def _note(self, step: ConversationStep) -> None:
         for each in step.usage:
             if each.service is not None and not each.error:
                 label = " (loopback)" if each.provenance.source == "loopback" else ""
@@ -144,13 +148,13 @@ class _Answering:
     def _accept(self, form: _AnswerForm, shown: Shown) -> list[Statement]:
         statements = self._check(form.statements, shown)
         if form.statements and not statements:
-            raise Rejected("No statement has evidence that is in the data, or each has a number that is not.")
+            raise AnswerRejected("No statement has evidence that is in the data, or each has a number that is not.")
         return statements
 
     def _check(self, forms: Sequence[_StatementForm], shown: Shown) -> list[Statement]:
         statements: dict[str, Statement] = {}
         for form in forms:
-            said = " ".join(printable(form.text).split())
+            said = " ".join(remove_control_characters(form.text).split())
             checked = shown.check(form.evidence, said)
             if said and checked.citations and not checked.invented:
                 facts = tuple(dict.fromkeys(self._fact(each) for each in checked.citations))
@@ -159,7 +163,7 @@ class _Answering:
                 self._dropped.add(said)
         return list(statements.values())
 
-    def _fact(self, cited: Citation) -> Fact:
+    def _fact(self, cited: Citation) -> CitableFact:
         """Return the stored fact that a citation quotes.
 
         If the citation is not from a stored fact, return the line as the model read it.
@@ -169,7 +173,7 @@ class _Answering:
         found = (each for each in stored if " ".join(each.text.split()).startswith(begins))
         # A tool's arguments are the model's own text. They are shown only where the result means nothing without them.
         source = cited.source if "query_metrics {" in cited.source else cited.source.partition(" {")[0]
-        return next(found, Fact(text=cited.line, source=source))
+        return next(found, CitableFact(text=cited.line, source=source))
 
     async def _stream(self) -> None:
         while await self._has_checked.wait():
@@ -187,7 +191,7 @@ class _Answering:
                     self._screened[each] = None if found.value.blocked else each.updated({"text": text})
         return tuple(passed for each in statements if (passed := self._screened[each]))
 
-    def _unmasked(self, text: str, cited: Sequence[Fact]) -> str:
+    def _unmasked(self, text: str, cited: Sequence[CitableFact]) -> str:
         """Unmask only the values that appear in the cited facts. A secret in a log line stays masked."""
         for placeholder, value in self._masks.undone.items():
             if any(value in each.text for each in cited):

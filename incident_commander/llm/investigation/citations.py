@@ -9,14 +9,14 @@ from decimal import Decimal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.llm.investigation import Citation
 
-from ..figures import figures
+from ..figures import extract_figures
 from ..masking import Masks
-from ..prompts import marked
+from ..prompts import wrap_untrusted_text
 
-SHORTEST_QUOTE = 12
+MIN_QUOTE_LENGTH = 12
 """The minimum length of a quotation in characters. A shorter quotation, such as "error", proves nothing."""
-LONGEST_LINE = 600
-MOST_LINES = 300
+MAX_LINE_LENGTH = 600
+MAX_SECTION_LINES = 300
 
 _QUOTED = re.compile(r"[\"“`]([^\"“”`\n]{4,})[\"”`]")
 _NO_VALUE = re.compile(
@@ -63,7 +63,7 @@ class Section:
     echo: str = ""
     is_citable: bool = True
     prefix: str = ""
-    most_lines: int = MOST_LINES
+    most_lines: int = MAX_SECTION_LINES
     notes: Sequence[str] = ()
     focus: Sequence[str] = ()
     repeats_arguments: bool = True
@@ -106,14 +106,14 @@ class Shown:
         blocks: dict[int, str] = {}
         shortest_first = sorted(range(len(masked)), key=lambda index: sum(map(len, masked[index].lines)))
         for done, index in enumerate(shortest_first):
-            section = _fitted(masked[index], most_bytes // (len(masked) - done))
+            section = _fit_section(masked[index], most_bytes // (len(masked) - done))
             if section.lines or section.notes:
                 self._sections += [section, Section(section.name, section.notes, is_evidence=False, echo=section.echo)]
                 left_out = (
                     len(masked[index].lines) - len(section.lines) + max(0, len(given[index].lines) - section.most_lines)
                 )
                 note = [f"[{left_out} more lines were left out]"] if left_out else []
-                blocks[index] = marked(section.name, "\n".join((*section.notes, *section.lines, *note)))
+                blocks[index] = wrap_untrusted_text(section.name, "\n".join((*section.notes, *section.lines, *note)))
                 most_bytes -= len(blocks[index].encode()) + 1
         return "\n".join(block for _, block in sorted(blocks.items()))
 
@@ -125,7 +125,7 @@ class Shown:
     def check(self, quotes: Sequence[str], statement: str) -> Checked:
         """Check a claim's quotations, and the numbers and quoted words in `statement`, against what the model saw."""
         found = {
-            quote: self._cite(quote) for quote in quotes if len(_OMISSION.sub("", _plain(quote))) >= SHORTEST_QUOTE
+            quote: self._cite(quote) for quote in quotes if len(_OMISSION.sub("", _plain(quote))) >= MIN_QUOTE_LENGTH
         }
         read = "\n".join(line for section in self._sections for line in section.lines)
         plain = _plain(read)
@@ -149,11 +149,15 @@ class Shown:
 
     def _masked(self, section: Section) -> Section:
         """Mask a section before it is shortened, because a partial secret would not be recognised."""
-        whole = (line[: 20 * LONGEST_LINE] for line in section.lines[: section.most_lines])
+        whole = (line[: 20 * MAX_LINE_LENGTH] for line in section.lines[: section.most_lines])
         text = self.masks.hide("\n".join(line.replace("\n", " ") if section.is_by_service else line for line in whole))
-        lines = [_focused(printable(line), section.focus) for line in text.split("\n") if line.strip()]
-        notes = (printable(self.masks.hide(each)).replace("\n", " ") for each in section.notes)
-        bracketed = [f"[{_shortened(each, LONGEST_LINE // 2)}]" for each in notes]
+        lines = [
+            _shorten_around_words(remove_control_characters(line), section.focus)
+            for line in text.split("\n")
+            if line.strip()
+        ]
+        notes = (remove_control_characters(self.masks.hide(each)).replace("\n", " ") for each in section.notes)
+        bracketed = [f"[{_shorten_line(each, MAX_LINE_LENGTH // 2)}]" for each in notes]
         return replace(section, name=self.masks.hide(section.name), lines=lines, notes=bracketed)
 
     def _cite(self, quote: str) -> tuple[Citation, bool] | None:
@@ -175,7 +179,7 @@ class Shown:
         return None
 
 
-def printable(text: str) -> str:
+def remove_control_characters(text: str) -> str:
     """Remove all control characters except line breaks from a text."""
     return "".join(each if each.isprintable() or each == "\n" else " " for each in text)
 
@@ -183,17 +187,17 @@ def printable(text: str) -> str:
 def _goes_beyond(prefix: str, quotation: re.Pattern[str], line: str) -> bool:
     """Return whether a quotation includes enough of the text that follows a line's prefix.
 
-    The quotation must extend `SHORTEST_QUOTE` characters beyond the prefix, or to the end of the line.
+    The quotation must extend `MIN_QUOTE_LENGTH` characters beyond the prefix, or to the end of the line.
     """
     plain = _plain(line)
     added, quoted = re.match(prefix, plain, re.IGNORECASE), quotation.search(plain)
     if not prefix or added is None or quoted is None:
         return True
-    return quoted.end() >= min(added.end() + SHORTEST_QUOTE, len(plain))
+    return quoted.end() >= min(added.end() + MIN_QUOTE_LENGTH, len(plain))
 
 
-def _fitted(section: Section, most_bytes: int) -> Section:
-    left = most_bytes - len(marked(section.name, "").encode()) - _CUT_NOTE_BYTES * bool(section.lines)
+def _fit_section(section: Section, most_bytes: int) -> Section:
+    left = most_bytes - len(wrap_untrusted_text(section.name, "").encode()) - _CUT_NOTE_BYTES * bool(section.lines)
     spare = left - sum(map(_size, section.lines))
     notes = _first_lines(section.notes, max(left // _NOTES_SHARE, spare))
     return replace(section, notes=notes, lines=_first_lines(section.lines, left - sum(map(_size, notes))))
@@ -205,8 +209,8 @@ def _first_lines(lines: Sequence[str], most_bytes: int) -> list[str]:
     for line in lines:
         if _size(line) > most_bytes:
             length = most_bytes - len(_CUT) - 1
-            while not kept and length >= SHORTEST_QUOTE:
-                if _size(part := _shortened(line, length)) <= most_bytes:
+            while not kept and length >= MIN_QUOTE_LENGTH:
+                if _size(part := _shorten_line(line, length)) <= most_bytes:
                     return [part]
                 length = length * most_bytes // _size(part)
             break
@@ -219,20 +223,20 @@ def _size(line: str) -> int:
     return len(html.escape(line, quote=False).encode()) + 1
 
 
-def _shortened(line: str, longest: int) -> str:
+def _shorten_line(line: str, longest: int) -> str:
     return line if len(line) <= longest else f"{line[:longest]}{_CUT}"
 
 
-def _focused(line: str, words: Sequence[str]) -> str:
-    """Shorten a line to `LONGEST_LINE`. If that would lose a word that was searched for, keep the text around it."""
-    head = LONGEST_LINE - _MAX_EXCERPTS * _EXCERPT_LENGTH
+def _shorten_around_words(line: str, words: Sequence[str]) -> str:
+    """Shorten a line to `MAX_LINE_LENGTH`. If that would lose a word that was searched for, keep the text around it."""
+    head = MAX_LINE_LENGTH - _MAX_EXCERPTS * _EXCERPT_LENGTH
     matches = (re.search(re.escape(word), line, re.IGNORECASE) for word in words)
     late = sorted(match.span() for match in matches if match and match.end() > head)
-    if len(line) <= LONGEST_LINE or all(stop <= LONGEST_LINE - _EXCERPT_LENGTH for _, stop in late):
-        return _shortened(line, LONGEST_LINE)
+    if len(line) <= MAX_LINE_LENGTH or all(stop <= MAX_LINE_LENGTH - _EXCERPT_LENGTH for _, stop in late):
+        return _shorten_line(line, MAX_LINE_LENGTH)
     text, end = line[:head], head
     for start, stop in late:
-        if stop > end and len(text) < LONGEST_LINE:
+        if stop > end and len(text) < MAX_LINE_LENGTH:
             begin = max(end, start - _EXCERPT_LENGTH // 4)
             gap, end = " ... " if begin > end else "", max(stop, start + _EXCERPT_LENGTH)
             text += gap + line[begin:end]
@@ -251,12 +255,14 @@ def _plain(text: str) -> str:
 
 def _unknown_figures(statement: str, read: str) -> list[str]:
     """Return the numbers of a statement that the data does not have, not even in another unit."""
-    known = figures(read).union(*(each.findall(read) for each in (_PORT, _HOST, _CLOCK_TIME)))
+    known = extract_figures(read).union(*(each.findall(read) for each in (_PORT, _HOST, _CLOCK_TIME)))
     known |= {each[1:] for each in known if each.startswith("0") and ":" in each}
     converted = {
         figure.replace(",", "") for figure, unit in _WITH_UNIT.findall(statement) if _is_converted(figure, unit, read)
     }
-    return sorted(each for each in figures(_NO_VALUE.sub("", statement)) - converted if not _is_among(each, known))
+    return sorted(
+        each for each in extract_figures(_NO_VALUE.sub("", statement)) - converted if not _is_among(each, known)
+    )
 
 
 def _is_converted(figure: str, unit: str, read: str) -> bool:

@@ -11,12 +11,12 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.llm.investigation import Citation, Conclusion, Confidence, Outcome, SuggestedCause
 
-from ..prompts import request_text
+from ..prompts import load_request_text
 from .briefing.overview import Overview
-from .citations import SHORTEST_QUOTE, Checked, Shown
-from .conversation import Participants, Question, Rejected, ask, reject_invented
+from .citations import MIN_QUOTE_LENGTH, Checked, Shown
+from .conversation import AnswerRejected, ModelQuestion, Participants, ask_model, reject_invented_evidence
 
-MOST_CAUSES = 3
+MAX_CAUSES = 3
 MAX_TITLE_LENGTH, MAX_SUMMARY_LENGTH = 120, 300
 """The limits in characters, within which both fit into one notification."""
 _NAME = re.compile(r"(?!.*[.:].*/)[A-Za-z0-9][A-Za-z0-9._:/-]{1,99}")  # never a URL, because it appears in messages
@@ -40,20 +40,20 @@ class _Claim(BaseModel):
 
 
 class _Form(BaseModel):
-    findings: list[_Claim] = Field(min_length=1, max_length=MOST_CAUSES, description="the likeliest first")
+    findings: list[_Claim] = Field(min_length=1, max_length=MAX_CAUSES, description="the likeliest first")
     outcome: Annotated[Outcome, _Chosen]
     title: str = Field(default="", max_length=MAX_TITLE_LENGTH, description="what is wrong, in at most ten words")
     summary: str = Field(default="", max_length=MAX_SUMMARY_LENGTH, description="one plain sentence")
     check_next: str = Field(default="", max_length=900, description="the steps that a person should take")
 
 
-async def conclude(participants: Participants, overview: Overview) -> Answer | None:
+async def ask_for_conclusion(participants: Participants, overview: Overview) -> Answer | None:
     """Return the model's conclusion and its causes, or None if it gave no answer that passed the checks."""
     accept = partial(_accept, overview)
-    question = Question("investigate", "What caused this incident?", overview.sections, _Form, accept)
+    question = ModelQuestion("investigate", "What caused this incident?", overview.sections, _Form, accept)
     if participants.earlier:
-        question = replace(question, title="Does the conclusion still hold?", request=request_text("follow_up"))
-    return await ask(participants, question)
+        question = replace(question, title="Does the conclusion still hold?", request=load_request_text("follow_up"))
+    return await ask_model(participants, question)
 
 
 def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
@@ -65,14 +65,14 @@ def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
             cause = cause.updated({"check_next": check_next, "is_simultaneous": False})
         causes.setdefault((cause.service, cause.fault), cause)
     title, summary = " ".join(form.title.split()).rstrip("."), " ".join(form.summary.split())
-    reject_invented(shown.check((), f"{title}\n{summary}"))
+    reject_invented_evidence(shown.check((), f"{title}\n{summary}"))
     if form.outcome == "cannot_tell" and not check_next:
-        raise Rejected("The answer does not say in `check_next` what a person should check.")
+        raise AnswerRejected("The answer does not say in `check_next` what a person should check.")
     conclusion = Conclusion(
         outcome=form.outcome,
         confidence=first.confidence,
         explanation=first.explanation.strip(),
-        citations=_checked(first, shown, needs_quotation=form.outcome != "cannot_tell").citations,
+        citations=_check_claim(first, shown, needs_quotation=form.outcome != "cannot_tell").citations,
         check_next=check_next,
         title=title,
         summary=summary,
@@ -81,15 +81,17 @@ def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
 
 
 def _cause(claim: _Claim, overview: Overview, shown: Shown) -> SuggestedCause:
-    checked, named = _checked(claim, shown), claim.component.strip()
+    checked, named = _check_claim(claim, shown), claim.component.strip()
     known = overview.names.get(shown.masks.unmask(named).lower())
     if known is None and not (_NAME.fullmatch(named) and shown.mentions(named)):
-        raise Rejected("The component is neither in the list of components nor a single name that occurs in the data.")
+        raise AnswerRejected(
+            "The component is neither in the list of components nor a single name that occurs in the data."
+        )
     service = known or ServiceName(named)
     link_to = _other_end(claim, service, overview, shown)
     ends = (service, link_to) if link_to else (service,)
     if not any(_concerns(each, end, overview) for each in checked.evidence for end in ends):
-        raise Rejected(
+        raise AnswerRejected(
             f"No quotation is evidence about {named}. Quote a metric, log message, object or change of that component, "
             "or of one that calls it or that it calls."
         )
@@ -112,18 +114,18 @@ def _other_end(claim: _Claim, service: ServiceName, overview: Overview, shown: S
         return None
     known = overview.names.get(shown.masks.unmask(named).lower())
     if known is None:
-        raise Rejected(
+        raise AnswerRejected(
             "`link_to` is not in the list of components. If one end of the link has no telemetry, give that end as "
             "`component`, and the other end as `link_to`."
         )
     return None if known == service else known
 
 
-def _checked(claim: _Claim, shown: Shown, *, needs_quotation: bool = True) -> Checked:
+def _check_claim(claim: _Claim, shown: Shown, *, needs_quotation: bool = True) -> Checked:
     checked = shown.check(claim.evidence, claim.explanation)
-    reject_invented(checked)
+    reject_invented_evidence(checked)
     if needs_quotation and not checked.citations:
-        raise Rejected(f"The claim has no quotation of at least {SHORTEST_QUOTE} characters.")
+        raise AnswerRejected(f"The claim has no quotation of at least {MIN_QUOTE_LENGTH} characters.")
     return checked
 
 

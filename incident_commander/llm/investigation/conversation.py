@@ -13,33 +13,33 @@ from typing import Generic, TypeVar
 from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.llm.investigation import Step
-from incident_commander.core.llm.requests import Answered, Asked
-from incident_commander.core.texts.wording import as_sentence, paragraph
+from incident_commander.core.llm.investigation import ConversationStep
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
+from incident_commander.core.texts.wording import format_clause_as_sentence, join_sentences
 
-from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, Turn, TurnRequest
-from ..converse import with_texts
+from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, ChatTurn, TurnRequest
+from ..converse import replace_json_strings
 from ..costs.budget import is_too_large
-from ..endpoints.reasoning_blocks import without_reasoning
+from ..endpoints.reasoning_blocks import remove_reasoning_blocks
 from ..masking import Masks
 from ..models import ModelTask
-from ..prompts import instructions
-from ..schemas import inlined
+from ..prompts import load_system_prompt
+from ..schemas import inline_schema_references
 from .allowance import Allowance as Allowance
-from .citations import Checked, Section, Shown, printable
-from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing, size_in_bytes
-from .tools import Tool, ToolError, mistake
-from .transcript import AnsweredQuestion, as_messages, shortened
+from .citations import Checked, Section, Shown, remove_control_characters
+from .sizing import MAX_OPENING_BYTES, MAX_TOOL_RESULT_BYTES, MIN_OPENING_BYTES, Sizing, measure_message_bytes
+from .tools import Tool, ToolError, describe_argument_error
+from .transcript import AnsweredQuestion, build_transcript_messages, shorten_transcript
 from .turns import ToolResult, Turns
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
 
-MOST_TURNS = 12
+MAX_TURNS = 12
 """The number of turns in which a model may call tools before it must answer."""
-MOST_ATTEMPTS = 3
+MAX_ANSWER_ATTEMPTS = 3
 """The number of answers that a model may give. It may call tools again to correct a rejected answer."""
-MOST_TOOL_CALLS = 30
+MAX_TOOL_CALLS = 30
 MAX_CUT_REPEATS = 2
 """How often a turn that ran out of output tokens is repeated. Each repeat is paid for, and has twice the room."""
 TOOL_SECONDS = 20.0
@@ -50,7 +50,7 @@ _CUT_NOTICE = "Your last reply ran out of output tokens and was discarded. Think
 log = logging.getLogger(__name__)
 
 
-class Rejected(Exception):
+class AnswerRejected(Exception):
     """A model's answer cannot be accepted.
 
     `invented` lists the quotations and numbers in the answer that the model was never shown.
@@ -61,15 +61,15 @@ class Rejected(Exception):
         self.invented = tuple(invented)
 
 
-def reject_invented(checked: Checked) -> None:
+def reject_invented_evidence(checked: Checked) -> None:
     """Raise Rejected if a claim has quotations or numbers that the model was never shown."""
     if checked.invented:
         quoted = ", ".join(f'"{each[:100]}"' for each in checked.invented[:5])
-        raise Rejected(f"This is not in the data that was read: {quoted}.", checked.invented)
+        raise AnswerRejected(f"This is not in the data that was read: {quoted}.", checked.invented)
 
 
 @dataclass(frozen=True, slots=True)
-class Question(Generic[A, T]):
+class ModelQuestion(Generic[A, T]):
     """A question for a model, with its data and the expected form of the answer.
 
     Attributes:
@@ -104,17 +104,17 @@ class Participants:
     asked: Asked
     tools: Sequence[Tool]
     allowance: Allowance
-    note: Callable[[Step], Awaitable[None]]
+    note: Callable[[ConversationStep], Awaitable[None]]
     masks: Masks = field(default_factory=Masks)
     earlier: Sequence[AnsweredQuestion] = ()
 
 
-async def ask(participants: Participants, question: Question[A, T]) -> T | None:
+async def ask_model(participants: Participants, question: ModelQuestion[A, T]) -> T | None:
     """Return the model's answer, or None if no answer was accepted. Check `allowance.spent` before asking again."""
     return await _ask(participants, question, is_short=False)
 
 
-async def _ask(participants: Participants, question: Question[A, T], *, is_short: bool) -> T | None:
+async def _ask(participants: Participants, question: ModelQuestion[A, T], *, is_short: bool) -> T | None:
     """Ask a question. If it is too long for the model or for the budget, ask it again with less data."""
     context_tokens = await participants.chat.context_tokens()
     conversation = _Conversation(participants, question, context_tokens)
@@ -131,12 +131,12 @@ async def _ask(participants: Participants, question: Question[A, T], *, is_short
     return await _ask(participants, question, is_short=is_short or is_too_expensive)
 
 
-def why_unanswered(steps: Sequence[Step]) -> str:
+def explain_missing_answer(steps: Sequence[ConversationStep]) -> str:
     """Say why a conversation that reached no limit has no answer. The sentence has none of the model's text."""
     calls = [each for each in steps if each.kind == "call"]
     rejected = [each for each in steps if each.kind == "rejected"]
     if calls and calls[-1].text:
-        return as_sentence(calls[-1].text)
+        return format_clause_as_sentence(calls[-1].text)
     if not rejected:
         return "The model gave no answer in the required format."
     if rejected[-1].invented:
@@ -146,9 +146,9 @@ def why_unanswered(steps: Sequence[Step]) -> str:
 
 def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
     """Import and return the function that runs a conversation. The import takes several seconds."""
-    from .strands_loop import run
+    from .strands_loop import run_conversation
 
-    return run
+    return run_conversation
 
 
 class _Conversation(Generic[A, T]):
@@ -158,14 +158,14 @@ class _Conversation(Generic[A, T]):
         is_too_expensive: Whether the budget refused the first request, and might pay for a shorter one.
     """
 
-    def __init__(self, participants: Participants, question: Question[A, T], context_tokens: int) -> None:
+    def __init__(self, participants: Participants, question: ModelQuestion[A, T], context_tokens: int) -> None:
         self._with, self._question = participants, question
         self._shown = Shown(participants.masks)
-        self._system = instructions(question.task)
+        self._system = load_system_prompt(question.task)
         answer: JsonObject = {
             "name": ANSWER,
             "description": "Give your answer.",
-            "inputSchema": {"json": inlined(question.form.model_json_schema())},
+            "inputSchema": {"json": inline_schema_references(question.form.model_json_schema())},
         }
         self._sizing = Sizing(context_tokens, self._system, answer)
         self._tools = {tool.name: tool for tool in participants.tools if self._sizing.add_tool(tool.specification)}
@@ -179,11 +179,11 @@ class _Conversation(Generic[A, T]):
     async def open(self, *, is_short: bool) -> str:
         """Return the first message for the model, or an empty string if the message cannot be sent."""
         # A small context or a small allowance gets a shorter opening, so that there is room for some tool calls.
-        affordable = max(LEAST_OPENING_BYTES, self._with.allowance.tokens_left // 4)
+        affordable = max(MIN_OPENING_BYTES, self._with.allowance.tokens_left // 4)
         affordable = min(affordable, _SHORT_DATA_BYTES) if is_short else affordable
         earlier_bytes = self._recall(min(affordable, self._sizing.free_bytes(0) // 3))
-        room = min(MOST_OPENING_BYTES, affordable, self._sizing.free_bytes(earlier_bytes) * 2 // 3)
-        if room < LEAST_OPENING_BYTES:
+        room = min(MAX_OPENING_BYTES, affordable, self._sizing.free_bytes(earlier_bytes) * 2 // 3)
+        if room < MIN_OPENING_BYTES:
             self._with.allowance.spent = (
                 f"The model's context of {self._sizing.context_tokens:,} tokens is too small. It needs at least 4,096."
             )
@@ -191,19 +191,21 @@ class _Conversation(Generic[A, T]):
         opening = f"{self._shown.show(self._question.sections, room)}\n\n{self._instructions()}".rstrip()
         if not self._with.allowance.allows(self._sizing.most_tokens(earlier_bytes + len(json.dumps(opening)))):
             return ""
-        await self._with.note(Step(kind="question", title=self._question.title, text=opening))
+        await self._with.note(ConversationStep(kind="question", title=self._question.title, text=opening))
         return opening
 
-    async def turn(self, messages: Sequence[JsonObject]) -> Turn:
+    async def turn(self, messages: Sequence[JsonObject]) -> ChatTurn:
         """Return the model's next turn, or an empty turn if the conversation has ended."""
         messages = [*self._earlier, *messages]
-        if self._sizing.free_bytes(size_in_bytes(messages)) < 0:  # A small context has no room for earlier reasoning.
-            messages = [*map(without_reasoning, messages)]
-        self._message_bytes = size_in_bytes(messages)
-        has_turns = self._turns < MOST_TURNS + MOST_ATTEMPTS and self._attempts < MOST_ATTEMPTS
+        if (
+            self._sizing.free_bytes(measure_message_bytes(messages)) < 0
+        ):  # A small context has no room for earlier reasoning.
+            messages = [*map(remove_reasoning_blocks, messages)]
+        self._message_bytes = measure_message_bytes(messages)
+        has_turns = self._turns < MAX_TURNS + MAX_ANSWER_ATTEMPTS and self._attempts < MAX_ANSWER_ATTEMPTS
         can_go_on = has_turns and not self.is_over and self._sizing.free_bytes(self._message_bytes) >= 0
-        turn = await self._whole_turn(messages) if can_go_on else Turn()
-        self.is_over = turn == Turn()
+        turn = await self._whole_turn(messages) if can_go_on else ChatTurn()
+        self.is_over = turn == ChatTurn()
         self._has_talked = not turn.uses
         self._attempts += self._has_talked
         return turn
@@ -212,7 +214,7 @@ class _Conversation(Generic[A, T]):
         """Run the tool that the model called. If the model called the `answer` tool, check the answer instead."""
         if self.is_over:
             return ToolResult("The conversation is over.", refused=True)
-        arguments = with_texts(arguments, printable)
+        arguments = replace_json_strings(arguments, remove_control_characters)
         return await (self._answer(arguments) if name == ANSWER else self._call(self._tools[name], arguments))
 
     def _instructions(self) -> str:
@@ -220,19 +222,19 @@ class _Conversation(Generic[A, T]):
         advice = [tool.advice for tool in self._tools.values()] if self._question.task == "investigate" else []
         return "\n".join(filter(None, (self._question.request, *advice)))
 
-    async def _whole_turn(self, messages: Sequence[JsonObject]) -> Turn:
+    async def _whole_turn(self, messages: Sequence[JsonObject]) -> ChatTurn:
         """Ask for a turn, and repeat it with more room while it is cut off. Return an empty turn if that fails."""
         allowance, most_tokens = self._with.allowance, self._sizing.most_tokens(self._message_bytes)
         self._turns += 1
         for cuts in range(MAX_CUT_REPEATS + 1):
             if not allowance.allows(most_tokens):
-                return Turn()
+                return ChatTurn()
             answered = await self._with.chat.turn(self._with.asked, self._request(messages, most_tokens, cuts))
             await self._count(answered, most_tokens)
             if not answered.value.is_cut:
                 return answered.value
         allowance.spent = allowance.spent or TOO_LITTLE_ROOM
-        return Turn()
+        return ChatTurn()
 
     def _request(self, messages: Sequence[JsonObject], most_tokens: int, cuts: int) -> TurnRequest:
         """Return the request for a turn. If a limit is near, the model is told so and must answer."""
@@ -255,27 +257,27 @@ class _Conversation(Generic[A, T]):
 
     def _near_limit(self, most_tokens: int) -> str:
         """Return the name of the limit that allows no more tool calls, or an empty string if none does."""
-        if self._turns > MOST_TURNS or len(self._calls) >= MOST_TOOL_CALLS:
+        if self._turns > MAX_TURNS or len(self._calls) >= MAX_TOOL_CALLS:
             return "allowance of tool calls"
         return self._with.allowance.nearly_spent(self._turns - 1, most_tokens) if self._has_room() else "context"
 
     def _recall(self, max_bytes: int) -> int:
         """Put as much of the earlier questions as fits in front of this one. Return their size in bytes."""
-        earlier = shortened(self._with.earlier, max_bytes)
+        earlier = shorten_transcript(self._with.earlier, max_bytes)
         for question in earlier:
             self._shown.remember(question.data)
-        self._earlier = as_messages(earlier)
-        return size_in_bytes(self._earlier) if earlier else 0
+        self._earlier = build_transcript_messages(earlier)
+        return measure_message_bytes(self._earlier) if earlier else 0
 
-    async def _count(self, answered: Answered[Turn], most_tokens: int) -> None:
+    async def _count(self, answered: MeteredAnswer[ChatTurn], most_tokens: int) -> None:
         replies = [each for each in answered.used if each.service is not None and each.provenance.available]
         for each in replies:
             self._with.allowance.used_tokens += (each.input_tokens or 0) + (each.output_tokens or 0) or most_tokens
         failure = self._failure(answered)
         title = "The model gave no usable answer" if failure else "The model was called"
-        await self._with.note(Step(kind="call", title=title, text=failure, usage=answered.used))
-        if answered.value == Turn() and not replies and not self._with.allowance.spent:
-            self._with.allowance.spent = paragraph(self._why_stopped(failure), as_sentence(failure))
+        await self._with.note(ConversationStep(kind="call", title=title, text=failure, usage=answered.used))
+        if answered.value == ChatTurn() and not replies and not self._with.allowance.spent:
+            self._with.allowance.spent = join_sentences(self._why_stopped(failure), format_clause_as_sentence(failure))
             can_be_shortened = self._turns == 1 and self._message_bytes > _SHORT_DATA_BYTES
             self.is_too_expensive = can_be_shortened and is_too_large(failure)
 
@@ -285,13 +287,13 @@ class _Conversation(Generic[A, T]):
             return "The remaining budget is too small for the next call to the model."
         return "The model could not continue." if self._turns > 1 else "The request to the model failed."
 
-    def _failure(self, answered: Answered[Turn]) -> str:
+    def _failure(self, answered: MeteredAnswer[ChatTurn]) -> str:
         """Return why a turn cannot be used, or an empty string if it can."""
         if answered.value.is_cut:
             return "The model ran out of output tokens."
-        if answered.value == Turn():
-            return printable(answered.fell_back)
-        is_last = self._turns == MOST_TURNS + MOST_ATTEMPTS
+        if answered.value == ChatTurn():
+            return remove_control_characters(answered.fell_back)
+        is_last = self._turns == MAX_TURNS + MAX_ANSWER_ATTEMPTS
         if is_last and all(use.name != ANSWER for use in answered.value.uses):
             return f"The model had not answered after {self._turns} turns, and was not asked again."
         return ""
@@ -304,11 +306,13 @@ class _Conversation(Generic[A, T]):
                     self._question.form.model_validate(_without_nulls(arguments)), self._shown
                 )
             except ValidationError as error:
-                raise Rejected(mistake(error)) from error
-        except Rejected as rejected:
-            self.is_over = self._attempts >= MOST_ATTEMPTS
-            claim = json.dumps(arguments, ensure_ascii=False)[:MOST_RESULT_BYTES]
-            await self._with.note(Step(kind="rejected", title=str(rejected), text=claim, invented=rejected.invented))
+                raise AnswerRejected(describe_argument_error(error)) from error
+        except AnswerRejected as rejected:
+            self.is_over = self._attempts >= MAX_ANSWER_ATTEMPTS
+            claim = json.dumps(arguments, ensure_ascii=False)[:MAX_TOOL_RESULT_BYTES]
+            await self._with.note(
+                ConversationStep(kind="rejected", title=str(rejected), text=claim, invented=rejected.invented)
+            )
             advice = "Answer again, after more tool calls if you need them. Copy exactly, and calculate no numbers."
             return ToolResult(f"{rejected} {advice}", refused=True)
         self.is_over = True
@@ -325,18 +329,22 @@ class _Conversation(Generic[A, T]):
         try:
             section = await self._run(tool, arguments)
         except ToolError as error:
-            result = ToolResult(self._with.masks.hide(printable(str(error)))[:500], refused=True)
+            result = ToolResult(self._with.masks.hide(remove_control_characters(str(error)))[:500], refused=True)
         else:
             echo = " ".join(_texts_in(arguments)) if tool.is_external and section.repeats_arguments else ""
             section = replace(section, name=f"{section.name}, from {call[:300]}", echo=echo)
             room = min(tool.max_result_bytes, self._sizing.free_bytes(self._message_bytes) // 2)
             result = ToolResult(self._shown.show([section], room) or "Nothing was found.")
         self._message_bytes += len(call.encode()) + len(json.dumps(result.text, ensure_ascii=False).encode())
-        await self._with.note(Step(kind="tool", title=call[:1000], text=result.text, summary=tool.summary(arguments)))
+        await self._with.note(
+            ConversationStep(kind="tool", title=call[:1000], text=result.text, summary=tool.summary(arguments))
+        )
         return result
 
     async def _run(self, tool: Tool, arguments: JsonValue) -> Section:
-        given = arguments if tool.is_external else with_texts(_without_nulls(arguments), self._with.masks.unmask)
+        given = (
+            arguments if tool.is_external else replace_json_strings(_without_nulls(arguments), self._with.masks.unmask)
+        )
         if not isinstance(given, dict):
             raise ToolError("The arguments must be a JSON object.")
         try:
@@ -352,8 +360,7 @@ class _Conversation(Generic[A, T]):
 
     def _has_room(self) -> bool:
         return (
-            len(self._calls) < MOST_TOOL_CALLS
-            and self._sizing.free_bytes(self._message_bytes) >= 2 * LEAST_OPENING_BYTES
+            len(self._calls) < MAX_TOOL_CALLS and self._sizing.free_bytes(self._message_bytes) >= 2 * MIN_OPENING_BYTES
         )
 
 

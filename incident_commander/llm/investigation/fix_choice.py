@@ -10,13 +10,19 @@ from pydantic import BaseModel, BeforeValidator, Field
 
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
-from incident_commander.core.llm.investigation import Citation, ModelFix, ModelInvestigation, Step, SuggestedCause
-from incident_commander.core.texts.wording import full_stop, plan_text
+from incident_commander.core.llm.investigation import (
+    Citation,
+    ConversationStep,
+    ModelFix,
+    ModelInvestigation,
+    SuggestedCause,
+)
+from incident_commander.core.texts.wording import add_full_stop, plan_text
 
-from ..prompts import request_text
-from .citations import LONGEST_LINE, Section, Shown, printable
-from .conversation import Participants, Question, Rejected, ask, reject_invented
-from .transcript import answered_question
+from ..prompts import load_request_text
+from .citations import MAX_LINE_LENGTH, Section, Shown, remove_control_characters
+from .conversation import AnswerRejected, ModelQuestion, Participants, ask_model, reject_invented_evidence
+from .transcript import build_answered_question
 
 ListFixes = Callable[[Mapping[int, SuggestedCause]], Awaitable[PossibleFixes]]
 """A function that lists the possible fixes for some faults, which are keyed by their position among the suggestions."""
@@ -42,7 +48,9 @@ class _Form(BaseModel):
     action: _Label = Field(description='the label of one possible action, such as A1, or "none"')
 
 
-async def with_fix(participants: Participants, done: ModelInvestigation, list_fixes: ListFixes) -> ModelInvestigation:
+async def add_fix_choice(
+    participants: Participants, done: ModelInvestigation, list_fixes: ListFixes
+) -> ModelInvestigation:
     """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands."""
     if not (faults := done.confident_faults):
         return done
@@ -51,12 +59,12 @@ async def with_fix(participants: Participants, done: ModelInvestigation, list_fi
         if not possible.fixes:
             return done
         done = _with_offers(done, possible)
-        earlier = (*participants.earlier, answered_question(done))
+        earlier = (*participants.earlier, build_answered_question(done))
         fix = await _Choice(possible).ask(replace(participants, tools=(), earlier=earlier))
     except Exception as error:
         log.exception("incident=<%s> | the choice of a fix by a model failed", participants.asked.incident_id)
         failure = f"The choice of a fix failed with {type(error).__name__}. See the server's log."
-        await participants.note(Step(kind="answer", title="No fix was chosen.", text=failure))
+        await participants.note(ConversationStep(kind="answer", title="No fix was chosen.", text=failure))
         return done
     return done.model_copy(update={"fix": fix})
 
@@ -87,25 +95,29 @@ class _Choice:
             Section("possible actions", [each.replace("\n", " ") for each in actions], is_evidence=False),
             Section(_FACTS, facts or [_NO_FACTS]),
         )
-        title, request = "Would one of the possible actions end the fault?", request_text("choose_fix")
-        reason = await ask(participants, Question("investigate", title, sections, _Form, self._accept, request=request))
+        title, request = "Would one of the possible actions end the fault?", load_request_text("choose_fix")
+        reason = await ask_model(
+            participants, ModelQuestion("investigate", title, sections, _Form, self._accept, request=request)
+        )
         text = participants.allowance.spent if reason is None else reason
-        await participants.note(Step(kind="answer", title=self._outcome(has_answer=reason is not None), text=text))
+        await participants.note(
+            ConversationStep(kind="answer", title=self._outcome(has_answer=reason is not None), text=text)
+        )
         return self._fix
 
     def _accept(self, form: _Form, shown: Shown) -> str:
         """Keep the choice, and return the model's reason. A choice without evidence is returned to the model once."""
         reason, was_returned = form.reason.strip(), self._fix is not None
         if form.action != "NONE" and form.action not in self._actions:
-            raise Rejected('`action` is neither the label of a possible action nor "none".')
-        reject_invented(shown.check((), reason))
+            raise AnswerRejected('`action` is neither the label of a possible action nor "none".')
+        reject_invented_evidence(shown.check((), reason))
         if form.action == "NONE":
             self._fix = None
             return reason
         fixes = self._actions[form.action]
         self._fix = self._checked(fixes, form.evidence, reason, shown)
         if self._fix.withheld and not was_returned:
-            raise Rejected(f"{NO_EVIDENCE} {self._advice(fixes)}")
+            raise AnswerRejected(f"{NO_EVIDENCE} {self._advice(fixes)}")
         return reason
 
     def _checked(self, fixes: Sequence[PossibleFix], labels: Sequence[str], reason: str, shown: Shown) -> ModelFix:
@@ -124,7 +136,7 @@ class _Choice:
     def _outcome(self, *, has_answer: bool) -> str:
         if self._fix is None:
             return "The model chose none of the possible actions." if has_answer else "No fix was chosen."
-        return f"The model chose this fix: {full_stop(plan_text(self._fix.plan))} {self._fix.withheld}".rstrip()
+        return f"The model chose this fix: {add_full_stop(plan_text(self._fix.plan))} {self._fix.withheld}".rstrip()
 
 
 def _fixes_with(action: Action, possible: PossibleFixes) -> list[PossibleFix]:
@@ -136,5 +148,5 @@ def _line(label: str, fact: MeasuredFact) -> str:
 
 
 def _citation(fact: MeasuredFact, shown: Shown) -> Citation:
-    text = " ".join(printable(shown.masks.hide(fact.text)).split())[:LONGEST_LINE]
+    text = " ".join(remove_control_characters(shown.masks.hide(fact.text)).split())[:MAX_LINE_LENGTH]
     return Citation(quote=text, line=f"{fact.service}: {text}", source=_FACTS, service=fact.service)

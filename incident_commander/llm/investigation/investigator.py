@@ -7,30 +7,30 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ConversationStep, ModelInvestigation
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.llm.usage import Usage
-from incident_commander.core.texts.model_texts import conclusion_text
+from incident_commander.core.texts.model_texts import describe_model_conclusion
 
 from ..chat import Chat
 from .briefing.overview import Overview
 from .citations import Section
-from .conclusion import conclude
-from .conversation import Allowance, Participants, why_unanswered
-from .fix_choice import ListFixes, with_fix
+from .conclusion import ask_for_conclusion
+from .conversation import Allowance, Participants, explain_missing_answer
+from .fix_choice import ListFixes, add_fix_choice
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
 from .transcript import AnsweredQuestion
 
-MOST_TOKENS, MOST_SECONDS = 300_000, 300.0
+MAX_INVESTIGATION_TOKENS, MAX_INVESTIGATION_SECONDS = 300_000, 300.0
 """The default limits of one investigation. Each turn sends the whole conversation, and all of it counts again."""
 
 log = logging.getLogger(__name__)
 
 
-async def _unnoticed(step: Step) -> None:
+async def _ignore_step(step: ConversationStep) -> None:
     """Ignore a step of the investigation. The result lists all steps anyway."""
 
 
@@ -45,8 +45,8 @@ class Investigator:
 
     chat: Chat
     knowledge: TeamKnowledge = field(default_factory=TeamKnowledge)
-    most_tokens: int = MOST_TOKENS
-    most_seconds: float = MOST_SECONDS
+    most_tokens: int = MAX_INVESTIGATION_TOKENS
+    most_seconds: float = MAX_INVESTIGATION_SECONDS
     clock: Callable[[], float] = time.monotonic
     earlier: Sequence[AnsweredQuestion] = ()
     happened: Sequence[str] = ()
@@ -61,7 +61,7 @@ class Investigator:
         overview: Overview,
         tools: Sequence[Tool],
         alerts: Sequence[Alert] = (),
-        on_step: Callable[[Step], Awaitable[str | None]] = _unnoticed,
+        on_step: Callable[[ConversationStep], Awaitable[str | None]] = _ignore_step,
         list_fixes: ListFixes | None = None,
     ) -> ModelInvestigation:
         """Have the model investigate an incident. If that fails, the result's `ended` says why.
@@ -71,16 +71,16 @@ class Investigator:
             on_step: A callback that receives each step as it happens. It ends the investigation by returning a reason.
             list_fixes: A function that lists the possible fixes for a conclusion. Without it, the model chooses none.
         """
-        steps: list[Step] = []
+        steps: list[ConversationStep] = []
         searches: Sequence[Usage] = ()
         noted_searches = 0
-        began, answer = utc_now(), None
+        began, answer = get_utc_now(), None
 
-        async def note(step: Step) -> None:
+        async def note(step: ConversationStep) -> None:
             nonlocal noted_searches
             if used := tuple(searches[noted_searches:]):
                 noted_searches = len(searches)
-                await note(Step(kind="call", title="The knowledge base was searched", usage=used))
+                await note(ConversationStep(kind="call", title="The knowledge base was searched", usage=used))
             steps.append(step)
             allowance.spent = await on_step(step) or allowance.spent
 
@@ -88,15 +88,17 @@ class Investigator:
             async with self.knowledge.about(asked, alerts) as known:
                 searches, allowance = known.used, Allowance(self.most_tokens, self.most_seconds, self.clock)
                 for problem in known.problems:
-                    await note(Step(kind="tool", title=TOOL_UNAVAILABLE, text=problem))
+                    await note(ConversationStep(kind="tool", title=TOOL_UNAVAILABLE, text=problem))
                 every_tool = (*tools, *known.tools)
                 participants = Participants(self.chat, asked, every_tool, allowance, note, earlier=self.earlier)
                 happened = Section("what happened since", self.happened, is_evidence=False)
                 sections = (happened, *overview.sections, *known.runbooks)
-                answer = await conclude(participants, replace(overview, sections=sections))
+                answer = await ask_for_conclusion(participants, replace(overview, sections=sections))
                 if answer is not None:
-                    await note(Step(kind="answer", title=conclusion_text(*answer)))
-                ended = "The model reached a conclusion." if answer else allowance.spent or why_unanswered(steps)
+                    await note(ConversationStep(kind="answer", title=describe_model_conclusion(*answer)))
+                ended = (
+                    "The model reached a conclusion." if answer else allowance.spent or explain_missing_answer(steps)
+                )
         except Exception as error:
             log.exception("incident=<%s> | the investigation by a model failed", asked.incident_id)
             ended = f"The investigation failed with {type(error).__name__}. See the server's log."
@@ -105,11 +107,11 @@ class Investigator:
             started_at=began, steps=tuple(steps), suggestions=causes, conclusion=conclusion, ended=ended
         )
         if answer is not None and list_fixes is not None:
-            done = await with_fix(participants, done, list_fixes)
+            done = await add_fix_choice(participants, done, list_fixes)
         return done.model_copy(update={"steps": tuple(steps)})
 
 
-def compared(done: ModelInvestigation, found: Diagnosis) -> ModelInvestigation:
+def mark_shared_causes(done: ModelInvestigation, found: Diagnosis) -> ModelInvestigation:
     """Mark the model's causes that the rules have found too."""
     own = found.cause and (found.cause.service, found.cause.fault)
     marked = (each.updated({"agrees": (each.service, each.fault) == own}) for each in done.suggestions)

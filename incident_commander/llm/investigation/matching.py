@@ -3,7 +3,7 @@
 from ..masking import Masks
 
 
-def matches_masked(search: str, text: str, *, allows_whole_values: bool = False) -> bool:
+def matches_masked_text(search: str, text: str, *, allows_whole_values: bool = False) -> bool:
     """Return whether the masked text matches a search. `a b|c` matches what has both a and b, or has c.
 
     Args:

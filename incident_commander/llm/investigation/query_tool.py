@@ -13,13 +13,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import QueryFailed, QueryPort
 from incident_commander.core.telemetry import MetricSeries, QueriedSeries, QueryResult, Window
 
-from .briefing.metric_lines import change_of, levels
+from .briefing.metric_lines import describe_series_levels, measure_series_change
 from .citations import Section
-from .source_queries import Minutes, QueryBudget, earlier_window
+from .source_queries import Minutes, QueryBudget, compute_earlier_window
 from .tools import Tool, ToolError
 
-MOST_SERIES = 20
-_LONGEST_LABELS, _LONGEST_VALUE = 240, 100
+MAX_SERIES = 20
+_MAX_LABELS_LENGTH, _MAX_VALUE_LENGTH = 240, 100
 """The character limits for the combined labels of a series, and for a single label value.
 
 The limits leave room for the measured values in a line that the model can cite.
@@ -33,7 +33,7 @@ class Query(BaseModel):
     minutes: Minutes = 0
 
 
-def query_tool(source: QueryPort, window: Window, onset: datetime, budget: QueryBudget) -> Tool:
+def build_query_tool(source: QueryPort, window: Window, onset: datetime, budget: QueryBudget) -> Tool:
     """Return the `query_metrics` tool, which reads the metrics of all services. A wider range uses the budget."""
 
     async def query(promql: str, windows: Sequence[Window]) -> list[QueryResult]:
@@ -44,24 +44,24 @@ def query_tool(source: QueryPort, window: Window, onset: datetime, budget: Query
 
     async def run(given: Query) -> Section:
         notes = []
-        if given.minutes > 0 and (earlier := earlier_window(window, onset, given.minutes)):
+        if given.minutes > 0 and (earlier := compute_earlier_window(window, onset, given.minutes)):
             async with budget.spend():
                 results = await query(given.query, (earlier, window))
             notes.append(budget.note(earlier, given.minutes))
         else:
             results = await query(given.query, (window,))
         warnings = [warning for each in results for warning in each.warnings]
-        lines = await asyncio.to_thread(_lines, _joined(results), given.query, onset)
+        lines = await asyncio.to_thread(_lines, _join_series(results), given.query, onset)
         if warnings and not lines:
             raise ToolError(f"{warnings[0]}.")
         name = f"{len(lines)} series" + (", which may be incomplete" if warnings else "")
         notes = notes if lines else ["Nothing was found.", *notes]
-        return Section(f"{name}, the largest change first", lines, most_lines=MOST_SERIES, notes=notes)
+        return Section(f"{name}, the largest change first", lines, most_lines=MAX_SERIES, notes=notes)
 
     return Tool.of("query_metrics", Query, run, is_external=True)
 
 
-def _joined(oldest_first: Sequence[QueryResult]) -> list[QueriedSeries]:
+def _join_series(oldest_first: Sequence[QueryResult]) -> list[QueriedSeries]:
     """Join the series with the same labels from the results for consecutive windows."""
     parts: defaultdict[frozenset[tuple[str, str]], list[QueriedSeries]] = defaultdict(list)
     for series in (series for result in oldest_first for series in result.series):
@@ -78,16 +78,16 @@ def _lines(result: Sequence[QueriedSeries], query: str, onset: datetime) -> list
     shared = Counter(label for series in result for label in series.labels.items())
     # An aggregation drops the metric's name, so only the query shows whether the values are dates.
     found = [(_name(e, shared), MetricSeries(ServiceName(""), query, "", e.timestamps, e.values)) for e in result]
-    found.sort(key=lambda each: (-round(change_of(each[1], onset), 2), -abs(each[1].values[-1])))
-    return [f"{name}: {levels(series, onset)}" for name, series in found]
+    found.sort(key=lambda each: (-round(measure_series_change(each[1], onset), 2), -abs(each[1].values[-1])))
+    return [f"{name}: {describe_series_levels(series, onset)}" for name, series in found]
 
 
 def _name(series: QueriedSeries, shared: Counter[tuple[str, str]]) -> str:
     """Format a metric with as many labels as fit, starting with the labels that distinguish it from other series."""
     written = ""
     for name, value in sorted(series.labels.items(), key=lambda label: (shared[label], label)):
-        label = f"{name}={json.dumps(value[:_LONGEST_VALUE], ensure_ascii=False)}"
-        if name != "__name__" and len(written) + len(label) <= _LONGEST_LABELS:
+        label = f"{name}={json.dumps(value[:_MAX_VALUE_LENGTH], ensure_ascii=False)}"
+        if name != "__name__" and len(written) + len(label) <= _MAX_LABELS_LENGTH:
             written = f"{written},{label}".removeprefix(",")
-    metric = series.labels.get("__name__", "")[:_LONGEST_VALUE]
+    metric = series.labels.get("__name__", "")[:_MAX_VALUE_LENGTH]
     return f"{metric}{{{written}}}" if written else metric or "The result"

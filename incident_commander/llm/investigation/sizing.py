@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from incident_commander.core.base import JsonObject
 
-MOST_OPENING_BYTES, LEAST_OPENING_BYTES, MOST_RESULT_BYTES = 22_000, 1_000, 3_500
-MOST_ANSWER_TOKENS = 4_000
+MAX_OPENING_BYTES, MIN_OPENING_BYTES, MAX_TOOL_RESULT_BYTES = 22_000, 1_000, 3_500
+MAX_ANSWER_TOKENS = 4_000
 """The room in the context that data never takes from the model's next turn."""
 OUTPUT_TOKENS = 16_000
 """The output limit of a turn if the context has room for it. It includes the thinking that models do by default."""
@@ -30,11 +30,11 @@ class Sizing:
     def __init__(self, context_tokens: int, system: str, answer_tool: JsonObject) -> None:
         self.context_tokens, self._system = context_tokens, system
         self.specifications = [answer_tool]
-        self.answer_tokens = min(MOST_ANSWER_TOKENS, context_tokens // 4)
+        self.answer_tokens = min(MAX_ANSWER_TOKENS, context_tokens // 4)
 
     def add_tool(self, specification: JsonObject) -> bool:
         """Add a tool if that leaves room for two results, and return whether it was added."""
-        fits = self.free_bytes(0) - len(json.dumps(specification)) >= 2 * MOST_RESULT_BYTES
+        fits = self.free_bytes(0) - len(json.dumps(specification)) >= 2 * MAX_TOOL_RESULT_BYTES
         if fits:
             self.specifications.append(specification)
         return fits
@@ -59,6 +59,6 @@ class Sizing:
         return max(self.answer_tokens, min(wanted, min(self.context_tokens, tokens_left) - input_tokens))
 
 
-def size_in_bytes(messages: Sequence[JsonObject]) -> int:
+def measure_message_bytes(messages: Sequence[JsonObject]) -> int:
     """Return the size of messages as JSON."""
     return len(json.dumps(messages, ensure_ascii=False).encode())

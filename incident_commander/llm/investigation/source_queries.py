@@ -70,7 +70,7 @@ class QueryBudget:
         return f"The source was queried from {window.start:%Y-%m-%d %H:%M}{limit}. Queries left: {self.left}."
 
 
-def earlier_window(collected: Window, onset: datetime, minutes: int) -> Window | None:
+def compute_earlier_window(collected: Window, onset: datetime, minutes: int) -> Window | None:
     """Return the part of the requested range that precedes the collected window, or None if there is no such part.
 
     It is read separately, because a source returns fewer samples per minute for a longer range.

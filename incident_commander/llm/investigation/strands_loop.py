@@ -25,12 +25,12 @@ from .turns import Turns
 
 F = TypeVar("F", bound=BaseModel)
 
-_MOST_USES = 8
+_MAX_TOOL_CALLS_PER_TURN = 8
 _MESSAGES = TypeAdapter(list[JsonObject])
 _SPECIFICATION = TypeAdapter(ToolSpec)
 
 
-async def run(conversation: Turns, opening: str) -> None:
+async def run_conversation(conversation: Turns, opening: str) -> None:
     """Run a conversation to its end."""
     agent = Agent(
         model=_MeteredModel(conversation),
@@ -79,7 +79,7 @@ class _MeteredModel(Model):
         received: Any = turn.verbatim[-1]["content"] if turn.verbatim else ()
         ids = [block["toolUse"]["toolUseId"] for block in received if "toolUse" in block]
         # Other servers repeat or omit IDs, and Mistral accepts only those of nine letters and digits.
-        ids = ids or [f"call{next(self._calls):05}" for _ in turn.uses[:_MOST_USES]]
+        ids = ids or [f"call{next(self._calls):05}" for _ in turn.uses[:_MAX_TOOL_CALLS_PER_TURN]]
         yield {"messageStart": {"role": "assistant"}}
         for text in turn.texts or (() if turn.uses else ("The conversation is over.",)):
             yield {"contentBlockStart": {"start": {}}}

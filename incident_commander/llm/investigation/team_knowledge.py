@@ -14,7 +14,7 @@ from incident_commander.core.settings import Settings
 
 from ..ports import Retriever
 from .citations import Section
-from .mcp_tools.offering import offered
+from .mcp_tools.offering import open_mcp_tools
 from .mcp_tools.servers_file import McpServer, load_servers
 from .runbooks.links import RunbookSites
 from .runbooks.search import RunbookSearch
@@ -22,7 +22,7 @@ from .tools import Tool
 
 
 @dataclass(frozen=True, slots=True)
-class Knowledge:
+class IncidentKnowledge:
     """The runbooks and tools that are available for one incident.
 
     Attributes:
@@ -61,7 +61,7 @@ class TeamKnowledge:
         return cls(folder=settings.runbooks_dir, sites=RunbookSites.of(settings), servers=servers)
 
     @asynccontextmanager
-    async def about(self, asked: Asked, alerts: Sequence[Alert]) -> AsyncIterator[Knowledge]:
+    async def about(self, asked: Asked, alerts: Sequence[Alert]) -> AsyncIterator[IncidentKnowledge]:
         """Yield the runbooks and tools for these alerts. The tools can be called until the block ends.
 
         A practice incident gets no linked runbooks and no MCP tools, because a visitor may have started it.
@@ -70,8 +70,8 @@ class TeamKnowledge:
         (linked, unread), (found, unsearched) = await asyncio.gather(
             self.sites.linked(() if asked.practice else alerts), search.about(alerts)
         )
-        async with offered(() if asked.practice else self.servers) as offers:
-            yield Knowledge(
+        async with open_mcp_tools(() if asked.practice else self.servers) as offers:
+            yield IncidentKnowledge(
                 runbooks=tuple(linked or found),
                 tools=(*search.tools(), *(tool for offer in offers for tool in offer.tools)),
                 problems=(*unread, *unsearched, *(problem for offer in offers for problem in offer.problems)),

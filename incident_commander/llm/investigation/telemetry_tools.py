@@ -14,25 +14,40 @@ from pydantic import BaseModel, Field
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.hosts import HostState
-from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Observations, Signal, from_epoch
-from incident_commander.platforms.hosts.tools.collecting import coverage_notes, facts_about
-from incident_commander.platforms.hosts.tools.facts import HostFact, machine_of
+from incident_commander.core.telemetry import (
+    Change,
+    LogRecord,
+    MetricSeries,
+    Observations,
+    Signal,
+    convert_epoch_to_utc,
+)
+from incident_commander.platforms.hosts.tools.collecting import collect_host_facts, describe_host_coverage
+from incident_commander.platforms.hosts.tools.facts import HostFact, get_machine_name
 
-from .briefing.coverage import SAMPLED_LOGS, SAMPLED_TRACES, time_range, true_gaps
-from .briefing.diffs import SHORT_DIFF_LINES, diff_lines
-from .briefing.log_groups import PREFIX, is_complaint, log_groups
-from .briefing.log_values import differences, differences_line
-from .briefing.metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
-from .briefing.object_lines import cluster_lines, resource_lines
-from .briefing.operations import compared_operations
-from .citations import MOST_LINES, Note, Section
-from .matching import matches_masked
-from .source_queries import LiveSources, Minutes, QueryBudget, earlier_window
+from .briefing.coverage import SAMPLED_LOGS, SAMPLED_TRACES, describe_data_window, list_true_gaps
+from .briefing.diffs import SHORT_DIFF_LINES, shorten_diff
+from .briefing.log_groups import PREFIX, group_log_lines, is_complaint
+from .briefing.log_values import find_log_differences, format_log_differences
+from .briefing.metric_lines import (
+    LEAD_SECONDS,
+    append_metric_help,
+    compute_series_importance,
+    describe_series_levels,
+    format_series_name,
+    format_series_value,
+    get_series_family,
+)
+from .briefing.object_lines import describe_aws_resources, describe_cluster_objects
+from .briefing.operations import compare_traced_operations
+from .citations import MAX_SECTION_LINES, Note, Section
+from .matching import matches_masked_text
+from .source_queries import LiveSources, Minutes, QueryBudget, compute_earlier_window
 from .tools import Tool, ToolError
 
 T = TypeVar("T")
 
-_POINTS, _MOST_PLOTTED = 18, 6
+_POINTS, _MAX_PLOTTED_METRICS = 18, 6
 _MAX_GAPS = 2
 _MAX_UNDATED_RANGE = timedelta(hours=12)
 """In a longer range, a time is written with its day."""
@@ -89,7 +104,7 @@ class Reader(BaseModel):
 
     def _matches(self, text: str) -> bool:
         """Search a text. A masked value matches only as a whole, so that nobody can guess it letter by letter."""
-        return matches_masked(self.containing, text, allows_whole_values=True)
+        return matches_masked_text(self.containing, text, allows_whole_values=True)
 
 
 class _SourceReader(Reader):
@@ -107,7 +122,9 @@ class _SeriesReader(_SourceReader):
         every = (*of_alerts, *seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
         found = (each for each in every if each.values.size and self._has(scope, each.service))
         wanted = (each for each in found if self._matches(f"{each.metric} {each.instance}"))
-        return in_turns(sorted(wanted, key=lambda each: -importance_of(each, scope.onset)), family_of, 3)
+        return interleave_groups(
+            sorted(wanted, key=lambda each: -compute_series_importance(each, scope.onset)), get_series_family, 3
+        )
 
     def _uncollected(self, scope: _Scope) -> Iterator[Note]:
         """Say which metrics are missing although the source may have them."""
@@ -131,8 +148,12 @@ class _Metrics(_SeriesReader):
         quiet = {(each.service, each.metric): each for each in scope.seen.quiet_days if each.values.size}
         for each in self._series(scope):
             other = None if each.instance else quiet.get((each.service, each.metric))
-            usual = f" On an earlier day at this time: up to {value_text(other.values.max(), each)}." if other else ""
-            yield f"{each.service}: {named(each)} {levels(each, scope.onset)}{usual}"
+            usual = (
+                f" On an earlier day at this time: up to {format_series_value(other.values.max(), each)}."
+                if other
+                else ""
+            )
+            yield f"{each.service}: {format_series_name(each)} {describe_series_levels(each, scope.onset)}{usual}"
 
 
 class _Course(_SeriesReader):
@@ -145,17 +166,19 @@ class _Course(_SeriesReader):
             yield from self._uncollected(scope)
             return
         yield Note("Each value is the mean until the next time, so it can hide a peak.")
-        if len(found) > _MOST_PLOTTED:
-            yield Note(f"{len(found) - _MOST_PLOTTED} more metrics were left out")
-        for each in found[:_MOST_PLOTTED]:
+        if len(found) > _MAX_PLOTTED_METRICS:
+            yield Note(f"{len(found) - _MAX_PLOTTED_METRICS} more metrics were left out")
+        for each in found[:_MAX_PLOTTED_METRICS]:
             # A third of the points show the baseline, or two thirds if a longer one was asked for.
             early_points = _POINTS * (2 if self.minutes else 1) // 3
             split = int(np.searchsorted(each.timestamps, scope.onset.timestamp() - LEAD_SECONDS))
             early, late = np.split(np.arange(each.values.size), [split])
             parts = (*_by_time(each, early, early_points), *np.array_split(late, _POINTS - early_points))
             values = ((each.timestamps[part[0]], float(each.values[part].mean())) for part in parts if part.size)
-            yield with_help(f"{each.service}: {named(each)}", each)
-            points = (f"{from_epoch(at):{scope.clock}} {value_text(value, each)}" for at, value in values)
+            yield append_metric_help(f"{each.service}: {format_series_name(each)}", each)
+            points = (
+                f"{convert_epoch_to_utc(at):{scope.clock}} {format_series_value(value, each)}" for at, value in values
+            )
             yield f"{each.service}: {'; '.join(points)}"
 
 
@@ -174,9 +197,9 @@ class _Logs(_SourceReader):
             yield Note(SAMPLED_LOGS)
         if searched and all(map(is_complaint, searched)):
             yield Note("Only warnings and errors were collected. Many sources do not provide the other lines.")
-        for group in log_groups(scope.seen, scope.onset, is_wanted):
+        for group in group_log_lines(scope.seen, scope.onset, is_wanted):
             yield group.text(self.words, scope.clock)
-            yield from differences_line(group, differences(group))
+            yield from format_log_differences(group, find_log_differences(group))
 
 
 class _Traces(_SourceReader):
@@ -187,7 +210,7 @@ class _Traces(_SourceReader):
     def lines(self, scope: _Scope) -> Iterator[str]:
         yield Note(SAMPLED_TRACES)
         spans = (each for each in scope.seen.traces if self._has(scope, each.service))
-        yield from filter(self._matches, (each.sentence for each in compared_operations(spans, scope.onset)))
+        yield from filter(self._matches, (each.sentence for each in compare_traced_operations(spans, scope.onset)))
 
 
 class _Changes(_SourceReader):
@@ -201,7 +224,9 @@ class _Changes(_SourceReader):
             title = f"{each.reference} {each.summary}"
             if is_own and self._matches(f"{title} {each.detail}"):
                 words = () if self._matches(title) else self.words
-                yield from change_lines(each, each.service, MOST_LINES if self.containing else SHORT_DIFF_LINES, words)
+                yield from describe_change_with_diff(
+                    each, each.service, MAX_SECTION_LINES if self.containing else SHORT_DIFF_LINES, words
+                )
 
 
 class _Objects(Reader):
@@ -212,7 +237,7 @@ class _Objects(Reader):
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         for state in scope.seen.clusters:
-            yield from cluster_lines(state, self.kind, partial(self._has, scope), self._matches)
+            yield from describe_cluster_objects(state, self.kind, partial(self._has, scope), self._matches)
 
 
 class _Resources(_SourceReader):
@@ -222,7 +247,7 @@ class _Resources(_SourceReader):
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         for state in scope.seen.accounts:
-            yield from filter(self._matches, resource_lines(state, partial(self._has, scope), scope.allows))
+            yield from filter(self._matches, describe_aws_resources(state, partial(self._has, scope), scope.allows))
 
 
 class _Hosts(Reader):
@@ -232,18 +257,18 @@ class _Hosts(Reader):
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         of_hosts = [(host, self._facts(host, scope)) for host in scope.seen.hosts]
-        read = [host for host, facts in of_hosts if facts and scope.allows(machine_of(host))]
-        yield from map(Note, coverage_notes(read, scope.seen.window.start))
+        read = [host for host, facts in of_hosts if facts and scope.allows(get_machine_name(host))]
+        yield from map(Note, describe_host_coverage(read, scope.seen.window.start))
         yield from (Note(f"{host.name}: {text}") for host in read if host.report for text in host.report.problems)
         for fact in sorted((fact for _, facts in of_hosts for fact in facts), key=lambda each: each.is_minor):
             if self._matches(f"{fact.topic} {fact.text} {fact.diff}"):
                 words = () if self._matches(fact.text) else self.words
-                yield from fact.lines(MOST_LINES if self.containing else SHORT_DIFF_LINES, words)
+                yield from fact.lines(MAX_SECTION_LINES if self.containing else SHORT_DIFF_LINES, words)
 
     def _facts(self, host: HostState, scope: _Scope) -> list[HostFact]:
         """Return the facts about the component. Only a reader who may see the machine can ask for it by name."""
-        names = (host.name, machine_of(host), *host.aliases) if scope.allows(machine_of(host)) else ()
-        facts = facts_about(host, scope.onset)
+        names = (host.name, get_machine_name(host), *host.aliases) if scope.allows(get_machine_name(host)) else ()
+        facts = collect_host_facts(host, scope.onset)
         return [each for each in facts if self._has(scope, each.component, (each.service, *names))]
 
 
@@ -260,7 +285,7 @@ READERS: dict[type[Reader], Callable[[Observations], object]] = {
 """The tools, each with the telemetry that it needs. A model with a small context gets only the first ones."""
 
 
-def telemetry_tools(
+def build_telemetry_tools(
     seen: Observations,
     onset: datetime,
     within: Collection[ServiceName] | None = None,
@@ -298,15 +323,19 @@ class _Toolbox:
         component = await asyncio.to_thread(scope.component_named, given.component) if given.component else None
         if self.sources is None or not self.can_query(type(given)):
             extent = (
-                f"The data runs {time_range(scope.seen)}, and no more can be read." if given.signal != "cluster" else ""
+                f"The data runs {describe_data_window(scope.seen)}, and no more can be read."
+                if given.signal != "cluster"
+                else ""
             )
             return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=minutes > 0)
         if minutes <= 0:
-            extent = f"This covers what was collected {time_range(scope.seen)}. Set `minutes` to query the source."
+            extent = (
+                f"This covers what was collected {describe_data_window(scope.seen)}. Set `minutes` to query the source."
+            )
             is_partial = isinstance(given, _SeriesReader)
             return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=is_partial)
         async with self.budget.spend():
-            earlier = earlier_window(scope.seen.window, scope.onset, minutes)
+            earlier = compute_earlier_window(scope.seen.window, scope.onset, minutes)
             scope = replace(scope, seen=await self.sources.read(given.signal, component, earlier))
         extent = self.budget.note(scope.seen.window, minutes)
         return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=True)
@@ -344,24 +373,24 @@ def _read(given: Reader, scope: _Scope) -> tuple[list[str], list[str]]:
 
 
 def _gap_notes(signal: Signal, scope: _Scope) -> list[str]:
-    gaps = true_gaps(scope.seen, signal, *(("details",) if signal == "metrics" else ()))
+    gaps = list_true_gaps(scope.seen, signal, *(("details",) if signal == "metrics" else ()))
     if scope.within is not None:  # A reason can name any service.
         return ["Not everything could be read from the source."] * bool(gaps)
     more = [f"{len(gaps) - _MAX_GAPS} more things could not be read."] * (len(gaps) > _MAX_GAPS)
     return [*(f"Incomplete: {gap.reason.rstrip('.')}." for gap in gaps[:_MAX_GAPS]), *more]
 
 
-def in_turns(items: Iterable[T], group: Callable[[T], object], share: int) -> list[T]:
+def interleave_groups(items: Iterable[T], group: Callable[[T], object], share: int) -> list[T]:
     """Keep the order of the items, but let each group have only `share` of them before the others have had a turn."""
     counts: defaultdict[object, count[int]] = defaultdict(count)
     return sorted(items, key=lambda each: next(counts[group(each)]) // share)
 
 
-def change_lines(
+def describe_change_with_diff(
     change: Change, service: ServiceName | None, most_diff_lines: int, words: Sequence[str] = ()
 ) -> Iterator[str]:
-    """Yield a description of a change, followed by its new value or its diff, as `diff_lines` shortens it."""
-    diff = [] if change.detail in change.summary else diff_lines(change.detail, most_diff_lines, words)
+    """Yield a description of a change, followed by its new value or its diff, as `shorten_diff` shortens it."""
+    diff = [] if change.detail in change.summary else shorten_diff(change.detail, most_diff_lines, words)
     title = f"{change.at:%Y-%m-%d %H:%M:%S} {change.kind} {change.reference}: {' '.join(change.summary.split())}"
     yield from (f"{service or '-'}: {line}" for line in (title, *diff))
 

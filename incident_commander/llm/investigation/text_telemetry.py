@@ -3,10 +3,10 @@
 import time
 from collections.abc import Callable
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.llm.requests import Answered, Asked, Investigation, Situation, Suspicion
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.llm.requests import Asked, Investigation, MeteredAnswer, Situation, Suspicion
 
-from ..chat import MeteredChat, Provider
+from ..chat import MeteredChat, ModelProvider
 from ..costs.budget import Budget
 from ..ports import Telemetry
 from ..reasoner import Reasoner
@@ -14,7 +14,7 @@ from .briefing.overview import Overview
 from .citations import Section
 from .investigator import Investigator
 
-_MOST_SERVICES = 8
+_MAX_SERVICES = 8
 
 
 class StrandsInvestigator:
@@ -26,13 +26,19 @@ class StrandsInvestigator:
     """
 
     def __init__(
-        self, reasoner: Reasoner, budget: Budget, converse: Provider | None, clock: Callable[[], float] = time.monotonic
+        self,
+        reasoner: Reasoner,
+        budget: Budget,
+        converse: ModelProvider | None,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._reasoner = reasoner
         chat = None if converse is None else MeteredChat(reasoner, budget, converse)
         self._investigator = None if chat is None else Investigator(chat, clock=clock)
 
-    async def investigate(self, asked: Asked, situation: Situation, telemetry: Telemetry) -> Answered[Investigation]:
+    async def investigate(
+        self, asked: Asked, situation: Situation, telemetry: Telemetry
+    ) -> MeteredAnswer[Investigation]:
         """Return the causes that a model suggests after it has examined the situation's services."""
         ended = "no model is configured"
         if self._investigator is not None:
@@ -43,10 +49,10 @@ class StrandsInvestigator:
                 found = Investigation(
                     suspicions=tuple(Suspicion(service=c.service, fault=c.fault, reason=c.explanation) for c in causes),
                     summary=" ".join(step.title for step in done.steps if step.kind == "answer"),
-                    looked_at=situation.services[:_MOST_SERVICES],
+                    looked_at=situation.services[:_MAX_SERVICES],
                     ended=ended,
                 )
-                return Answered(found, done.usage[-1].provenance, done.usage)
+                return MeteredAnswer(found, done.usage[-1].provenance, done.usage)
 
         async def local() -> Investigation:
             return Investigation(suspicions=situation.suspicions, ended=ended)
@@ -62,7 +68,7 @@ async def _overview(situation: Situation, telemetry: Telemetry) -> Overview:
         Section("changes", await telemetry.changes()),
         Section("similar incidents", await telemetry.similar_incidents(), is_evidence=False),
     ]
-    for service in situation.services[:_MOST_SERVICES]:
+    for service in situation.services[:_MAX_SERVICES]:
         lines = (
             *await telemetry.logs(service, ""),
             *await telemetry.metrics(service),
@@ -71,4 +77,4 @@ async def _overview(situation: Situation, telemetry: Telemetry) -> Overview:
         sections.append(
             Section(f"telemetry of {service}", [f"{service}: {each}" for each in lines], is_by_service=True)
         )
-    return Overview(tuple(sections), utc_now(), {each.lower(): each for each in situation.services})
+    return Overview(tuple(sections), get_utc_now(), {each.lower(): each for each in situation.services})

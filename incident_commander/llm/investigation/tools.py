@@ -8,9 +8,9 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.base import JsonObject
 
-from ..schemas import inlined
+from ..schemas import inline_schema_references
 from .citations import Section
-from .sizing import MOST_RESULT_BYTES
+from .sizing import MAX_TOOL_RESULT_BYTES
 
 F = TypeVar("F", bound=BaseModel)
 
@@ -40,7 +40,7 @@ class Tool:
     is_external: bool = False
     advice: str = ""
     summarise: Callable[[JsonObject], str] | None = None
-    max_result_bytes: int = MOST_RESULT_BYTES
+    max_result_bytes: int = MAX_TOOL_RESULT_BYTES
 
     @classmethod
     def of(cls, name: str, form: type[F], run: Callable[[F], Awaitable[Section]], *, is_external: bool = False) -> Self:
@@ -50,10 +50,10 @@ class Tool:
             try:
                 given = form.model_validate(arguments)
             except ValidationError as error:
-                raise ToolError(mistake(error)) from error
+                raise ToolError(describe_argument_error(error)) from error
             return await run(given)
 
-        schema = inlined(form.model_json_schema())
+        schema = inline_schema_references(form.model_json_schema())
         return cls(name, str(schema.pop("description", "")), schema, validated, is_external)
 
     def without(self, argument: str) -> Self:
@@ -73,7 +73,7 @@ class Tool:
         return {"name": self.name, "description": self.description, "inputSchema": {"json": self.schema}}
 
 
-def mistake(error: ValidationError) -> str:
+def describe_argument_error(error: ValidationError) -> str:
     """Describe the first validation error in a model's arguments.
 
     The invalid value is left out, because it may contain unmasked secrets.

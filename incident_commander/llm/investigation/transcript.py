@@ -34,7 +34,7 @@ class AnsweredQuestion:
         return "\n".join((self.opening, *self.results))
 
 
-def answered_question(done: ModelInvestigation) -> AnsweredQuestion:
+def build_answered_question(done: ModelInvestigation) -> AnsweredQuestion:
     """Return what the model read in an investigation, and what it concluded."""
     steps = [*takewhile(lambda step: step.kind != "answer", done.steps)]
     openings = [step.text for step in steps if step.kind == "question"]
@@ -42,7 +42,7 @@ def answered_question(done: ModelInvestigation) -> AnsweredQuestion:
     return AnsweredQuestion(openings[-1] if openings else _LEFT_OUT, tuple(results), _answer_text(done))
 
 
-def shortened(earlier: Sequence[AnsweredQuestion], max_bytes: int) -> list[AnsweredQuestion]:
+def shorten_transcript(earlier: Sequence[AnsweredQuestion], max_bytes: int) -> list[AnsweredQuestion]:
     """Leave out data until the questions fit: first the tool results, then the openings, and then whole questions.
 
     The oldest question always loses its data first.
@@ -59,7 +59,7 @@ def shortened(earlier: Sequence[AnsweredQuestion], max_bytes: int) -> list[Answe
     return kept
 
 
-def as_messages(earlier: Sequence[AnsweredQuestion]) -> list[JsonObject]:
+def build_transcript_messages(earlier: Sequence[AnsweredQuestion]) -> list[JsonObject]:
     """Return two messages for each question, in the format of Bedrock's Converse API."""
     messages: list[JsonObject] = []
     for question in earlier:

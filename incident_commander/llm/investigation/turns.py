@@ -8,7 +8,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject
 
-from ..chat import Turn
+from ..chat import ChatTurn
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +25,6 @@ class Turns(Protocol):
     is_over: bool
     specifications: list[JsonObject]
 
-    async def turn(self, messages: Sequence[JsonObject]) -> Turn: ...
+    async def turn(self, messages: Sequence[JsonObject]) -> ChatTurn: ...
 
     async def use(self, name: str, arguments: JsonValue) -> ToolResult: ...

@@ -10,20 +10,20 @@ import numpy as np
 from pydantic import BaseModel, Field, ValidationError
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse
-from incident_commander.core.base import utc_now
-from incident_commander.core.llm.requests import Answered, Asked
-from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.llm.requests import Asked, MeteredAnswer
+from incident_commander.core.texts.messages import format_validation_error
 
 from ..answer_cache import AnswerCache
 from ..costs.prices import Prices
 from ..masking import Masks
-from ..reasoner import Candidate, Counted, Reasoner, Reply, Unusable
-from .vectors import Vectors, hashed
+from ..reasoner import CandidateCall, Counted, Reasoner, Reply, UnusableAnswer
+from .vectors import Vectors, compute_hashed_vectors
 
 TITAN = "amazon.titan-embed-text-v2:0"
 Dimensions = Literal[1024, 512, 256]
 VIA = "bedrock-runtime"
-MOST_CHARACTERS = 20_000
+MAX_TEXT_LENGTH = 20_000
 """The maximum length of one text in characters. The model accepts 8,192 tokens and at most 50,000 characters."""
 SECONDS = 15.0
 
@@ -42,18 +42,18 @@ class Embedding:
         self._dimensions = dimensions
         self._cache: AnswerCache[_Embedded] = AnswerCache()
 
-    async def embed(self, asked: Asked, texts: Sequence[str]) -> Answered[Vectors]:
+    async def embed(self, asked: Asked, texts: Sequence[str]) -> MeteredAnswer[Vectors]:
         """Convert texts to vectors, in the same order."""
 
         async def local() -> Vectors:
-            return await asyncio.to_thread(hashed, tuple(texts))
+            return await asyncio.to_thread(compute_hashed_vectors, tuple(texts))
 
         candidates = () if self._aws is None or not texts else (self._titan(self._aws, texts),)
         return await self._reasoner.ask("embed", asked, candidates, local)
 
-    def _titan(self, aws: Aws, texts: Sequence[str]) -> Candidate[Vectors]:
+    def _titan(self, aws: Aws, texts: Sequence[str]) -> CandidateCall[Vectors]:
         # The service rejects an empty text.
-        masked = [Masks().mask(text)[:MOST_CHARACTERS] or "-" for text in texts]
+        masked = [Masks().mask(text)[:MAX_TEXT_LENGTH] or "-" for text in texts]
         keys = [hashlib.sha256(f"{TITAN}/{self._dimensions}/{text}".encode()).hexdigest() for text in masked]
 
         sent: list[str] = []
@@ -79,23 +79,23 @@ class Embedding:
             return self._reply(answers, lambda: self._vectors(answers)) if len(answers) == len(keys) else None
 
         most_tokens = sum(len(text.encode()) for text in masked)
-        return Candidate(
+        return CandidateCall(
             service="Titan embeddings",
             via=VIA,
             aws=aws,
             call=call,
             seconds=SECONDS,
             model=TITAN,
-            most=self._prices.of_tokens(TITAN, most_tokens, 0, utc_now()),
+            most=self._prices.of_tokens(TITAN, most_tokens, 0, get_utc_now()),
             kept=kept,
             sent=lambda: len(sent),
         )
 
     def _reply(self, answers: "Sequence[_Embedded]", read: Callable[[], Vectors]) -> Reply[Vectors]:
-        tokens = sum(_counted(answer) for answer in answers)
+        tokens = sum(_read_token_count(answer) for answer in answers)
         return Reply(
             read=read,
-            cost=self._prices.of_tokens(TITAN, tokens, 0, utc_now()),
+            cost=self._prices.of_tokens(TITAN, tokens, 0, get_utc_now()),
             input_tokens=tokens,
             request_id=" ".join(answer.request_id for answer in answers),
         )
@@ -118,7 +118,7 @@ class _Counted(BaseModel):
     tokens: Counted = Field(default=0, alias="inputTextTokenCount")
 
 
-def _counted(answer: _Embedded) -> int:
+def _read_token_count(answer: _Embedded) -> int:
     """Return the token count in a response, even if the rest of the response is not valid."""
     try:
         return _Counted.model_validate_json(answer.body).tokens
@@ -130,9 +130,9 @@ def _vector(answer: _Embedded, dimensions: int) -> list[float]:
     try:
         vector = _Body.model_validate_json(answer.body).embedding
     except ValidationError as error:
-        raise Unusable(first_mistake(error, "its answer")) from error
+        raise UnusableAnswer(format_validation_error(error, "its answer")) from error
     if len(vector) != dimensions:
-        raise Unusable(f"its vector has {len(vector)} dimensions, not {dimensions}")
+        raise UnusableAnswer(f"its vector has {len(vector)} dimensions, not {dimensions}")
     if not np.all(np.isfinite(vector)) or not np.any(vector):
-        raise Unusable("its vector is zero or not finite")
+        raise UnusableAnswer("its vector is zero or not finite")
     return vector

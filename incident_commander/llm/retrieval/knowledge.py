@@ -7,17 +7,17 @@ from pydantic import Field, JsonValue
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.base import UtcDatetime
-from incident_commander.core.llm.requests import Answered, Asked, Knowledge, Passage
+from incident_commander.core.llm.requests import Asked, Knowledge, MeteredAnswer, Passage
 
 from ..masking import Masks
-from ..reasoner import Candidate, Reasoner, Reply, Unusable
-from .library import Documents, best
+from ..reasoner import CandidateCall, Reasoner, Reply, UnusableAnswer
+from .library import Documents, rank_passages
 
 T = TypeVar("T")
 
-MOST_QUERY = 1_000
+MAX_QUERY_LENGTH = 1_000
 """The maximum length of a search query in characters. It is enough for a question, but not for a report."""
-MOST_PASSAGE = 4_000
+MAX_PASSAGE_LENGTH = 4_000
 SIMILAR = 5
 SECONDS = 20.0
 
@@ -37,22 +37,24 @@ class KnowledgeBase:
         self._id = id
         self._documents = documents
 
-    async def retrieve(self, asked: Asked, query: str, limit: int) -> Answered[tuple[Passage, ...]]:
+    async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
         """Return the passages that are relevant to a query. The local fallback ranks them by shared words."""
 
         async def local() -> tuple[Passage, ...]:
-            return best(query, await self._documents(asked), limit)
+            return rank_passages(query, await self._documents(asked), limit)
 
         return await self._reasoner.ask("retrieve", asked, self.candidates(query, limit, lambda found: found), local)
 
-    def candidates(self, query: str, limit: int, read: Callable[[tuple[Passage, ...]], T]) -> tuple[Candidate[T], ...]:
+    def candidates(
+        self, query: str, limit: int, read: Callable[[tuple[Passage, ...]], T]
+    ) -> tuple[CandidateCall[T], ...]:
         """Return the call to the knowledge base, if one is configured."""
         aws = self._aws
         if aws is None or not self._id:
             return ()
         request = {
             "knowledgeBaseId": self._id,
-            "retrievalQuery": {"text": Masks().mask(query)[:MOST_QUERY]},
+            "retrievalQuery": {"text": Masks().mask(query)[:MAX_QUERY_LENGTH]},
             "retrievalConfiguration": {"vectorSearchConfiguration": {"numberOfResults": limit}},
         }
 
@@ -62,7 +64,7 @@ class KnowledgeBase:
             found = tuple(each for each in passages if each.text)
             return Reply(read=lambda: read(found), request_id=answer.request_id)
 
-        return (Candidate("Knowledge Bases", "bedrock-agent-runtime", aws, call, SECONDS, model=self._id),)
+        return (CandidateCall("Knowledge Bases", "bedrock-agent-runtime", aws, call, SECONDS, model=self._id),)
 
 
 class AskOrganisation:
@@ -84,27 +86,27 @@ class AskOrganisation:
         self._successor = successor
         self._documents = documents
 
-    async def ask(self, asked: Asked, question: str) -> Answered[Knowledge]:
+    async def ask(self, asked: Asked, question: str) -> MeteredAnswer[Knowledge]:
         """Answer a question from the organisation's documents. The local fallback returns only passages."""
 
         async def local() -> Knowledge:
-            return _only(best(question, await self._documents(asked), SIMILAR))
+            return _only(rank_passages(question, await self._documents(asked), SIMILAR))
 
         candidates = (*self._q_business(question), *self._successor.candidates(question, SIMILAR, _only))
         return await self._reasoner.ask("ask", asked, candidates, local)
 
-    def _q_business(self, question: str) -> Sequence[Candidate[Knowledge]]:
+    def _q_business(self, question: str) -> Sequence[CandidateCall[Knowledge]]:
         aws = self._aws
         if aws is None or not self._application:
             return ()
         masks = Masks()
-        request = {"applicationId": self._application, "userMessage": masks.mask(question)[:MOST_QUERY]}
+        request = {"applicationId": self._application, "userMessage": masks.mask(question)[:MAX_QUERY_LENGTH]}
 
         async def call() -> Reply[Knowledge]:
             answer = await aws.read(_Chat, "qbusiness", "ChatSync", {**request, "chatMode": "RETRIEVAL_MODE"})
             return Reply(read=lambda: _said(answer, masks), request_id=answer.request_id)
 
-        return (Candidate("Q Business", "qbusiness", aws, call, SECONDS, model=self._application),)
+        return (CandidateCall("Q Business", "qbusiness", aws, call, SECONDS, model=self._application),)
 
 
 class _Content(Camel):
@@ -149,7 +151,7 @@ def _passage(result: _Result) -> Passage:
         ),
         "",
     )
-    text, title = result.content.text[:MOST_PASSAGE], where.rpartition("/")[2] or "a passage"
+    text, title = result.content.text[:MAX_PASSAGE_LENGTH], where.rpartition("/")[2] or "a passage"
     return Passage(title=title, text=text, where=where, score=result.score)
 
 
@@ -159,16 +161,16 @@ def _said(answer: _Chat, masks: Masks) -> Knowledge:
     The answer is usable only if it has a source that a person can open.
     """
     if answer.auth_challenge_request is not None:
-        raise Unusable("it asks a person to sign in; use an application whose identity type is ANONYMOUS")
+        raise UnusableAnswer("it asks a person to sign in; use an application whose identity type is ANONYMOUS")
     text = masks.unmask(answer.system_message).strip()
     passages = tuple(
         Passage(title=each.title or "a document", text=each.snippet, where=each.url, updated_at=each.updated_at)
         for each in answer.source_attributions
     )
     if not text:
-        raise Unusable("it said nothing")
+        raise UnusableAnswer("it said nothing")
     if not passages:
-        raise Unusable("it names no source")
+        raise UnusableAnswer("it names no source")
     return Knowledge(text=text, passages=passages[:SIMILAR])
 
 

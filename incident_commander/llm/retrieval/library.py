@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.llm.requests import Asked, Passage
 
-from .vectors import words
+from .vectors import split_search_words
 
 Documents = Callable[[Asked], Awaitable[Sequence[Passage]]]
 
@@ -18,15 +18,15 @@ _K1, _B = 1.2, 0.75
 """
 
 
-def best(query: str, documents: Sequence[Passage], limit: int) -> tuple[Passage, ...]:
+def rank_passages(query: str, documents: Sequence[Passage], limit: int) -> tuple[Passage, ...]:
     """Return the documents that share words with a query, ranked by BM25, each with its score."""
-    held = [Counter(words(f"{each.title} {each.text}")) for each in documents]
+    held = [Counter(split_search_words(f"{each.title} {each.text}")) for each in documents]
     lengths = [counts.total() for counts in held]
     if not any(lengths):
         return ()
     mean = sum(lengths) / len(lengths)
     scores = [0.0] * len(held)
-    for word in sorted(set(words(query))):
+    for word in sorted(set(split_search_words(query))):
         having = sum(1 for counts in held if word in counts)
         rare = math.log(1 + (len(held) - having + 0.5) / (having + 0.5))
         for index, counts in enumerate(held):
@@ -37,11 +37,11 @@ def best(query: str, documents: Sequence[Passage], limit: int) -> tuple[Passage,
     return tuple(found[:limit])
 
 
-def runbooks(folder: Path) -> tuple[Passage, ...]:
+def load_runbook_passages(folder: Path) -> tuple[Passage, ...]:
     """Return the sections of all Markdown files in a folder, each as a passage with its file and headings."""
     found: list[Passage] = []
     for path in sorted(each for each in folder.glob("**/*.md") if each.is_file()):
-        for headings, lines in _sections(plain_text(path.read_bytes())):
+        for headings, lines in _sections(decode_and_clean_text(path.read_bytes())):
             if text := "\n".join(lines).strip():
                 title = ": ".join((path.stem, *headings.values()))
                 found.append(Passage(title=title, text=text, where=str(path.relative_to(folder))))

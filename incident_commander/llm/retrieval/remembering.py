@@ -11,24 +11,24 @@ from pydantic import Field, JsonValue
 
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.base import ServiceName
-from incident_commander.core.llm.requests import Answered, Asked, MemoryStored, Outcome, Passage
+from incident_commander.core.llm.requests import Asked, MemoryStored, MeteredAnswer, Outcome, Passage
 from incident_commander.core.llm.usage import UNPRICED
 from incident_commander.core.store import Database
 
 from ..costs.prices import Prices
 from ..masking import Masks
-from ..reasoner import Candidate, Reasoner, Reply, Unusable
-from .library import best
+from ..reasoner import CandidateCall, Reasoner, Reply, UnusableAnswer
+from .library import rank_passages
 
 SECONDS = 20.0
 AGENT_SECONDS = 60.0
 """The timeout for a Bedrock agent, which takes longer than other services."""
-MOST_RECALLED = 2_000
+MAX_RECALLED_OUTCOMES = 2_000
 """The number of recent outcomes that the local search reads."""
 STORE = "the store of this installation"
 _PRACTICE = "practice-"
-MOST_STEPS = 40
-MOST_OF_A_STEP = 300
+MAX_STEPS = 40
+MAX_STEP_LENGTH = 300
 _TELLING = ("text", "failureReason", "action", "invocationType", "type", "foundationModel")
 """The fields that describe a step, in order of preference."""
 
@@ -73,14 +73,14 @@ class Remembering:
     agent_core: AgentCore | None = None
     agent: BedrockAgent | None = None
 
-    async def remember(self, asked: Asked, outcome: Outcome) -> Answered[MemoryStored]:
+    async def remember(self, asked: Asked, outcome: Outcome) -> MeteredAnswer[MemoryStored]:
         """Store the outcome of an incident in AWS. `MemoryPort` has already stored it in the database."""
         memory_name = _memory_name(asked, outcome.services[0] if outcome.services else None)
 
         async def local() -> MemoryStored:
             return MemoryStored(where=STORE)
 
-        candidates: list[Candidate[MemoryStored]] = []
+        candidates: list[CandidateCall[MemoryStored]] = []
         if self.aws is not None and self.agent_core is not None:
             candidates.append(self._store_in_agent_core(self.aws, self.agent_core, outcome, memory_name))
         if self.aws is not None and self.agent is not None:
@@ -89,7 +89,7 @@ class Remembering:
 
     async def recall(
         self, asked: Asked, service: ServiceName, situation: str, limit: int
-    ) -> Answered[tuple[Passage, ...]]:
+    ) -> MeteredAnswer[tuple[Passage, ...]]:
         """Return the outcomes of similar incidents.
 
         The local fallback searches the real incidents of all services, and ranks them by the words that they share with
@@ -98,9 +98,9 @@ class Remembering:
         memory_name = _memory_name(asked, service)
 
         async def local() -> tuple[Passage, ...]:
-            return best(situation, [] if asked.practice else await outcomes(self.database), limit)
+            return rank_passages(situation, [] if asked.practice else await load_outcome_passages(self.database), limit)
 
-        candidates: list[Candidate[tuple[Passage, ...]]] = []
+        candidates: list[CandidateCall[tuple[Passage, ...]]] = []
         if self.aws is not None and self.agent_core is not None:
             candidates.append(self._search(self.aws, self.agent_core, memory_name, situation, limit))
         if self.aws is not None and self.agent is not None:
@@ -109,7 +109,7 @@ class Remembering:
 
     def _store_in_agent_core(
         self, aws: Aws, memory: AgentCore, outcome: Outcome, memory_name: str
-    ) -> Candidate[MemoryStored]:
+    ) -> CandidateCall[MemoryStored]:
         request = {
             "memoryId": memory.id,
             "actorId": memory_name,
@@ -126,11 +126,11 @@ class Remembering:
             where = f"AgentCore memory {memory.id}, session {answer.event.session_id}, event {answer.event.event_id}"
             return Reply(read=lambda: MemoryStored(where=where), cost=cost, request_id=answer.request_id)
 
-        return Candidate("Agent memory", "bedrock-agentcore", aws, call, SECONDS, model=memory.id, most=cost)
+        return CandidateCall("Agent memory", "bedrock-agentcore", aws, call, SECONDS, model=memory.id, most=cost)
 
     def _search(
         self, aws: Aws, memory: AgentCore, memory_name: str, situation: str, limit: int
-    ) -> Candidate[tuple[Passage, ...]]:
+    ) -> CandidateCall[tuple[Passage, ...]]:
         request = {
             "memoryId": memory.id,
             "namespace": memory.of(memory_name),
@@ -153,11 +153,11 @@ class Remembering:
             )
             return Reply(read=lambda: found, cost=cost, request_id=answer.request_id)
 
-        return Candidate("Agent memory", "bedrock-agentcore", aws, call, SECONDS, model=memory.id, most=cost)
+        return CandidateCall("Agent memory", "bedrock-agentcore", aws, call, SECONDS, model=memory.id, most=cost)
 
     def _store_in_agent(
         self, aws: Aws, agent: BedrockAgent, outcome: Outcome, memory_name: str
-    ) -> Candidate[MemoryStored]:
+    ) -> CandidateCall[MemoryStored]:
         # Each service has its own memory, so that they are not confused.
         session = {
             "agentId": agent.id,
@@ -179,7 +179,7 @@ class Remembering:
             ids = f"{answer.request_id} {ended.request_id}"
             return Reply(read=lambda: _read_stored(answer, where), cost=UNPRICED, request_id=ids)
 
-        return Candidate(
+        return CandidateCall(
             "Agent memory",
             "bedrock-agent-runtime",
             aws,
@@ -191,7 +191,7 @@ class Remembering:
 
     def _summaries(
         self, aws: Aws, agent: BedrockAgent, memory_name: str, situation: str, limit: int
-    ) -> Candidate[tuple[Passage, ...]]:
+    ) -> CandidateCall[tuple[Passage, ...]]:
         request = {
             "agentId": agent.id,
             "agentAliasId": agent.alias,
@@ -209,9 +209,9 @@ class Remembering:
                 if each.summary_text
             ]
             # The service returns all summaries unranked, so they are ranked here.
-            return Reply(read=lambda: best(situation, passages, limit), request_id=answer.request_id)
+            return Reply(read=lambda: rank_passages(situation, passages, limit), request_id=answer.request_id)
 
-        return Candidate("Agent memory", "bedrock-agent-runtime", aws, call, SECONDS, model=agent.id)
+        return CandidateCall("Agent memory", "bedrock-agent-runtime", aws, call, SECONDS, model=agent.id)
 
 
 def told(outcome: Outcome) -> str:
@@ -239,10 +239,10 @@ def as_passage(outcome: Outcome) -> Passage:
     )
 
 
-async def outcomes(database: Database) -> tuple[Passage, ...]:
+async def load_outcome_passages(database: Database) -> tuple[Passage, ...]:
     """Return the outcomes of live incidents, the latest first, as documents for the local search."""
     async with database.read() as unit:
-        return tuple(as_passage(outcome) for outcome in await unit.outcomes.recent(MOST_RECALLED))
+        return tuple(as_passage(outcome) for outcome in await unit.outcomes.recent(MAX_RECALLED_OUTCOMES))
 
 
 def _memory_name(asked: Asked, service: ServiceName | None) -> str:
@@ -319,11 +319,11 @@ class _Memories(AwsResponse):
 def _read_stored(answer: _Invoked, where: str) -> MemoryStored:
     """Return where the agent stored the outcome. An answer that asks to run an action is rejected."""
     if any(event.return_control is not None for event in answer.completion):
-        raise Unusable("the agent wants to run an action; remove its action groups, because it is only a memory")
+        raise UnusableAnswer("the agent wants to run an action; remove its action groups, because it is only a memory")
     if not any(event.chunk is not None and event.chunk.said for event in answer.completion):
-        raise Unusable("the agent answered nothing")
+        raise UnusableAnswer("the agent answered nothing")
     steps = (step for event in answer.completion if event.trace is not None for step in _steps(event.trace))
-    return MemoryStored(where=where, trace=tuple(steps)[:MOST_STEPS])
+    return MemoryStored(where=where, trace=tuple(steps)[:MAX_STEPS])
 
 
 def _steps(part: _TracePart) -> Iterator[str]:
@@ -343,7 +343,7 @@ def _steps(part: _TracePart) -> Iterator[str]:
 def _step(name: str, of: dict[str, JsonValue]) -> str:
     said = next((str(of[field]) for field in _TELLING if of.get(field)), "")
     plain = " ".join(said.split())
-    cut = plain if len(plain) <= MOST_OF_A_STEP else f"{plain[:MOST_OF_A_STEP]}..."
+    cut = plain if len(plain) <= MAX_STEP_LENGTH else f"{plain[:MAX_STEP_LENGTH]}..."
     return f"{name}: {cut}" if cut else name
 
 

@@ -34,13 +34,13 @@ class Vectors:
         return tuple(int(index) for index in np.argsort(-near, kind="stable"))
 
 
-def words(text: str) -> list[str]:
+def split_search_words(text: str) -> list[str]:
     """Return the words of a text in lower case; names such as `paymentService` and `http_5xx` are split."""
     apart = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", " ", text)
     return re.findall(r"[a-z][a-z]+|\d+[a-z]+", apart.lower().replace("_", " "))
 
 
-def hashed(texts: list[str] | tuple[str, ...]) -> Vectors:
+def compute_hashed_vectors(texts: list[str] | tuple[str, ...]) -> Vectors:
     """Compute vectors by hashing the words and word prefixes of texts into a fixed number of dimensions.
 
     The vectors ignore meaning, so only texts that share words are similar. The method is signed feature hashing
@@ -48,7 +48,7 @@ def hashed(texts: list[str] | tuple[str, ...]) -> Vectors:
     """
     rows = np.zeros((len(texts), LOCAL_DIMENSIONS))
     for row, text in zip(rows, texts, strict=True):
-        for word in words(text):
+        for word in split_search_words(text):
             for feature, weight in ((word, 1.0), (f"{word[:5]}-", 0.5)):
                 digest = hashlib.blake2b(feature.encode(), digest_size=8).digest()
                 row[int.from_bytes(digest[:4], "big") % LOCAL_DIMENSIONS] += weight if digest[4] & 1 else -weight

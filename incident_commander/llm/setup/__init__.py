@@ -3,7 +3,7 @@
 A plan is shown first, and resources that already exist are not created again.
 """
 
-from .parts import Document, Part, Step, setup
+from .parts import KnowledgeArticle, SetupPart, SetupStep, run_setup_steps
 from .wanted import load_wanted
 
-__all__ = ["Document", "Part", "Step", "load_wanted", "setup"]
+__all__ = ["KnowledgeArticle", "SetupPart", "SetupStep", "load_wanted", "run_setup_steps"]

@@ -8,7 +8,7 @@ from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
 
 from ..models import Models
-from .parts import Pause, Step, ready, step_of, token
+from .parts import Pause, SetupStep, build_setup_step, compute_idempotency_token, wait_until_ready
 from .wanted import Wanted
 
 _VIA = "bedrock-agent"
@@ -35,29 +35,29 @@ class DiagnosisAgent:
     name: str = "agent"
     service: AiService = "Agent memory"
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Return the agent's state. If `apply` is set, create the agent if it is missing."""
         listed = await self.aws.read_all(_Agents, _VIA, "ListAgents", {})
         found = next((each for each in listed.agent_summaries if each.agent_name == self.wanted.agent.name), None)
         if found is not None and not (await self._get(found.agent_id)).remembers:
             detail = f"the agent {found.agent_id} has no memory; enable its memory in the console, or delete it"
-            return step_of(self, "cannot", detail)
+            return build_setup_step(self, "cannot", detail)
         alias = None if found is None else await self._alias(found.agent_id)
         if found is not None and alias is not None:
             return self._step(found.agent_id, alias, made=False)
         if found is None and not self.role:
-            return step_of(self, "cannot", NO_ROLE)
+            return build_setup_step(self, "cannot", NO_ROLE)
         if not apply:
             detail = (
                 "an agent that stores summaries of its sessions" if found is None else f"an alias of {found.agent_id}"
             )
-            return step_of(self, "missing", detail)
+            return build_setup_step(self, "missing", detail)
         id = found.agent_id if found is not None else await self._make()
         await self._prepare(id)
         return self._step(id, await self._make_alias(id), made=True)
 
-    def _step(self, id: str, alias: str, *, made: bool) -> Step:
-        return step_of(
+    def _step(self, id: str, alias: str, *, made: bool) -> SetupStep:
+        return build_setup_step(
             self,
             "made" if made else "there",
             f"the agent {id}, alias {alias}",
@@ -88,16 +88,16 @@ class DiagnosisAgent:
             "memoryConfiguration": {"enabledMemoryTypes": [SUMMARIES], "storageDays": wanted.days},
             "tags": dict(self.wanted.tags),
         }
-        request["clientToken"] = token(request)
+        request["clientToken"] = compute_idempotency_token(request)
         return (await self.aws.read(_Got, _VIA, "CreateAgent", request)).agent.agent_id
 
     async def _prepare(self, id: str) -> None:
         """Prepare the agent, because an alias needs a prepared version."""
         steady = frozenset({"NOT_PREPARED", "PREPARED"})
-        await ready(f"the agent {id}", lambda: self._status(id), steady, self.pause)
+        await wait_until_ready(f"the agent {id}", lambda: self._status(id), steady, self.pause)
         if await self._status(id) != "PREPARED":
             await self.aws.read(AwsResponse, _VIA, "PrepareAgent", {"agentId": id})
-        await ready(f"the agent {id}", lambda: self._status(id), frozenset({"PREPARED"}), self.pause)
+        await wait_until_ready(f"the agent {id}", lambda: self._status(id), frozenset({"PREPARED"}), self.pause)
 
     async def _make_alias(self, id: str) -> str:
         request: dict[str, object] = {
@@ -105,7 +105,7 @@ class DiagnosisAgent:
             "agentAliasName": self.wanted.agent.alias,
             "tags": dict(self.wanted.tags),
         }
-        request["clientToken"] = token(request)
+        request["clientToken"] = compute_idempotency_token(request)
         return (await self.aws.read(_MadeAlias, _VIA, "CreateAgentAlias", request)).agent_alias.agent_alias_id
 
 

@@ -7,14 +7,14 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
 
-from .parts import Pause, Step, StepState, ready, step_of, token
+from .parts import Pause, SetupStep, StepState, build_setup_step, compute_idempotency_token, wait_until_ready
 from .wanted import Wanted
 
 _DRAFT = "DRAFT"
 
 
 @dataclass(frozen=True, slots=True)
-class Guardrail:
+class GuardrailSetup:
     """The setup step for the guardrail. It uses a numbered version, because a draft may change at any time."""
 
     aws: Aws
@@ -23,7 +23,7 @@ class Guardrail:
     name: str = "guardrail"
     service: AiService = "Guardrails"
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Return the guardrail's state. If `apply` is set, create the guardrail if it is missing."""
         found = await self._find()
         version = None if found is None else await self._version(found.id)
@@ -31,16 +31,16 @@ class Guardrail:
             return self._step("there", f"{self.wanted.guardrail.name} is {found.id}", found.id, version)
         if not apply:
             what = "a numbered version of it" if found else "a guardrail: prompt attacks, personal data, grounding"
-            return step_of(self, "missing", what)
+            return build_setup_step(self, "missing", what)
         id = found.id if found is not None else await self._make()
-        await ready(f"the guardrail {id}", lambda: self._status(id), frozenset({"READY"}), self.pause)
+        await wait_until_ready(f"the guardrail {id}", lambda: self._status(id), frozenset({"READY"}), self.pause)
         asked = {"guardrailIdentifier": id}
-        request = {**asked, "clientRequestToken": token(asked)}
+        request = {**asked, "clientRequestToken": compute_idempotency_token(asked)}
         made = await self.aws.read(_Version, "bedrock", "CreateGuardrailVersion", request)
         return self._step("made", f"the guardrail {id}", id, made.version)
 
-    def _step(self, state: StepState, detail: str, id: str, version: str) -> Step:
-        return step_of(self, state, f"{detail}, version {version}", IC_AI_GUARDRAIL=f"{id}:{version}")
+    def _step(self, state: StepState, detail: str, id: str, version: str) -> SetupStep:
+        return build_setup_step(self, state, f"{detail}, version {version}", IC_AI_GUARDRAIL=f"{id}:{version}")
 
     async def _find(self) -> "_Summary | None":
         listed = await self.aws.read_all(_Summaries, "bedrock", "ListGuardrails", {})
@@ -73,7 +73,7 @@ class Guardrail:
             "blockedOutputsMessaging": wanted.blocked_output,
             "tags": [{"key": key, "value": value} for key, value in self.wanted.tags.items()],
         }
-        request["clientRequestToken"] = token(request)
+        request["clientRequestToken"] = compute_idempotency_token(request)
         return (await self.aws.read(_Made, "bedrock", "CreateGuardrail", request)).guardrail_id
 
 

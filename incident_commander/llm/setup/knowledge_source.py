@@ -10,7 +10,7 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel, Pascal, Rejected
 from incident_commander.core.llm.usage import AiService
 
-from .parts import Document, Step, StepState, step_of, token
+from .parts import KnowledgeArticle, SetupStep, StepState, build_setup_step, compute_idempotency_token
 from .wanted import Wanted
 
 _VIA = "bedrock-agent"
@@ -32,12 +32,12 @@ class KnowledgeSource:
     aws: Aws
     wanted: Wanted
     id: str
-    documents: Sequence[Document]
+    documents: Sequence[KnowledgeArticle]
     forgotten: frozenset[str] = frozenset()
     name: str = "knowledge"
     service: AiService = "Knowledge Bases"
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Return the state of the articles, and upload them if `apply` is set."""
         if not self.id:
             return self._step("cannot", CONSOLE)
@@ -61,9 +61,9 @@ class KnowledgeSource:
             await self.aws.read(AwsResponse, "s3", "DeleteObject", {"Bucket": source.bucket, "Key": source.key(name)})
         return self._step("made", f"{told}: {await self._ingest(source)}")
 
-    def _step(self, state: StepState, detail: str) -> Step:
+    def _step(self, state: StepState, detail: str) -> SetupStep:
         settings = {"IC_KNOWLEDGE_BASE_ID": self.id} if state in ("there", "made") else {}
-        return step_of(self, state, detail, **settings)
+        return build_setup_step(self, state, detail, **settings)
 
     async def _source(self) -> "_Source | None":
         listed = await self.aws.read_all(_Sources, _VIA, "ListDataSources", {"knowledgeBaseId": self.id})
@@ -97,8 +97,8 @@ class KnowledgeSource:
         jobs = await self.aws.read(_Jobs, _VIA, "ListIngestionJobs", {**asked, "sortBy": newest_first})
         return jobs.ingestion_job_summaries[0] if jobs.ingestion_job_summaries else None
 
-    async def _news(self, source: "_Source", there: "dict[str, _Listed]") -> list[Document]:
-        async def is_new(each: Document) -> bool:
+    async def _news(self, source: "_Source", there: "dict[str, _Listed]") -> list[KnowledgeArticle]:
+        async def is_new(each: KnowledgeArticle) -> bool:
             key, content = source.key(each.name), each.text.encode()
             if key not in there or there[key].size != len(content):
                 return True
@@ -113,7 +113,9 @@ class KnowledgeSource:
         last = await self._last_job(source)
         after = {**asked, "after": last.ingestion_job_id if last is not None else ""}
         try:
-            job = await self.aws.read(_Job, _VIA, "StartIngestionJob", {**asked, "clientToken": token(after)})
+            job = await self.aws.read(
+                _Job, _VIA, "StartIngestionJob", {**asked, "clientToken": compute_idempotency_token(after)}
+            )
         except Rejected as error:
             if error.code != "ConflictException":
                 raise

@@ -7,20 +7,20 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, Protocol
 
-from incident_commander.core.aws.permission import Statement
+from incident_commander.core.aws.permission import IamStatement
 from incident_commander.core.aws.sdk import AwsError, Denied
 from incident_commander.core.base import Value
 from incident_commander.core.llm.usage import AiService
 
 StepState = Literal["there", "missing", "made", "cannot", "failed"]
-LOOKS = 60
+MAX_POLLS = 60
 """The maximum number of times to poll the state of a new resource."""
 BROKEN = frozenset({"FAILED", "DELETING"})
 CLOSED = ("new customers", "not available to new", "no longer accepting")
 """Phrases in AWS's errors for services that are closed to new customers."""
 
 
-class Step(Value):
+class SetupStep(Value):
     """The result of one setup step.
 
     Attributes:
@@ -37,10 +37,10 @@ class Step(Value):
     state: StepState
     detail: str
     settings: dict[str, str] = {}
-    statement: Statement | None = None
+    statement: IamStatement | None = None
 
 
-class Part(Protocol):
+class SetupPart(Protocol):
     """One resource to create."""
 
     @property
@@ -53,13 +53,13 @@ class Part(Protocol):
         """The AI service that the part belongs to, if any."""
         ...
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Read the part's state, and create what is missing if `apply` is set. Raise AwsError if a request fails."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
-class Document:
+class KnowledgeArticle:
     """A knowledge article to upload.
 
     Attributes:
@@ -70,24 +70,24 @@ class Document:
     text: str
 
 
-async def setup(parts: Sequence[Part], *, apply: bool) -> tuple[Step, ...]:
+async def run_setup_steps(parts: Sequence[SetupPart], *, apply: bool) -> tuple[SetupStep, ...]:
     """Return the state of each part. If `apply` is set, first create any missing resources. This is idempotent."""
     return tuple([await _step(part, apply=apply) for part in parts])
 
 
-async def _step(part: Part, *, apply: bool) -> Step:
+async def _step(part: SetupPart, *, apply: bool) -> SetupStep:
     try:
         return await part.step(apply=apply)
     except AwsError as error:
         message = str(error)
         if any(word in message for word in CLOSED):
-            return step_of(part, "cannot", f"AWS does not offer it to this account: {message}")
-        failed = step_of(part, "failed", message)
+            return build_setup_step(part, "cannot", f"AWS does not offer it to this account: {message}")
+        failed = build_setup_step(part, "failed", message)
         if not isinstance(error, Denied):
             return failed
-        return failed.model_copy(update={"statement": Statement(sid="SetUp", actions=(as_iam(error.permission),))})
+        return failed.model_copy(update={"statement": IamStatement(sid="SetUp", actions=(as_iam(error.permission),))})
     except NotReady as error:
-        return step_of(part, "failed", str(error))
+        return build_setup_step(part, "failed", str(error))
 
 
 def as_iam(permission: str) -> str:
@@ -98,9 +98,9 @@ def as_iam(permission: str) -> str:
     return f"{known.get(via, via)}:{s3.get(operation, operation)}"
 
 
-def step_of(part: Part, state: StepState, detail: str, **settings: str) -> Step:
+def build_setup_step(part: SetupPart, state: StepState, detail: str, **settings: str) -> SetupStep:
     """Return the result of a setup step, with the environment variables that are needed to use its resource."""
-    return Step(part=part.name, service=part.service, state=state, detail=detail, settings=settings)
+    return SetupStep(part=part.name, service=part.service, state=state, detail=detail, settings=settings)
 
 
 class NotReady(Exception):
@@ -110,19 +110,19 @@ class NotReady(Exception):
 Pause = Callable[[], Awaitable[None]]
 
 
-async def two_seconds() -> None:
+async def wait_two_seconds() -> None:
     """Wait two seconds before a resource's state is read again."""
     await asyncio.sleep(2)
 
 
-async def ready(what: str, status: Callable[[], Awaitable[str]], good: frozenset[str], pause: Pause) -> None:
+async def wait_until_ready(what: str, status: Callable[[], Awaitable[str]], good: frozenset[str], pause: Pause) -> None:
     """Wait until a resource is ready.
 
     Raises:
         NotReady: The resource failed, or did not become ready in time.
     """
     seen = ""
-    for _ in range(LOOKS):
+    for _ in range(MAX_POLLS):
         seen = await status()
         if seen in good:
             return
@@ -132,6 +132,6 @@ async def ready(what: str, status: Callable[[], Awaitable[str]], good: frozenset
     raise NotReady(f"{what} is still {seen}; run this again later")
 
 
-def token(request: Mapping[str, object]) -> str:
+def compute_idempotency_token(request: Mapping[str, object]) -> str:
     """Return an idempotency token for a request, so that repeating the request creates only one resource."""
     return f"incident-commander-{hashlib.sha256(json.dumps(request, sort_keys=True).encode()).hexdigest()[:48]}"

@@ -7,7 +7,7 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import Aws, AwsResponse, Camel
 from incident_commander.core.llm.usage import AiService
 
-from .parts import BROKEN, Pause, Step, ready, step_of, token
+from .parts import BROKEN, Pause, SetupStep, build_setup_step, compute_idempotency_token, wait_until_ready
 from .wanted import Wanted
 
 _VIA = "qbusiness"
@@ -31,13 +31,13 @@ class Application:
     name: str = "q-business"
     service: AiService = "Q Business"
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Return the application's state. Create a missing application if both `asked_for` and `apply` are set."""
         listed = await self.aws.read_all(_Applications, _VIA, "ListApplications", {})
         found = next((each for each in listed.applications if each.display_name == self.wanted.q_business.name), None)
         if found is not None and found.identity_type != "ANONYMOUS":
             detail = f"{found.application_id} requires a sign-in ({found.identity_type}); set the ID of another one"
-            return step_of(self, "cannot", detail)
+            return build_setup_step(self, "cannot", detail)
         index = None if found is None else await self._index(found.application_id)
         retriever = None if found is None or index is None else await self._retriever(found.application_id)
         if found is not None and retriever is not None:
@@ -45,16 +45,18 @@ class Application:
         if not apply or not self.asked_for:
             left = "an index and a retriever in it" if found else "an application without sign-in, with an index"
             detail = f"{left}; {BILLED}, so it is created only with --only {self.name}"
-            return step_of(self, "missing", detail)
+            return build_setup_step(self, "missing", detail)
         id = found.application_id if found is not None else await self._make()
-        await ready(f"the application {id}", lambda: self._status(id), _ACTIVE, self.pause)
+        await wait_until_ready(f"the application {id}", lambda: self._status(id), _ACTIVE, self.pause)
         index = index or await self._make_index(id)
-        await ready(f"the index {index}", lambda: self._index_status(id, index), _ACTIVE, self.pause)
+        await wait_until_ready(f"the index {index}", lambda: self._index_status(id, index), _ACTIVE, self.pause)
         await self._make_retriever(id, index)
         return self._step(id, made=True)
 
-    def _step(self, id: str, *, made: bool) -> Step:
-        return step_of(self, "made" if made else "there", f"the application {id}; {BILLED}", IC_Q_BUSINESS_APP_ID=id)
+    def _step(self, id: str, *, made: bool) -> SetupStep:
+        return build_setup_step(
+            self, "made" if made else "there", f"the application {id}; {BILLED}", IC_Q_BUSINESS_APP_ID=id
+        )
 
     async def _index(self, id: str) -> str | None:
         listed = await self.aws.read_all(_Indices, _VIA, "ListIndices", {"applicationId": id})
@@ -75,18 +77,24 @@ class Application:
             "description": self.wanted.q_business.description,
             "identityType": "ANONYMOUS",
         }
-        made = await self.aws.read(_Made, _VIA, "CreateApplication", request | {"clientToken": token(request)})
+        made = await self.aws.read(
+            _Made, _VIA, "CreateApplication", request | {"clientToken": compute_idempotency_token(request)}
+        )
         return made.application_id
 
     async def _make_index(self, id: str) -> str:
         request = self._named() | {"applicationId": id, "type": "STARTER"}
-        made = await self.aws.read(_MadeIndex, _VIA, "CreateIndex", request | {"clientToken": token(request)})
+        made = await self.aws.read(
+            _MadeIndex, _VIA, "CreateIndex", request | {"clientToken": compute_idempotency_token(request)}
+        )
         return made.index_id
 
     async def _make_retriever(self, id: str, index: str) -> None:
         native = {"nativeIndexConfiguration": {"indexId": index}}
         request = self._named() | {"applicationId": id, "type": "NATIVE_INDEX", "configuration": native}
-        await self.aws.read(AwsResponse, _VIA, "CreateRetriever", request | {"clientToken": token(request)})
+        await self.aws.read(
+            AwsResponse, _VIA, "CreateRetriever", request | {"clientToken": compute_idempotency_token(request)}
+        )
 
     def _named(self) -> dict[str, object]:
         tags = [{"key": key, "value": value} for key, value in self.wanted.tags.items()]

@@ -1,7 +1,7 @@
 """Notifies people through the configured channels, and reports a delivery only if the channel accepted the message."""
 
 from .apprise_notifier import AppriseNotifier
-from .channel import BadChannel, Channel, Message, channels_of
+from .channel import BadChannel, Channel, Message, create_channels
 from .slack import BadSlack, Slack, SlackOverHttps, SlackRefused
 
 __all__ = [
@@ -13,5 +13,5 @@ __all__ = [
     "Slack",
     "SlackOverHttps",
     "SlackRefused",
-    "channels_of",
+    "create_channels",
 ]

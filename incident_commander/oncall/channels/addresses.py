@@ -35,12 +35,12 @@ def written_address(method: Method, address: str) -> str:
     return address if method == "email" else f"{method}:{address}"
 
 
-def checked_address(method: Method, address: str) -> str:
+def build_contact_entry(method: Method, address: str) -> str:
     """Normalise a phone number or an email address, and return it as an entry of a `notify` list. Raises BadAddress."""
-    return written_address(method, normalised_recipient(method, address))
+    return written_address(method, normalise_recipient(method, address))
 
 
-def normalised_recipient(method: Method, address: str) -> str:
+def normalise_recipient(method: Method, address: str) -> str:
     """Return a phone number in the format E.164, or an email address with a lower-case domain. Raises BadAddress."""
     if method == "email":
         user, _, domain = address.strip().rpartition("@")
@@ -52,7 +52,7 @@ def normalised_recipient(method: Method, address: str) -> str:
     return number
 
 
-def address_in(entry: str) -> ContactAddress | None:
+def parse_contact_address(entry: str) -> ContactAddress | None:
     """Return the address in an entry of a `notify` list, or None if it is not meant as one. Raises BadAddress.
 
     A phone number without `sms:` or `call:` gets a text message.
@@ -61,15 +61,15 @@ def address_in(entry: str) -> ContactAddress | None:
         return None
     prefix, _, rest = entry.strip().partition(":")
     if method := _PREFIXES.get(prefix.lower()):
-        return ContactAddress(method, normalised_recipient(method, rest))
+        return ContactAddress(method, normalise_recipient(method, rest))
     if "@" in entry:
-        return ContactAddress("email", normalised_recipient("email", entry))
+        return ContactAddress("email", normalise_recipient("email", entry))
     if re.match(r"[+0-9]", PUNCTUATION.sub("", entry)):
-        return ContactAddress("sms", normalised_recipient("sms", entry))
+        return ContactAddress("sms", normalise_recipient("sms", entry))
     return None
 
 
-def normalised_entry(entry: str) -> str:
+def normalise_notify_entry(entry: str) -> str:
     """Return an entry of a `notify` list with its address normalised. A URL is unchanged. Raises BadAddress."""
-    address = address_in(entry)
+    address = parse_contact_address(entry)
     return address.written if address else entry

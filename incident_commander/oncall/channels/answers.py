@@ -20,7 +20,7 @@ import requests
 from urllib3.exceptions import InvalidHeader
 from urllib3.util import Retry
 
-from .mail_failures import NO_STARTTLS, reply_failure, session_failure
+from .mail_failures import NO_STARTTLS, explain_smtp_reply, explain_smtp_session_error
 from .smtp_login import Smtp
 from .twilio import API_HOST
 from .twilio_api import read_field
@@ -41,11 +41,11 @@ _UNEXPLAINED = "it did not accept the message; check that it is reachable and th
 _SMTP_FIRST_ERROR, _SMTP_SEND_DATA, _SMTP_TOO_LARGE, _SMTP_FIRST_PERMANENT = 400, 354, 552, 500
 
 
-class Refusal(str):
+class MessageRefusal(str):
     """The reason for a failure that concerns only one message. The channel may still accept other messages."""
 
 
-class OptedOut(Refusal):
+class OptedOut(MessageRefusal):
     """The reason for a failure whose recipient, `number`, has blocked texts from Twilio."""
 
     number = ""
@@ -80,7 +80,7 @@ class _Observation:
 _observation: ContextVar[_Observation | None] = ContextVar("observation", default=None)
 
 
-def observed(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
+def observe_delivery(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
     """Call `send`, and return an empty string if a request was sent and accepted, or else the reason for the failure.
 
     The reason never contains text from the request or the response, because both may contain the URL's secrets.
@@ -98,7 +98,7 @@ def observed(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
     if seen.failures and not (succeeded and seen.has_succeeded):
         return seen.failures[0]
     if not seen.has_sent:
-        return Refusal("no request was sent for this message; check the recipients and the options in its URL")
+        return MessageRefusal("no request was sent for this message; check the recipients and the options in its URL")
     if succeeded and seen.twilio_sids:
         accepted = Accepted()
         accepted.sids = seen.twilio_sids
@@ -167,7 +167,7 @@ def _http_failure(response: requests.Response) -> str:
     # A web application firewall that objects to a message's text answers with a web page.
     is_blocked = status == HTTPStatus.FORBIDDEN and "html" in response.headers.get("content-type", "")
     if status in _ABOUT_THE_MESSAGE or is_blocked:
-        return Refusal(reason)
+        return MessageRefusal(reason)
     if status == HTTPStatus.INTERNAL_SERVER_ERROR and "retry-after" not in response.headers:
         return InternalError(reason)
     try:
@@ -183,7 +183,7 @@ class _Smtp(Smtp):
         try:
             return super().connect(*arguments, **options)
         except OSError as error:
-            _seen().failures.append(session_failure(error))
+            _seen().failures.append(explain_smtp_session_error(error))
             raise
 
     def starttls(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
@@ -191,14 +191,14 @@ class _Smtp(Smtp):
             return super().starttls(*arguments, **options)
         except OSError as error:
             is_missing = isinstance(error, smtplib.SMTPNotSupportedError)
-            _seen().failures.append(NO_STARTTLS if is_missing else session_failure(error))
+            _seen().failures.append(NO_STARTTLS if is_missing else explain_smtp_session_error(error))
             raise
 
     def login(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
         try:
             return super().login(*arguments, **options)
         except OSError as error:
-            _seen().failures.append(session_failure(error))
+            _seen().failures.append(explain_smtp_session_error(error))
             raise
 
     def getreply(self) -> tuple[int, bytes]:
@@ -209,7 +209,7 @@ class _Smtp(Smtp):
         seen.has_succeeded |= is_about_data and code < _SMTP_FIRST_ERROR
         if code >= _SMTP_FIRST_ERROR:
             is_refusal = code == _SMTP_TOO_LARGE or (is_about_data and code >= _SMTP_FIRST_PERMANENT)
-            seen.failures.append((Refusal if is_refusal else str)(reply_failure(code)))
+            seen.failures.append((MessageRefusal if is_refusal else str)(explain_smtp_reply(code)))
         return code, text
 
 

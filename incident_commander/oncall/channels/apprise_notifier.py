@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from incident_commander.core.event import Update
 
-from .channel import TIMEOUT_SECONDS, Message, channels_of
+from .channel import TIMEOUT_SECONDS, Message, create_channels
 
 
 class AppriseNotifier:
@@ -19,7 +19,7 @@ class AppriseNotifier:
     """
 
     def __init__(self, urls: Sequence[str], timeout_seconds: float = TIMEOUT_SECONDS) -> None:
-        self._channels = channels_of(urls, "correct IC_NOTIFY_URLS", timeout_seconds)
+        self._channels = create_channels(urls, "correct IC_NOTIFY_URLS", timeout_seconds)
 
     async def send(self, update: Update) -> Update:
         """Send an update, and return it with the list of successful channels and the errors from failed channels.

@@ -17,13 +17,13 @@ from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 
 from incident_commander.core.alert import Severity
 
-from .answers import observed
-from .followups import followup, pushover_tag
-from .message import COMMAND, LINK, NO_COMMAND, fits, fitted
+from .answers import observe_delivery
+from .followups import build_followup_request, compute_pushover_tag
+from .message import COMMAND, LINK, NO_COMMAND, fit_message_to_service, fits_one_message
 from .message import Message as Message
-from .observed_plugins import observe
-from .probes import Probed, probe
-from .twilio import TwilioLine, line_of
+from .observed_plugins import instrument_apprise_plugin
+from .probes import Probed, probe_channel
+from .twilio import TwilioLine, build_twilio_line
 
 TIMEOUT_SECONDS = 10.0
 """The timeout for sending to a channel, after which the message counts as undelivered."""
@@ -32,7 +32,7 @@ PUSHOVER_REPEAT_SECONDS = 60
 """How often Pushover repeats a critical page. It stops after 50 repeats."""
 
 _THREADS = 16
-_LONGEST_PAUSE_SECONDS = 1.2
+_MAX_PAUSE_SECONDS = 1.2
 _TYPES: Mapping[Severity, NotifyType] = {
     "critical": NotifyType.FAILURE,
     "high": NotifyType.FAILURE,
@@ -109,7 +109,7 @@ class Channel:
         # Apprise's own few threads are shared by all channels, so channels that hang would hold up the others.
         self._threads = ThreadPoolExecutor(_THREADS, "notify")
         self._plugin = plain[0]
-        self.twilio = line_of(self._plugin)
+        self.twilio = build_twilio_line(self._plugin)
         # Apprise's own conversion to Markdown would put backslashes into links.
         self._takes_markdown = self._plugin.resolve_format(NotifyFormat.TEXT) == NotifyFormat.MARKDOWN
         self._shows_markdown = self._takes_markdown or self._schema in _SHOWS_MARKDOWN
@@ -142,11 +142,13 @@ class Channel:
 
     def fits(self, message: Message) -> bool:
         """Return whether a list of incidents is within the service's size limit."""
-        return fits(self._escaped(message), self._plugin)
+        return fits_one_message(self._escaped(message), self._plugin)
 
     async def probe(self) -> Probed:
         """Run the channel checks that do not require sending a message."""
-        return await asyncio.get_running_loop().run_in_executor(self._threads, probe, self._plugin, self._schema)
+        return await asyncio.get_running_loop().run_in_executor(
+            self._threads, probe_channel, self._plugin, self._schema
+        )
 
     async def send(self, message: Message) -> str:
         """Send a message, and return an empty string on success or the reason for the failure.
@@ -156,13 +158,13 @@ class Channel:
         """
         fields = {}
         if isinstance(self._plugin, NotifyPushover) and self.repeats(message):
-            fields["tags"] = pushover_tag(self._plugin, message)
+            fields["tags"] = compute_pushover_tag(self._plugin, message)
         if self.twilio and message.prompt:
             # The fields replace Apprise's text. It gets a short one, which it does not split into several requests.
             fields, message = self.twilio.fields(message, message.prompt), Message("", "Page", message.severity)
         elif self.twilio and message.report_url:
             fields["StatusCallback"] = message.report_url
-        send = partial(observed, partial(self._send, message), fields)
+        send = partial(observe_delivery, partial(self._send, message), fields)
         try:
             async with asyncio.timeout(self._timeout_seconds):
                 return await asyncio.get_running_loop().run_in_executor(self._threads, send)
@@ -170,12 +172,12 @@ class Channel:
             return f"it did not answer within {self._timeout_seconds:g} s"
 
     def _send(self, message: Message) -> bool:
-        if request := followup(self._plugin, message):
+        if request := build_followup_request(self._plugin, message):
             try:
                 return request().ok
             except requests.RequestException:
                 return False  # `observed` has the reason
-        title, body = fitted(self._escaped(message), self._plugin)
+        title, body = fit_message_to_service(self._escaped(message), self._plugin)
         result = self._for(message).notify(
             title=title,
             body=body,
@@ -245,7 +247,7 @@ class Channel:
         return message.severity if woken else "medium"
 
 
-def channels_of(urls: Sequence[str], remedy: str, timeout_seconds: float = TIMEOUT_SECONDS) -> tuple[Channel, ...]:
+def create_channels(urls: Sequence[str], remedy: str, timeout_seconds: float = TIMEOUT_SECONDS) -> tuple[Channel, ...]:
     """Create the channels for a list of URLs, each with a unique name.
 
     Args:
@@ -278,9 +280,9 @@ def _made(url: str, parameters: str = "") -> Apprise:
     made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
     if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
         plugin = made[0]
-        observe(plugin)
+        instrument_apprise_plugin(plugin)
         # In spite of its name this is the pause between two messages, by default 5.5 s.
-        plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
+        plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _MAX_PAUSE_SECONDS)
         # By default it gives up after 4 s, and a slow receiver would get the same page again and again.
         plugin.socket_read_timeout = max(plugin.socket_read_timeout, TIMEOUT_SECONDS + 1)
         # These URL options would hide a failure, bypass the pause of a failing channel, and cut links.

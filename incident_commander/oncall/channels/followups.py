@@ -16,7 +16,7 @@ from .answers import observed_requests
 from .message import Message
 
 
-def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Response] | None:
+def build_followup_request(service: NotifyBase, message: Message) -> Callable[[], requests.Response] | None:
     """Return a function that sends a message's request, or None if Apprise can send the message itself."""
     post = partial(observed_requests.post, timeout=service.request_timeout, verify=service.verify_certificate)
     if message.acknowledging and isinstance(service, NotifyPagerDuty):
@@ -25,7 +25,7 @@ def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Res
         return partial(post, PAGERDUTY_API_LOOKUP[service.region_name], json=event)
     if message.acknowledging and isinstance(service, NotifyPushover):
         url = service.notify_url.replace(
-            "messages.json", f"receipts/cancel_by_tag/{pushover_tag(service, message)}.json"
+            "messages.json", f"receipts/cancel_by_tag/{compute_pushover_tag(service, message)}.json"
         )
         return partial(post, url, data={"token": service.token})
     if message.ending and message.key and isinstance(service, NotifyOpsgenie | NotifyJira):
@@ -39,6 +39,6 @@ def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Res
     return None
 
 
-def pushover_tag(service: NotifyPushover, message: Message) -> str:
+def compute_pushover_tag(service: NotifyPushover, message: Message) -> str:
     """Return the tag that cancels the repeats of a page. People who share an application token get different tags."""
     return f"{quote(message.key, safe='')}-{sha256(service.user_key.encode()).hexdigest()[:8]}"

@@ -13,12 +13,12 @@ _REPLIES = {
 NO_STARTTLS = "the mail server does not offer STARTTLS on this port; check the port and the encryption"
 
 
-def reply_failure(code: int) -> str:
+def explain_smtp_reply(code: int) -> str:
     """Explain an SMTP reply that reports an error."""
     return _REPLIES.get(code, "the mail server answered {code}").format(code=code)
 
 
-def session_failure(error: Exception) -> str:
+def explain_smtp_session_error(error: Exception) -> str:
     """Explain an error that occurred while connecting, starting encryption or logging in."""
     match error:
         case ssl.SSLCertVerificationError():
@@ -31,7 +31,7 @@ def session_failure(error: Exception) -> str:
         case smtplib.SMTPAuthenticationError():
             return _LOGIN_REJECTED.format(code=error.smtp_code)
         case smtplib.SMTPResponseException():
-            return reply_failure(error.smtp_code)
+            return explain_smtp_reply(error.smtp_code)
         case smtplib.SMTPServerDisconnected():
             return "the mail server closed the connection or did not answer; check the port and the encryption"
         case smtplib.SMTPException():

@@ -23,8 +23,8 @@ If a message is too long for such a service, only the subject and one link are s
 """
 MAX_NOTE_CHARACTERS = 200
 """How much of a person's message a text or a call includes."""
-_SHORTEST_SUBJECT = 40
-_MOST_BYTES = {NotifyNtfy: 4095, NotifyWeComBot: 2048, NotifyWeChat: 2048, NotifyWorkflows: 8000}
+_MIN_SUBJECT_LENGTH = 40
+_MAX_BYTES_BY_SERVICE = {NotifyNtfy: 4095, NotifyWeComBot: 2048, NotifyWeChat: 2048, NotifyWorkflows: 8000}
 """The size limits of the services that count bytes. Apprise knows the other limits, in characters.
 
 ntfy treats 4,096 bytes as an attachment. Teams accepts 28 KB of JSON, in which text can take three times its bytes.
@@ -40,7 +40,7 @@ _COMMAND_LINE = re.compile(f"^{COMMAND}.*", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
-class Prompt:
+class ReplyPrompt:
     """What a text message or a call needs so that its recipient can answer it.
 
     Attributes:
@@ -81,12 +81,12 @@ class Message:
     acknowledging: bool = False
     footer: str = ""
     link: str = ""
-    prompt: Prompt | None = None
+    prompt: ReplyPrompt | None = None
     report_url: str = ""
     note: str = ""
 
 
-def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
+def fit_message_to_service(message: Message, service: NotifyBase) -> tuple[str, str]:
     """Return the title and body, shortened to fit the service. A link or a command is either whole or left out.
 
     Otherwise, the service would reject or truncate a long message, and the links would be lost.
@@ -98,15 +98,15 @@ def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
     if _has_room(service, title, whole):
         return title, whole
     if (shorter := _COMMAND_LINE.sub(NO_COMMAND, message.body)) != message.body:
-        return fitted(replace(message, body=shorter), service)
+        return fit_message_to_service(replace(message, body=shorter), service)
     if service.overflow_mode == OverflowMode.SPLIT and _most_bytes(service) is None:
         return title, whole
     if service.body_maxlen <= SMS_CHARACTERS:
         return "", _short_text(message, service)
-    return title, _shortened(message, lambda body: _has_room(service, title, body))
+    return title, _shorten_body(message, lambda body: _has_room(service, title, body))
 
 
-def fits(message: Message, service: NotifyBase) -> bool:
+def fits_one_message(message: Message, service: NotifyBase) -> bool:
     """Return whether a list of incidents can be sent as one message.
 
     A call never includes the list, and neither does an SMS that is not urgent, so they need not be split.
@@ -117,11 +117,11 @@ def fits(message: Message, service: NotifyBase) -> bool:
 
 def _short_text(message: Message, service: NotifyBase) -> str:
     """Return the subject, the note and the link. Twilio joins the segments of a long text, so its note is not cut."""
-    room = max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1)
+    room = max(_MIN_SUBJECT_LENGTH, service.body_maxlen - len(message.link) - 1)
     if isinstance(service, NotifyTwilio):
-        lines = [cut(message.subject, room), message.note]
+        lines = [shorten_message_text(message.subject, room), message.note]
     else:
-        lines = [cut(f"{message.subject}\n{message.note}".strip(), room)]
+        lines = [shorten_message_text(f"{message.subject}\n{message.note}".strip(), room)]
     return "\n".join(filter(None, (*lines, message.link)))
 
 
@@ -137,7 +137,7 @@ def _has_room(service: NotifyBase, title: str, body: str) -> bool:
 
 
 def _most_bytes(service: NotifyBase) -> int | None:
-    return next((most for kind, most in _MOST_BYTES.items() if isinstance(service, kind)), None)
+    return next((most for kind, most in _MAX_BYTES_BY_SERVICE.items() if isinstance(service, kind)), None)
 
 
 def _is_call(service: NotifyBase) -> bool:
@@ -145,7 +145,7 @@ def _is_call(service: NotifyBase) -> bool:
 
 
 def _title(message: Message, service: NotifyBase) -> str:
-    return cut(message.subject, service.title_maxlen or service.body_maxlen)
+    return shorten_message_text(message.subject, service.title_maxlen or service.body_maxlen)
 
 
 def _whole(message: Message) -> str:
@@ -159,7 +159,7 @@ def _with_footer(body: str, footer: str) -> str:
     return f"{body[:line]}{footer}\n{body[line:]}"
 
 
-def _shortened(message: Message, has_room: Callable[[str], bool]) -> str:
+def _shorten_body(message: Message, has_room: Callable[[str], bool]) -> str:
     """Return as many whole lines as fit beside the link. If the first line is too long, return its beginning."""
     body, more = message.body, f"More: {message.link}" if message.link and not message.footer else ""
 
@@ -170,7 +170,7 @@ def _shortened(message: Message, has_room: Callable[[str], bool]) -> str:
     return shown(bisect_left(range(1, len(body)), True, key=lambda length: not has_room(shown(length))))
 
 
-def cut(text: str, most: int) -> str:
+def shorten_message_text(text: str, most: int) -> str:
     """Shorten a text to at most `most` characters. A link is either whole or left out."""
     return text if len(text) <= most else f"{_start(text, most - 3)}..."
 

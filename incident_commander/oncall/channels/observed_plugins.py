@@ -16,7 +16,7 @@ from apprise.plugins.fcm import NotifyFCM
 from .answers import note_request, observed_requests, observed_smtplib
 
 
-def observe(plugin: NotifyBase) -> None:
+def instrument_apprise_plugin(plugin: NotifyBase) -> None:
     """Make a plugin report its requests and their answers to `observed`."""
     helpers = [plugin.oauth] if isinstance(plugin, NotifyFCM) else []  # no other plugin's helper sends requests
     for sender in (plugin, *helpers):

@@ -15,7 +15,7 @@ class AlertsUnreadable(Exception):
         self.temporary = temporary
 
 
-async def alert_keys(api: str, token: SecretStr | None, incident: str) -> tuple[str, ...]:
+async def fetch_pagerduty_alert_keys(api: str, token: SecretStr | None, incident: str) -> tuple[str, ...]:
     """Return the dedup keys of the first 100 alerts of a PagerDuty incident. Raises AlertsUnreadable."""
     if not token:
         raise AlertsUnreadable(

@@ -10,9 +10,9 @@ from urllib.request import getproxies, proxy_bypass
 from apprise import NotifyBase
 from apprise.plugins.email import NotifyEmail
 
-from .mail_failures import NO_STARTTLS, session_failure
+from .mail_failures import NO_STARTTLS, explain_smtp_session_error
 from .smtp_login import Smtp, SmtpOverTls
-from .twilio import line_of
+from .twilio import build_twilio_line
 from .twilio_api import check_account
 
 CONNECT_SECONDS = 5
@@ -27,14 +27,14 @@ class Probed(NamedTuple):
     proved: bool = False
 
 
-def probe(service: NotifyBase, schema: str) -> Probed:
+def probe_channel(service: NotifyBase, schema: str) -> Probed:
     """Test a channel by logging in to its mail server or to Twilio, or by connecting to its self-hosted service.
 
     The call blocks, and a failure message never contains secrets.
     """
     if isinstance(service, NotifyEmail):
         return _log_in(service)
-    if (line := line_of(service)) and line.account:  # most API keys may not read the account
+    if (line := build_twilio_line(service)) and line.account:  # most API keys may not read the account
         return Probed(check_account(line.login))  # a working account does not prove that its texts arrive
     if schema.removesuffix("s") not in _OWN_SERVERS or getattr(service, "mode", "") == "cloud":
         return Probed()
@@ -44,7 +44,7 @@ def probe(service: NotifyBase, schema: str) -> Probed:
     try:
         socket.create_connection(address, CONNECT_SECONDS).close()
     except (OSError, UnicodeError, OverflowError) as error:
-        return _unreached(error)
+        return _describe_connection_error(error)
     return Probed()
 
 
@@ -67,10 +67,10 @@ def _log_in(mail: NotifyEmail) -> Probed:
                 with suppress(OSError):  # the answer to QUIT says nothing about whether mail can be sent
                     session.quit()
     except (OSError, UnicodeError, OverflowError) as error:
-        return Probed(session_failure(error))
+        return Probed(explain_smtp_session_error(error))
     return Probed(proved=bool(mail.user and mail.password))
 
 
-def _unreached(error: Exception) -> Probed:
+def _describe_connection_error(error: Exception) -> Probed:
     cause = getattr(error, "strerror", None) or type(error).__name__
     return Probed(f"its server cannot be reached ({cause}); check the host and the port in its URL")

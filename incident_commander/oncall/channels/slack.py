@@ -14,7 +14,7 @@ TIMEOUT_SECONDS = 10.0
 REPLIES_HOST = "hooks.slack.com"
 """The host that receives replies to button clicks. Reply URLs on unknown hosts are rejected."""
 
-LONGEST_WAIT_SECONDS = 900.0
+MAX_WAIT_SECONDS = 900.0
 """The maximum Retry-After delay that is honoured. Longer delays are reduced to this value."""
 
 _ABOUT_THE_MESSAGE = ("invalid_blocks", "invalid_payload", "msg_too_long", "msg_blocks_too_long", "no_text")
@@ -192,7 +192,7 @@ class SlackOverHttps:
 
 def _wait_seconds(answer: httpx.Response) -> float:
     asked = answer.headers.get("retry-after", "")
-    return min(float(asked), LONGEST_WAIT_SECONDS) if asked.isdecimal() else 0.0
+    return min(float(asked), MAX_WAIT_SECONDS) if asked.isdecimal() else 0.0
 
 
 def is_secure(url: str) -> bool:

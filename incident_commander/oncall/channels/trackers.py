@@ -19,7 +19,7 @@ from .slack import is_secure
 
 TIMEOUT_SECONDS = 15.0
 PAGE_SIZE = 100
-MOST_PAGES = 20
+MAX_PAGES = 20
 WEB_ADDRESS = r"^https?://[^\s<>\"]+$"
 ROW = "issues"
 
@@ -73,7 +73,7 @@ class Tracker(Protocol):
         ...
 
 
-def tracker_of(settings: Settings) -> Tracker | None:
+def create_issue_tracker(settings: Settings) -> Tracker | None:
     """Return the configured issue tracker, or None if there is none. Raises BadSettings."""
     jira = settings.jira_url or settings.jira_project
     if jira and settings.github_issues_repository:
@@ -109,7 +109,7 @@ class GitHubIssues:
         This lists the issues instead of searching, because new issues reach GitHub's search index only after a delay.
         """
         query = {"state": "all", "since": f"{since:%Y-%m-%dT%H:%M:%SZ}", "direction": "asc", "per_page": str(PAGE_SIZE)}
-        for page in range(1, MOST_PAGES + 1):
+        for page in range(1, MAX_PAGES + 1):
             answer = await self._api.send("GET", "/issues", query=query | {"page": str(page)})
             issues = self._api.read(RootModel[list[_GitHubIssue]], answer).root
             url = next((each.html_url for each in issues if reference in (each.body or "")), "")

@@ -11,10 +11,10 @@ from xml.sax.saxutils import escape, quoteattr
 from apprise import NotifyBase
 from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
 
-from incident_commander.core.oncall.phone_numbers import comparison_key
-from incident_commander.core.texts.wording import counted, one_line
+from incident_commander.core.oncall.phone_numbers import build_phone_number_key
+from incident_commander.core.texts.wording import format_as_one_line, format_count
 
-from .message import Message, Prompt, cut
+from .message import Message, ReplyPrompt, shorten_message_text
 
 API_HOST = "api.twilio.com"
 ACKNOWLEDGE_KEY, ESCALATE_KEY = "1", "3"
@@ -82,16 +82,19 @@ class TwilioLine:
 
     def named(self, subjects: Sequence[str]) -> tuple[str, ...]:
         """Return the first subjects of a page, shortened, for which a text or a call has room."""
-        short = [cut(one_line(each), MAX_SUBJECT_CHARACTERS) for each in subjects[:MAX_NAMED_INCIDENTS]]
+        short = [
+            shorten_message_text(format_as_one_line(each), MAX_SUBJECT_CHARACTERS)
+            for each in subjects[:MAX_NAMED_INCIDENTS]
+        ]
         room = MAX_SPOKEN_CHARACTERS if self.is_call else MAX_TEXT_CHARACTERS
         lengths = accumulate(len(escape(each) if self.is_call else each) for each in short)
         return tuple(each for each, length in zip(short, lengths, strict=True) if length <= room)
 
-    def fields(self, message: Message, prompt: Prompt) -> dict[str, str]:
+    def fields(self, message: Message, prompt: ReplyPrompt) -> dict[str, str]:
         """Return the form fields of the request that sends a page which can be answered."""
         lines = [*prompt.subjects, message.note] if message.note else list(prompt.subjects)
         if prompt.unnamed:
-            lines.append(f"Your response will not apply to {counted(prompt.unnamed, 'other incident')}.")
+            lines.append(f"Your response will not apply to {format_count(prompt.unnamed, 'other incident')}.")
         if self.is_call:
             twiml = ask_for_key(prompt.keys_url, "This is Incident Commander", *lines)
             return {"Twiml": twiml, "Timeout": str(RING_SECONDS), "StatusCallback": message.report_url}
@@ -99,7 +102,7 @@ class TwilioLine:
         return {"Body": "\n".join(filter(None, lines)), "StatusCallback": message.report_url}
 
 
-def line_of(service: NotifyBase) -> TwilioLine | None:
+def build_twilio_line(service: NotifyBase) -> TwilioLine | None:
     """Return the account and the recipients of an Apprise plugin, or None if it is not the one for Twilio."""
     if not isinstance(service, NotifyTwilio):
         return None
@@ -111,14 +114,14 @@ def line_of(service: NotifyBase) -> TwilioLine | None:
 
 def find_number(numbers: Iterable[str], written: str) -> str | None:
     """Return the one of `numbers` that is a spelling of `written`, or None if there is none."""
-    key = address_key(written)
-    return next((number for number in numbers if address_key(number) == key), None)
+    key = compute_address_key(written)
+    return next((number for number in numbers if compute_address_key(number) == key), None)
 
 
-def address_key(address: str) -> str:
+def compute_address_key(address: str) -> str:
     """Return what all spellings of an address share. A number on WhatsApp differs from the same number for texts."""
     service, separator, number = address.rpartition(":")
-    return service + separator + comparison_key(number)
+    return service + separator + build_phone_number_key(number)
 
 
 def ask_for_key(keys_url: str, *sentences: str) -> str:
@@ -129,16 +132,16 @@ def ask_for_key(keys_url: str, *sentences: str) -> str:
     return f"<Response>{gather}<Say>This page has not been acknowledged. Goodbye.</Say></Response>"
 
 
-def say(words: str) -> str:
+def build_voice_twiml(words: str) -> str:
     """Return the TwiML that says something and ends the call."""
     return f"<Response><Say>{_as_text(words)}</Say></Response>"
 
 
-def text_back(words: str) -> str:
+def build_sms_twiml(words: str) -> str:
     """Return the TwiML that answers a text message, or that sends nothing if `words` is empty."""
     return f"<Response><Message>{_as_text(words)}</Message></Response>" if words else "<Response/>"
 
 
 def _as_text(words: str) -> str:
     """Escape text for XML, which allows no control characters at all."""
-    return escape(one_line(words, len(words)))
+    return escape(format_as_one_line(words, len(words)))

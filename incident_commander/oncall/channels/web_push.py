@@ -17,7 +17,7 @@ from webpush import WebPush
 from webpush.types import WebPushSubscription
 from webpush.vapid import VAPID
 
-from .answers import observed, observed_requests
+from .answers import observe_delivery, observed_requests
 from .channel import TIMEOUT_SECONDS, BadChannel, Channel
 from .message import COMMAND, LINK, Message
 from .probes import Probed
@@ -178,7 +178,7 @@ class PushChannel(Channel):
             except requests.RequestException:
                 return False  # `observed` has the reason
 
-        failure = observed(post, {})
+        failure = observe_delivery(post, {})
         return status, failure
 
 

@@ -9,7 +9,7 @@ from .channel import silence_apprise
 _JSON_SCHEMES = {"http": "json", "https": "jsons"}
 
 
-def notification_url(address: str) -> str:
+def convert_webhook_address(address: str) -> str:
     """Return the Apprise URL for a webhook address. Any other text is returned unchanged.
 
     Apprise itself recognises the addresses of Slack, Microsoft Teams, Discord, Google Chat and other services. Any

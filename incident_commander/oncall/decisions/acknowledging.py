@@ -7,13 +7,13 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Delivery, Notification, NotifiedState
-from incident_commander.core.reason_codes import coded_reason
-from incident_commander.core.record import reopens
+from incident_commander.core.reason_codes import read_coded_reason
+from incident_commander.core.record import reopens_incident
 from incident_commander.core.store import Database, Unit
 
 from .updates import ENDED
 
-NEWEST_EVENTS = 100
+MAX_EVENTS = 100
 _KINDS: tuple[EventKind, ...] = (
     "incident.taken",
     "incident.released",
@@ -39,7 +39,7 @@ async def queue_acknowledgement(database: Database, incident_id: IncidentId, pag
     return due is not None
 
 
-def acknowledgement(
+def build_acknowledgement_message(
     incident: Incident, subject: str, line: str, channels: Sequence[str], now: datetime
 ) -> Notification:
     """Return a message that only tells paging services to stop paging."""
@@ -65,13 +65,15 @@ async def _due(
     if known is None or known.phase in ENDED:
         return None
     # An incident that comes back must page again, even if somebody had taken it before.
-    events = await unit.ledger.newest_of(incident_id, _KINDS, NEWEST_EVENTS)
-    last = next((each for each in events if each.kind != "incident.status_changed" or reopens(each)), None)
+    events = await unit.ledger.newest_of(incident_id, _KINDS, MAX_EVENTS)
+    last = next((each for each in events if each.kind != "incident.status_changed" or reopens_incident(each)), None)
     if last is None or last.kind != "incident.taken" or last.sequence <= known.acknowledged:
         return None
     channels = [name for name in known.channels if name in pagers]
-    if not channels or (len(channels) == 1 and coded_reason(last.kind, last.payload).via_pagerduty):
+    if not channels or (len(channels) == 1 and read_coded_reason(last.kind, last.payload).via_pagerduty):
         return None
     line = f"Acknowledged by {incident.taken_by or last.payload['by']}."
-    notification = acknowledgement(incident, "Acknowledgement for PagerDuty", line, channels, datetime.now(UTC))
+    notification = build_acknowledgement_message(
+        incident, "Acknowledgement for PagerDuty", line, channels, datetime.now(UTC)
+    )
     return notification, known.updated({"acknowledged": last.sequence})

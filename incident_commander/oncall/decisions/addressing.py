@@ -19,34 +19,34 @@ from incident_commander.core.oncall.notification import (
 from incident_commander.core.oncall.responders import ResponderRequest
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.texts.model_texts import for_message
+from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 
 from ..incident_text import (
     OtherAlerts,
-    body_of,
-    line_of,
+    build_incident_url,
+    determine_incident_phase,
+    explain_unusual_page,
+    format_incident_body,
+    format_incident_line,
+    format_incident_subject,
+    format_request_line,
+    format_request_note,
+    format_request_subject,
     name_other_alerts,
-    page_of,
-    phase_of,
-    request_line,
-    request_note,
-    request_subject,
-    subject_of,
     summarise_other_alerts,
-    why_paged,
 )
-from ..routes.routing import Recipient, Routing, first_channels
-from .history import Condition, Episode, History
+from ..routes.routing import Recipient, Routing, list_first_channels
+from .history import Condition, FiringEpisode, PagingHistory
 from .paging_plan import DuePage, PagingPlan
 from .responsibility import Assignment
-from .updates import ASKS, ENDED, Change, UpdateDecision, ends_quietly, is_urgent
+from .updates import ASKS, ENDED, Change, UpdateDecision, has_ended_quietly, is_urgent
 
 JUST_PAGED = timedelta(minutes=1)
 """The period after a page in which a request for a person's help is sent as a non-urgent update.
 
 This avoids paging the same people twice in quick succession.
 """
-NEWEST_EVENTS = 100
+MAX_EVENTS = 100
 _ABOUT_NEWEST_ALERT: tuple[Change, ...] = ("new_alert", "holder_unreachable")
 """The messages that quote the text of the newest alert with their name, because the reader knows the older ones."""
 _QUOTED_MODEL = "The message that was sent also had the model's own title and summary."
@@ -94,11 +94,11 @@ class Envelope:
         return is_by_hand or bool(self.condition and self.condition.is_requested)
 
 
-def envelopes(
+def build_envelopes(
     paging: PagingPlan,
     update: UpdateDecision,
     before: NotifiedState | None,
-    history: History,
+    history: PagingHistory,
     routing: Routing,
     now: datetime,
     assignment: Assignment | None = None,
@@ -119,14 +119,14 @@ def envelopes(
     if assignment is not None and update.known is not None:
         holder = routing.directory.anybody(assignment.to)
         if names := [
-            name for name in (first_channels([holder]) if holder else routing.always) if name not in of_channel
+            name for name in (list_first_channels([holder]) if holder else routing.always) if name not in of_channel
         ]:
             change: Change = "handed_over" if assignment.is_handover else "assigned"
             found.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
             of_channel |= dict.fromkeys(names, found[-1])
     if update.change is None or update.known is None:
         return found
-    others = [name for name in _updated(paging, update.known, before, routing) if name not in of_channel]
+    others = [name for name in _select_update_channels(paging, update.known, before, routing) if name not in of_channel]
     if others or not pages:
         escalations = paging.paged.only_routes().escalations.values()
         just_paged = any(now - each.started_at < JUST_PAGED for each in escalations)
@@ -148,15 +148,19 @@ def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> En
     return Envelope(change, severity, urgent, condition=due.condition, round=due.round)
 
 
-def with_approvers(addressed: Sequence[Envelope], approvers: Sequence[Recipient], severity: Severity) -> list[Envelope]:
+def add_approver_envelopes(
+    addressed: Sequence[Envelope], approvers: Sequence[Recipient], severity: Severity
+) -> list[Envelope]:
     """Add the approval request for these approvers, and say in the other messages who has been asked."""
     if not approvers:
         return list(addressed)
-    request = Envelope("needs_approval", severity, severity in URGENT, {name: [] for name in first_channels(approvers)})
+    request = Envelope(
+        "needs_approval", severity, severity in URGENT, {name: [] for name in list_first_channels(approvers)}
+    )
     return [*(replace(each, approvers=tuple(one.name for one in approvers)) for each in addressed), request]
 
 
-def model_envelopes(
+def build_conclusion_envelopes(
     paging: PagingPlan, known: NotifiedState, addressed: Sequence[Envelope], routing: Routing
 ) -> list[Envelope]:
     """Return the non-urgent update that reports a model's conclusion to the channels that were notified earlier.
@@ -170,7 +174,7 @@ def model_envelopes(
     return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
 
 
-def with_model_text(
+def mark_model_quotations(
     addressed: Sequence[Envelope],
     opinion: ModelOpinion | None,
     incident: Incident,
@@ -179,7 +183,7 @@ def with_model_text(
     may_quote: bool,
 ) -> list[Envelope]:
     """Mark the messages that quote the model. People whose role is limited get a separate message that does not."""
-    if opinion is None or not for_message(opinion, incident, may_quote=may_quote).conclusion.title:
+    if opinion is None or not prepare_opinion_for_message(opinion, incident, may_quote=may_quote).conclusion.title:
         return list(addressed)
     directory, divided = routing.directory, []
     for each in addressed:
@@ -194,37 +198,41 @@ def with_model_text(
     return divided
 
 
-async def recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
+async def load_recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
     """Return an incident with the recent events that its messages depend on."""
-    events = await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS)
+    events = await unit.ledger.newest_of(incident.id, _KINDS, MAX_EVENTS)
     if incident.status == "awaiting_approval":  # a model's proposal can stay open during many investigations
-        events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, NEWEST_EVENTS)
+        events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, MAX_EVENTS)
     by_sequence = {each.sequence: each for each in events}
     return IncidentRecord(incident, tuple(by_sequence[each] for each in sorted(by_sequence)))
 
 
-async def written(
+async def write_notifications(
     unit: Unit,
     record: IncidentRecord,
     addressed: Sequence[Envelope],
     ops: str,
     now: datetime,
     opinion: ModelOpinion | None = None,
-    urgent_alerts: Sequence[Episode] = (),
+    urgent_alerts: Sequence[FiringEpisode] = (),
 ) -> list[Notification]:
     """Write the text for each envelope, and return the resulting notifications.
 
     Every message lists the `urgent_alerts`, because only the newest is sent if several are waiting for a channel.
     """
     incident = record.incident
-    alerts, link, phase = await unit.alerts.of_incident(incident.id), page_of(ops, incident.id), phase_of(record)
+    alerts, link, phase = (
+        await unit.alerts.of_incident(incident.id),
+        build_incident_url(ops, incident.id),
+        determine_incident_phase(record),
+    )
     is_merged = phase == "over" and not alerts
 
     def shown(*, may_quote: bool) -> ModelOpinion | None:
-        return opinion and for_message(opinion, incident, may_quote=may_quote)
+        return opinion and prepare_opinion_for_message(opinion, incident, may_quote=may_quote)
 
     def body(each: Envelope, said: ModelOpinion | None, others: OtherAlerts) -> str:
-        facts = body_of(
+        facts = format_incident_body(
             record,
             alerts[::-1] if each.change in _ABOUT_NEWEST_ALERT else alerts,
             link,
@@ -236,7 +244,11 @@ async def written(
             for_responder=each.request is not None,
             other_alerts=others,
         )
-        return f"{request_line(each.request)}\n{facts}" if each.request else why_paged(each.change) + facts
+        return (
+            f"{format_request_line(each.request)}\n{facts}"
+            if each.request
+            else explain_unusual_page(each.change) + facts
+        )
 
     notifications: list[Notification] = []
     for each in addressed:
@@ -249,12 +261,12 @@ async def written(
             severity=each.severity,
             urgent=each.urgent,
             ending=phase in ENDED,
-            subject=subject_of(
+            subject=format_incident_subject(
                 each.change, record, each.severity, each.condition, is_merged=is_merged, approvers=each.approvers
             ),
             body=body(each, said, others),
             timeline_body=f"{body(each, shown(may_quote=False), others)}\n{_QUOTED_MODEL}" if each.quotes_model else "",
-            line=f"{line_of(record, alerts, each.condition, said)} {summary}".strip(),
+            line=f"{format_incident_line(record, alerts, each.condition, said)} {summary}".strip(),
             link=link,
             created_at=now,
             round=each.round,
@@ -273,14 +285,18 @@ def _adapt_text(notification: Notification, envelope: Envelope, incident: Incide
         text = "This incident is still active. It is resolved and triggered again so that you get a new page."
         return notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})
     if request := envelope.request:
-        texts = {"subject": request_subject(request, incident), "line": request_line(request)}
-        return notification.updated({"audience": "on_call", "note": request_note(request) or other_alerts, **texts})
+        texts = {"subject": format_request_subject(request, incident), "line": format_request_line(request)}
+        return notification.updated(
+            {"audience": "on_call", "note": format_request_note(request) or other_alerts, **texts}
+        )
     if envelope.condition or envelope.has_new_alerts:
         return notification.updated({"note": other_alerts})
     return notification
 
 
-def _updated(paging: PagingPlan, known: NotifiedState, before: NotifiedState | None, routing: Routing) -> list[str]:
+def _select_update_channels(
+    paging: PagingPlan, known: NotifiedState, before: NotifiedState | None, routing: Routing
+) -> list[str]:
     """Return the channels that should receive an update about an incident.
 
     While the incident is open, these are the channels of its routes. Once it has ended, they are the channels that were
@@ -290,11 +306,15 @@ def _updated(paging: PagingPlan, known: NotifiedState, before: NotifiedState | N
     if before is not None and known.phase in ENDED:
         names = (*before.channels, *routing.always)
     found = [name for name in dict.fromkeys(names) if name in routing.channels]
-    return [name for name in found if routing.channels[name].keeps_incidents] if ends_quietly(before, known) else found
+    return (
+        [name for name in found if routing.channels[name].keeps_incidents]
+        if has_ended_quietly(before, known)
+        else found
+    )
 
 
 def _pager_resets(
-    paging: PagingPlan, before: NotifiedState | None, history: History, routing: Routing, now: datetime
+    paging: PagingPlan, before: NotifiedState | None, history: PagingHistory, routing: Routing, now: datetime
 ) -> list[Envelope]:
     if before is None or before.phase in ENDED or not history.responsibility.attended:
         return []

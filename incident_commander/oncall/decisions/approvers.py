@@ -3,16 +3,16 @@
 from collections.abc import Collection
 from datetime import datetime
 
-from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.record import IncidentRecord
 
 from ..routes.directory import Recipient
 from ..routes.routing import Routing
-from .fallback import on_call
+from .fallback import list_on_call_recipients
 from .paging_plan import PagingPlan
 
 
-def approvers_to_ask(
+def find_approvers_to_page(
     record: IncidentRecord, paging: PagingPlan, routing: Routing, notified: Collection[str], now: datetime
 ) -> list[Recipient]:
     """Return the approvers who must be paged for an incident's approval request.
@@ -27,7 +27,7 @@ def approvers_to_ask(
         return []
     chains = (routing.chain(each.route, now) for each in paging.routes.values())
     on_routes = {each for chain in chains for step in chain.steps for each in step}
-    for preferred in (on_routes, set(on_call(routing, now))):
+    for preferred in (on_routes, set(list_on_call_recipients(routing, now))):
         if found := [each for each in able if each in preferred]:
             return found
     return able
@@ -38,7 +38,7 @@ def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
 
     Their role must allow the action, and the policy must name them if it names anybody.
     """
-    options = shown_options(record)
+    options = list_shown_options(record)
     if not options or (action := options[-1].plan.action) is None:
         return []
     directory, target = routing.directory, action.listed_target

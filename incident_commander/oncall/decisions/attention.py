@@ -11,8 +11,8 @@ from incident_commander.core.fixes.manual import Silence
 
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
-from ..silenced import covers
-from .history import Condition, Episode, History
+from ..silenced import covers_alert
+from .history import Condition, FiringEpisode, PagingHistory
 from .responsibility import Acknowledgement, Assignment
 
 
@@ -30,9 +30,9 @@ class RouteAlerts:
     """
 
     route: Route
-    episodes: list[Episode] = field(default_factory=list)
-    active: list[Episode] = field(default_factory=list)
-    unseen: list[Episode] = field(default_factory=list)
+    episodes: list[FiringEpisode] = field(default_factory=list)
+    active: list[FiringEpisode] = field(default_factory=list)
+    unseen: list[FiringEpisode] = field(default_factory=list)
     acknowledgement: Acknowledgement | None = None
     handover: Assignment | None = None
 
@@ -42,7 +42,7 @@ class RouteAlerts:
         return self.acknowledgement.by if self.acknowledgement else ""
 
     @property
-    def held_episodes(self) -> list[Episode]:
+    def held_episodes(self) -> list[FiringEpisode]:
         """The active episodes that an acknowledgement covers."""
         unseen = set(self.unseen)
         return [episode for episode in self.active if episode not in unseen]
@@ -53,10 +53,10 @@ class RouteAlerts:
         return self.route.mutes and self.handover is None
 
     @property
-    def lead(self) -> Episode:
+    def lead(self) -> FiringEpisode:
         """The most severe alert that needs attention. Among equally severe alerts, the oldest real one is chosen."""
 
-        def precedence(episode: Episode) -> tuple[int, bool, int]:
+        def precedence(episode: FiringEpisode) -> tuple[int, bool, int]:
             return SEVERITIES.index(episode.condition.severity), episode.condition.is_requested, episode.began
 
         return min(self.unseen or self.active, key=precedence)
@@ -68,7 +68,7 @@ class RouteAlerts:
         return not any(each.severity in URGENT or each.assumes_severity for each in conditions)
 
 
-def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: Routing, now: datetime) -> None:
+def apply_snooze(routes: Mapping[str, RouteAlerts], history: PagingHistory, routing: Routing, now: datetime) -> None:
     """Remove the active alerts from each snoozed route, unless they have become more severe since the snooze.
 
     If the incident has ended at some point since it was snoozed, only the alerts that were firing at the time of the
@@ -86,7 +86,7 @@ def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: R
                 snoozed.active = real if condition.is_requested else []
 
 
-def apply_responsibility(routes: Mapping[str, RouteAlerts], history: History, routing: Routing) -> None:
+def apply_responsibility(routes: Mapping[str, RouteAlerts], history: PagingHistory, routing: Routing) -> None:
     """Set each route's unseen episodes, its holder and its handover."""
     for routed in routes.values():
         routed.unseen = list(routed.active)
@@ -121,13 +121,15 @@ def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledge
             routed.acknowledgement = given
 
 
-def find_acknowledgement(history: History, route: str, episode: Episode, routing: Routing) -> Acknowledgement | None:
+def find_acknowledgement(
+    history: PagingHistory, route: str, episode: FiringEpisode, routing: Routing
+) -> Acknowledgement | None:
     """Return the last acknowledgement of the part of the incident that an episode on this route belongs to."""
     newest_first = reversed(history.responsibility.acknowledgements)
     return next((given for given in newest_first if _applies(given, route, episode.condition, routing)), None)
 
 
-def _is_handed_over(handover: Assignment, route: str, episode: Episode) -> bool:
+def _is_handed_over(handover: Assignment, route: str, episode: FiringEpisode) -> bool:
     """Return whether a handover covers an episode: it has one of its routes, or is one of its alerts.
 
     Version 0.4 stored no scope for the handover of a whole incident.
@@ -148,7 +150,7 @@ def _applies(acknowledgement: Acknowledgement, route: str, condition: Condition,
     return acknowledgement.scope.includes(route if route in then else then[0], condition.original_service)
 
 
-def _seen_episodes(by: Acknowledgement, episodes: Iterable[Episode], routing: Routing) -> set[Episode]:
+def _seen_episodes(by: Acknowledgement, episodes: Iterable[FiringEpisode], routing: Routing) -> set[FiringEpisode]:
     """Return the episodes (periods of firing) that an acknowledgement applies to.
 
     Episodes that were silenced or muted at the time of the acknowledgement are included only if the incident had no
@@ -163,14 +165,14 @@ def _seen_episodes(by: Acknowledgement, episodes: Iterable[Episode], routing: Ro
     return {each for each in firing if is_heard(each.condition)} or firing
 
 
-def _covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Episode]:
+def _covered_episodes(episodes: Iterable[FiringEpisode], seen: set[FiringEpisode]) -> set[FiringEpisode]:
     """Return the episodes of a route that an acknowledgement covers.
 
     An episode is covered if it is in `seen`. It is also covered if it began while another covered episode of the same
     or a higher severity was firing. A declaration never covers a real alert in that way, because it may be a drill, and
     because it fires until somebody remembers to close it.
     """
-    covered: set[Episode] = set()
+    covered: set[FiringEpisode] = set()
     until: defaultdict[tuple[Severity, bool], float] = defaultdict(float)
     for episode in sorted(episodes, key=lambda each: (each.began, each not in seen)) if seen else ():
         severity, is_requested = episode.condition.severity, episode.condition.is_requested
@@ -182,7 +184,7 @@ def _covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Ep
     return covered
 
 
-def holder_of(acknowledgements: Sequence[Acknowledgement], routes: Iterable[RouteAlerts]) -> str:
+def find_incident_holder(acknowledgements: Sequence[Acknowledgement], routes: Iterable[RouteAlerts]) -> str:
     """Return the last person whose acknowledgement still applies, or an empty string if there is none.
 
     A new alert cancels the acknowledgement only if it pages someone or is more severe than the acknowledged alerts.
@@ -208,9 +210,9 @@ def wakes_somebody(routed: RouteAlerts) -> bool:
 def is_silenced(condition: Condition, silences: Sequence[Silence], now: datetime) -> bool:
     """Return whether a condition's alerts are suppressed by a silence or because their incident was closed."""
     closed = condition.silenced_until is not None and condition.silenced_until > now
-    return closed or any(covers(each, condition.criteria) for each in silences)
+    return closed or any(covers_alert(each, condition.criteria) for each in silences)
 
 
-def rank(episode: Episode) -> tuple[int, int]:
+def compute_episode_sort_key(episode: FiringEpisode) -> tuple[int, int]:
     """Return a sort key that orders episodes by severity, most severe first, and then by age, oldest first."""
     return SEVERITIES.index(episode.condition.severity), episode.began

@@ -8,8 +8,8 @@ from functools import lru_cache
 from typing import NamedTuple, cast
 
 from incident_commander.alerts.heartbeats import has_test_labels
-from incident_commander.alerts.naming.identity import identify
-from incident_commander.alerts.naming.stages import places_of
+from incident_commander.alerts.naming.identity import identify_from_labels
+from incident_commander.alerts.naming.stages import list_environment_names
 from incident_commander.core.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
 from incident_commander.core.base import JsonObject
 from incident_commander.core.privacy.masking import ORIGINALS
@@ -78,7 +78,7 @@ class Condition(NamedTuple):
         ).restore_originals(self.labels.originals)
 
 
-class Conditions:
+class ConditionFactory:
     """Creates conditions that are just specific enough for a set of matchers.
 
     Two alerts get the same condition only if each of these matchers treats them alike.
@@ -92,7 +92,7 @@ class Conditions:
             self._by_label[each.label].append(each)
         self._holding = lru_cache(maxsize=4096)(self._evaluate)
 
-    def serves(self, other: "Conditions") -> bool:
+    def serves(self, other: "ConditionFactory") -> bool:
         """Return whether these conditions are at least as specific as the other ones."""
         return self.matchers >= other.matchers
 
@@ -104,10 +104,10 @@ class Conditions:
         if "scope" in payload:
             scope = cast("Mapping[str, str]", payload["scope"])
         else:  # written by an earlier version
-            about = identify(labels)
+            about = identify_from_labels(labels)
             environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
         name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
-        places = places_of(environment, namespace, scope)
+        places = list_environment_names(environment, namespace, scope)
         annotations = cast("Mapping[str, str]", alert.get("annotations") or {})
         sent = Labels(labels, None, annotations, cast("Mapping[str, str]", payload.get(ORIGINALS) or {}))
         condition = Condition(name, service, severity, environment, places, labels=sent)

@@ -4,31 +4,39 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
-from incident_commander.alerts.grouping.titles import follow_alert, is_about
+from incident_commander.alerts.grouping.titles import choose_incident_title, is_about
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.event import PAGER
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
-from incident_commander.core.llm.opinion import ModelOpinion, reportable
+from incident_commander.core.llm.opinion import ModelOpinion, select_reportable_opinion
 from incident_commander.core.oncall.notification import IncidentEscalations, Notification, NotifiedState
 from incident_commander.core.store import Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.responders import record_unanswered
 
-from ..delivery.publishing import publish
+from ..delivery.publishing import record_published_update
 from ..routes.routing import Routing
 from ..trial_mode.rehearsal import Rehearsal
-from .acknowledging import acknowledgement
-from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, with_model_text, written
-from .approvers import approvers_to_ask
-from .due_pages import page
-from .history import History
+from .acknowledging import build_acknowledgement_message
+from .addressing import (
+    Envelope,
+    add_approver_envelopes,
+    build_conclusion_envelopes,
+    build_envelopes,
+    load_recent_record,
+    mark_model_quotations,
+    write_notifications,
+)
+from .approvers import find_approvers_to_page
+from .due_pages import compute_paging_plan
+from .history import PagingHistory
 from .later_alerts import LaterAlerts
 from .paging_plan import PagingPlan
 from .readers import split_by_log_access
 from .responsibility import Assignment
-from .updates import ENDED, UpdateDecision, current_state, decide
+from .updates import ENDED, UpdateDecision, build_notified_state, decide_on_update
 
 
 @dataclass(slots=True)
@@ -65,10 +73,10 @@ class Dispatch:
         return changed or has_news or self.paging.reopens or self.paging.ends_snooze
 
 
-async def prepare(
+async def prepare_dispatch(
     unit: Unit,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     before: NotifiedState | None,
     routing: Routing,
     silences: Sequence[Silence],
@@ -85,7 +93,7 @@ async def prepare(
         may_quote_model: Whether messages may contain a model's own title and summary.
         in_trial_mode: Whether to leave out everything that real alerts would cause.
     """
-    paging = page(incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode)
+    paging = compute_paging_plan(incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode)
     later_alerts = LaterAlerts(paging, incident, history, before, routing, silences, now)
     later_alerts.page_holders()
     update = UpdateDecision(None, before)
@@ -94,30 +102,32 @@ async def prepare(
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
         at_once = any(each.change != "responder" for each in paging.due) or paging.uses_fallback
         known = _aware(before, incident, paging)
-        update = decide(known, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
-    if (assignment := _unannounced(history, before)) is not None:
+        update = decide_on_update(known, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
+    if (assignment := _find_unannounced_assignment(history, before)) is not None:
         # The new holder is notified even if nobody else is, for example because the severity is low.
-        state = update.known or current_state(None, incident, history, paging.active)
+        state = update.known or build_notified_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
     update = _with_page_state(update, incident, history, paging)
-    addressed = envelopes(paging, update, before, history, routing, now, assignment)
-    conclusion = reportable(history.model_opinion(), may_quote=may_quote_model)
+    addressed = build_envelopes(paging, update, before, history, routing, now, assignment)
+    conclusion = select_reportable_opinion(history.model_opinion(), may_quote=may_quote_model)
     update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
     addressed += about_model
     addressed += later_alerts.update_paged_people(addressed)
     title = await _title(unit, incident, history)
     notifications: list[Notification] = []
     if addressed:
-        record = await recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
+        record = await load_recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
         if (notified := update.known) and notified.plan not in (None, before and before.plan):
             channels = {*paging.audience, *(name for each in addressed for name in each.channels)}
-            addressed = with_approvers(
-                addressed, approvers_to_ask(record, paging, routing, channels, now), notified.severity
+            addressed = add_approver_envelopes(
+                addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
         opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself)
-        addressed = with_model_text(addressed, opinion, incident, routing, may_quote=may_quote_model)
+        addressed = mark_model_quotations(addressed, opinion, incident, routing, may_quote=may_quote_model)
         for shown, group in split_by_log_access(addressed, record, routing):
-            notifications += await written(unit, shown, group, ops, now, opinion, later_alerts.urgent_alerts)
+            notifications += await write_notifications(
+                unit, shown, group, ops, now, opinion, later_alerts.urgent_alerts
+            )
     notifications = [_with_seen(each, history) for each in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     found = Dispatch(
@@ -128,12 +138,12 @@ async def prepare(
 
 
 def _with_page_state(
-    update: UpdateDecision, incident: Incident, history: History, paging: PagingPlan
+    update: UpdateDecision, incident: Incident, history: PagingHistory, paging: PagingPlan
 ) -> UpdateDecision:
     """Return the update with a state that can hold pages to responders and holders, even if nobody else is told."""
     if not (paging.responders or paging.due) or (update.known is not None and update.known.phase not in ENDED):
         return update
-    current = current_state(None, incident, history, paging.active)
+    current = build_notified_state(None, incident, history, paging.active)
     return replace(update, known=update.known.updated({"phase": current.phase}) if update.known else current)
 
 
@@ -142,7 +152,7 @@ def _aware(known: NotifiedState | None, incident: Incident, paging: PagingPlan) 
     return known.updated({"services": incident.services}) if known and paging.in_trial_mode else known
 
 
-def _with_seen(notification: Notification, history: History) -> Notification:
+def _with_seen(notification: Notification, history: PagingHistory) -> Notification:
     """Note in a page which events it knows of, because a reply must not acknowledge later ones."""
     is_page = any(each.pages for each in notification.deliveries)
     return notification.updated({"seen": history.sequence}) if is_page else notification
@@ -163,7 +173,7 @@ def _with_conclusion(
     if notified.phase in ENDED or opinion.update_key in notified.conclusions:
         return update, []
     reported = notified.updated({"conclusions": (*notified.conclusions, opinion.update_key)})
-    return replace(update, known=reported), model_envelopes(paging, notified, addressed, routing)
+    return replace(update, known=reported), build_conclusion_envelopes(paging, notified, addressed, routing)
 
 
 def _cancel_repeats(found: Dispatch, now: datetime) -> None:
@@ -171,11 +181,13 @@ def _cancel_repeats(found: Dispatch, now: datetime) -> None:
     known = found.known
     if known and (answered := [name for name in known.repeating if name not in found.paging.unanswered_channels]):
         line = "Pushover is asked to stop repeating its page."
-        found.notifications.insert(0, acknowledgement(found.incident, "Cancellation for Pushover", line, answered, now))
+        found.notifications.insert(
+            0, build_acknowledgement_message(found.incident, "Cancellation for Pushover", line, answered, now)
+        )
         found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
 
 
-async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> list[IncidentId]:
+async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> list[IncidentId]:
     """Store the dispatches. Skip the incidents that have changed since they were read, and return their ids."""
     current = {one.id: (one, known) for one, known in await unit.paging.states([d.incident.id for d in dispatches])}
     outdated: list[IncidentId] = []
@@ -191,11 +203,11 @@ async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> li
             if notification.deliveries:
                 await unit.outbox.add(notification)
             else:
-                publish(unit, notification, now)
+                record_published_update(unit, notification, now)
     return outdated
 
 
-def _unannounced(history: History, known: NotifiedState | None) -> Assignment | None:
+def _find_unannounced_assignment(history: PagingHistory, known: NotifiedState | None) -> Assignment | None:
     assignment = history.responsibility.assignment
     return assignment if assignment and assignment.sequence > (known.assigned if known else 0) else None
 
@@ -211,7 +223,7 @@ def _known(
     return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
 
 
-async def _title(unit: Unit, incident: Incident, history: History) -> str:
+async def _title(unit: Unit, incident: Incident, history: PagingHistory) -> str:
     """Return the title that an incident should have.
 
     The current title is kept if it describes one of the most severe firing alerts. Otherwise a new title is created
@@ -225,7 +237,7 @@ async def _title(unit: Unit, incident: Incident, history: History) -> str:
         return incident.title
     stored = await unit.alerts.by_fingerprint(min(worst[0].alerts))
     alert = next((each.alert for each in stored if each.incident_id == incident.id), None)
-    return incident.title if alert is None else await follow_alert(unit, incident, alert)
+    return incident.title if alert is None else await choose_incident_title(unit, incident, alert)
 
 
 def _editable(incident: Incident) -> tuple[object, ...]:
@@ -237,22 +249,22 @@ async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch, n
         await dispatch.rehearsal.store(unit, incident.id, now)
     paging, changed = dispatch.paging, incident.updated({"title": dispatch.title, "taken_by": dispatch.paging.holder})
     if changed.title != incident.title:
-        await append(
+        await record_manual_change(
             unit, incident.id, "incident.edited", PAGER, {"field": "title", "from": incident.title, "to": changed.title}
         )
     if changed.taken_by != incident.taken_by:
         handed: JsonObject = {"by": changed.taken_by or incident.taken_by, "before": incident.taken_by}
         if changed.taken_by:
             reason = "the only alerts still firing are those that were already acknowledged"
-            await append(unit, incident.id, "incident.taken", PAGER, {**handed, "reason": reason})
+            await record_manual_change(unit, incident.id, "incident.taken", PAGER, {**handed, "reason": reason})
         else:
             reason = "an alert came back, became more severe or concerns another team"
-            await append(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
+            await record_manual_change(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
     for request_id in paging.unanswered_requests:
         await record_unanswered(unit, incident.id, request_id, PAGER)
     if paging.ends_snooze:
         changed = changed.updated({"snoozed_until": None})
-        await append(unit, incident.id, "incident.snoozed", PAGER, {"until": None})
+        await record_manual_change(unit, incident.id, "incident.snoozed", PAGER, {"until": None})
     if paging.reopens:
         changed = await _reopen(unit, changed)
     if changed is not incident:
@@ -265,6 +277,8 @@ async def _reopen(unit: Unit, incident: Incident) -> Incident:
         return incident.updated({"silenced_until": None})
     reason = "The silence that began when the incident was closed has ended, and its alerts are still firing."
     change: JsonObject = {"from": incident.status, "to": "open", "reason": reason, "reason_code": ""}
-    await append(unit, incident.id, "incident.status_changed", PAGER, change)
-    await append(unit, incident.id, "investigation.requested", "response", {"reason": "The incident was reopened."})
+    await record_manual_change(unit, incident.id, "incident.status_changed", PAGER, change)
+    await record_manual_change(
+        unit, incident.id, "investigation.requested", "response", {"reason": "The incident was reopened."}
+    )
     return incident.reopened()

@@ -8,27 +8,27 @@ from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState
 
-from ..routes.routing import Routing, first_channels
+from ..routes.routing import Routing, list_first_channels
 from .attention import (
     RouteAlerts,
     apply_responsibility,
     apply_snooze,
     apply_trial_mode,
-    holder_of,
+    compute_episode_sort_key,
+    find_incident_holder,
     is_silenced,
-    rank,
     wakes_somebody,
 )
 from .fallback import FALLBACK
-from .history import Condition, History
+from .history import Condition, PagingHistory
 from .paging_plan import PagingPlan
-from .responders import AskedResponders, progress_of
-from .route_pages import followed_escalations, page_route
+from .responders import AskedResponders, compute_responder_progress
+from .route_pages import add_route_pages, list_running_escalations
 
 
-def page(
+def compute_paging_plan(
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     known: NotifiedState | None,
     routing: Routing,
     silences: Sequence[Silence],
@@ -50,16 +50,23 @@ def page(
     stored = (known.paged if known else None) or IncidentEscalations()
     before = stored.only_routes()
     found = PagingPlan(before, incident.taken_by, in_trial_mode=in_trial_mode)
-    routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
-    escalations = followed_escalations(before, routes, quiet, now)
-    for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
+    routes, quiet = (
+        _group_alerts_by_route(incident, history, routing, silences, now, found)
+        if incident.ended_at is None
+        else ({}, ())
+    )
+    escalations = list_running_escalations(before, routes, quiet, now)
+    for key, routed in sorted(routes.items(), key=lambda item: compute_episode_sort_key(item[1].lead)):
         running = {name: escalations.pop(name) for name in (key, FALLBACK + key) if name in escalations}
-        escalations |= page_route(found, incident, history, known, routing, routed, running, now)
+        escalations |= add_route_pages(found, incident, history, known, routing, routed, running, now)
     found.unanswered_channels = _unanswered_channels(escalations, routes)
     if _has_changed(before, escalations, routes) or (known is not None and known.paged is None):
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:
-        found.routes, found.holder = routes, holder_of(history.responsibility.acknowledgements, routes.values())
+        found.routes, found.holder = (
+            routes,
+            find_incident_holder(history.responsibility.acknowledgements, routes.values()),
+        )
         found.audience += _channels_of_holders(routes.values(), routing)
     elif not history.firing:
         _without_alerts(found, incident, history, routing, silences, now)
@@ -86,7 +93,7 @@ def _has_changed(
     return is_new and all(routed.route.always_mutes for routed in idle)
 
 
-def _is_only_real(found: PagingPlan, history: History) -> bool:
+def _is_only_real(found: PagingPlan, history: PagingHistory) -> bool:
     """Return whether trial mode holds back everything about an incident, including the news that it has ended."""
     return found.in_trial_mode and not found.routes and not any(each.is_requested for each in history.all_conditions)
 
@@ -94,7 +101,7 @@ def _is_only_real(found: PagingPlan, history: History) -> bool:
 def _page_responders(
     found: PagingPlan,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     stored: IncidentEscalations,
     routing: Routing,
     now: datetime,
@@ -110,7 +117,7 @@ def _page_responders(
         asked = found.responders[key] = AskedResponders.of(request, routing)
         found.audience += asked.audience
         running = stored.escalations.get(key, new)
-        if request.state == "waiting" and (progress := progress_of(asked, running, now)) is not None:
+        if request.state == "waiting" and (progress := compute_responder_progress(asked, running, now)) is not None:
             found.wait_until(progress.next_at)
             escalations[key] = found.queue(key, running, progress.owed, condition, 1, "responder")
             continue
@@ -125,7 +132,7 @@ def _channels_of_holders(routes: Collection[RouteAlerts], routing: Routing) -> t
     """Return the channels of the people who acknowledged these routes, even if the routes file does not list them."""
     names = dict.fromkeys(each.holder for each in routes if not each.unseen)
     holders = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in names)
-    return first_channels(each for each in holders if each is not None)
+    return list_first_channels(each for each in holders if each is not None)
 
 
 def _unanswered_channels(escalations: Mapping[str, Escalation], routes: Mapping[str, RouteAlerts]) -> set[str]:
@@ -135,9 +142,9 @@ def _unanswered_channels(escalations: Mapping[str, Escalation], routes: Mapping[
     }
 
 
-def _routed(
+def _group_alerts_by_route(
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     routing: Routing,
     silences: Sequence[Silence],
     now: datetime,
@@ -156,16 +163,18 @@ def _routed(
     apply_responsibility(routes, history, routing)
     if found.in_trial_mode:
         apply_trial_mode(routes)
-    found.active = sorted(dict.fromkeys(each for routed in routes.values() for each in routed.active), key=rank)
+    found.active = sorted(
+        dict.fromkeys(each for routed in routes.values() for each in routed.active), key=compute_episode_sort_key
+    )
     found.is_quiet = bool(history.firing) and not found.active
     quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
     return {key: each for key, each in routes.items() if each.active}, quiet
 
 
 def _sort_by_route(
-    found: PagingPlan, history: History, routing: Routing, silences: Sequence[Silence], now: datetime
+    found: PagingPlan, history: PagingHistory, routing: Routing, silences: Sequence[Silence], now: datetime
 ) -> None:
-    for episode in sorted((*history.firing.values(), *history.ended), key=rank):
+    for episode in sorted((*history.firing.values(), *history.ended), key=compute_episode_sort_key):
         is_active = episode.ended is None and not is_silenced(episode.condition, silences, now)
         for route in routing.routes_for(episode.condition.criteria, now):
             routed = found.all_routes.setdefault(route.key, RouteAlerts(route))
@@ -179,7 +188,7 @@ def _sort_by_route(
 def _without_alerts(
     found: PagingPlan,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     routing: Routing,
     silences: Sequence[Silence],
     now: datetime,
@@ -193,4 +202,4 @@ def _without_alerts(
     chains = (
         routing.chain(route, now, each.severity) for each in heard for route in routing.routes_for(each.criteria, now)
     )
-    found.audience += dict.fromkeys(name for chain in chains for name in first_channels(chain.steps[0]))
+    found.audience += dict.fromkeys(name for chain in chains for name in list_first_channels(chain.steps[0]))

@@ -6,7 +6,7 @@ from datetime import datetime
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Unit
 
-from ..delivery.publishing import of_installation
+from ..delivery.publishing import build_installation_notice
 from ..routes.routing import Routing
 from .dispatch import Dispatch
 
@@ -52,7 +52,7 @@ class Emergency:
             f"Somebody must open Incident Commander and acknowledge it.\n{self._ops}"
         )
         if shared:
-            message = of_installation(SUBJECT, body, "critical", shared, now)
+            message = build_installation_notice(SUBJECT, body, "critical", shared, now)
             await unit.outbox.add(message.updated({"despite_trial_mode": starting[0].paging.in_trial_mode}))
         return bool(shared)
 

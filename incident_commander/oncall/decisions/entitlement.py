@@ -10,16 +10,16 @@ from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.alert import Severity, is_worse
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.store import Database
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
 from ..routes.routing import NOBODY, Routing
-from .due_pages import page
-from .histories import paging_inputs
-from .history import Condition, History
+from .due_pages import compute_paging_plan
+from .histories import load_paging_inputs
+from .history import Condition, PagingHistory
 from .paging_plan import PagingPlan
-from .teams import Responder, Share, foreign_alerts, own_chains
+from .teams import Responder, Share, find_foreign_alerts, find_own_chains
 
-_MOST_NAMED = 3
+_MAX_NAMES = 3
 
 
 class OtherTeam(Forbidden):
@@ -37,8 +37,8 @@ class Entitlement:
     async def to_take(self, incident_id: IncidentId, share: Share) -> None:
         """Check that the responder may acknowledge or hand over this part of an incident."""
 
-        def affected(plan: PagingPlan, _: History) -> Iterable[Condition]:
-            scope, foreign = share.scope, foreign_alerts(plan, self.responder)
+        def affected(plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
+            scope, foreign = share.scope, find_foreign_alerts(plan, self.responder)
             conditions = ((key, each.condition) for key, each in foreign)
             return (each for key, each in conditions if not scope or scope.includes(key, each.original_service))
 
@@ -55,8 +55,8 @@ class Entitlement:
     async def to_move(self, incident_id: IncidentId, *alerts: Fingerprint) -> None:
         """Check that the responder may move alerts to another or a new incident, which ends their escalation here."""
 
-        def affected(plan: PagingPlan, _: History) -> Iterable[Condition]:
-            foreign = foreign_alerts(plan, self.responder)
+        def affected(plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
+            foreign = find_foreign_alerts(plan, self.responder)
             return (each.condition for _, each in foreign if not each.alerts.isdisjoint(alerts))
 
         await self._check(incident_id, "move these alerts" if len(alerts) > 1 else "move this alert", affected)
@@ -64,7 +64,7 @@ class Entitlement:
     async def to_snooze(self, incident_id: IncidentId) -> None:
         """Check that the responder may snooze an incident. If nothing is firing, that covers its last alerts."""
 
-        def affected(plan: PagingPlan, history: History) -> Iterable[Condition]:
+        def affected(plan: PagingPlan, history: PagingHistory) -> Iterable[Condition]:
             return self._firing(plan, history) if history.firing else self._foreign(plan, history.last_firing)
 
         await self._check(incident_id, "snooze this incident", affected)
@@ -72,7 +72,7 @@ class Entitlement:
     async def to_rate(self, incident_id: IncidentId, severity: Severity) -> None:
         """Check that the responder may set an incident's severity, which also applies to alerts that fire again."""
 
-        def affected(plan: PagingPlan, history: History) -> Iterable[Condition]:
+        def affected(plan: PagingPlan, history: PagingHistory) -> Iterable[Condition]:
             foreign = self._foreign(plan, history.all_conditions)
             return (each for each in foreign if is_worse(each.severity, severity) or self._is_muted_at(each, severity))
 
@@ -81,12 +81,12 @@ class Entitlement:
         if is_changed:  # the form for the title also sends the severity
             await self._check(incident_id, f"change the severity to {severity}", affected)
 
-    def _firing(self, plan: PagingPlan, _: History) -> Iterable[Condition]:
-        return (each.condition for _, each in foreign_alerts(plan, self.responder))
+    def _firing(self, plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
+        return (each.condition for _, each in find_foreign_alerts(plan, self.responder))
 
     def _foreign(self, plan: PagingPlan, conditions: Iterable[Condition]) -> Iterable[Condition]:
         """Select the conditions of other teams, whether or not they are firing."""
-        chains, now = own_chains(plan, self.responder), self.database.now()
+        chains, now = find_own_chains(plan, self.responder), self.database.now()
         for each in conditions:
             routes = self.routing.routes_for(each.criteria, now)
             pages_others = any(
@@ -102,18 +102,18 @@ class Entitlement:
         return route.mutes and route is not NOBODY
 
     async def _check(
-        self, incident_id: IncidentId, change: str, affected: Callable[[PagingPlan, History], Iterable[Condition]]
+        self, incident_id: IncidentId, change: str, affected: Callable[[PagingPlan, PagingHistory], Iterable[Condition]]
     ) -> None:
         if self.responder.services is None:
             return
         async with self.database.read(urgent=True) as unit:
             now = self.database.now()
-            incident, history, known, silences, _ = await paging_inputs(unit, self.routing, incident_id, now)
+            incident, history, known, silences, _ = await load_paging_inputs(unit, self.routing, incident_id, now)
         if not incident.traits.staffed:
             return
-        plan = page(incident, history, known, self.routing, silences, now)
+        plan = compute_paging_plan(incident, history, known, self.routing, silences, now)
         if names := sorted({each.service or each.name for each in affected(plan, history)}):
-            others = some_of(names, _MOST_NAMED)
+            others = format_shortened_list(names, _MAX_NAMES)
             raise OtherTeam(
                 f"you cannot {change}, because that would stop the pages for {others}, which your role does not "
                 "cover; acknowledge or silence your own alerts, or move them to a new incident"

@@ -47,7 +47,7 @@ class ChainProgress:
         return False
 
 
-def walk(
+def walk_escalation_chain(
     chain: Chain, pages: Sequence[QueuedPage], now: datetime, *, urgent: bool, asked_at: datetime | None = None
 ) -> ChainProgress:
     """Return the pages that are due in the current pass through an escalation chain.
@@ -86,7 +86,7 @@ def walk(
 def _step_at(chain: Chain, number: int) -> Step:
     """Return a step by its number, which keeps increasing when the chain repeats."""
     step = chain.steps[number % len(chain.steps)]
-    return step if number < len(chain.steps) else _repeated(step)
+    return step if number < len(chain.steps) else _build_repeat_step(step)
 
 
 def _round_due_at(
@@ -135,7 +135,7 @@ def _next_step_at(
 ) -> datetime | None:
     """Return when the step after this one is due, or None if that is not known yet."""
     groups = _decisive(step)
-    if any(_failed(group, sent) for group in groups) or _is_given_up(step, sent):
+    if any(_has_every_channel_failed(group, sent) for group in groups) or _is_given_up(step, sent):
         return now
     delivered = _delivered_at((channel for group in groups for channel in group), sent)
     if delivered is None:
@@ -168,7 +168,7 @@ def _is_due(
     found: ChainProgress, contact: Contact, before: Sequence[str], sent: Mapping[str, QueuedPage], *, urgent: bool
 ) -> bool:
     """Return whether a contact method is due, given the channels of the previous one."""
-    if _failed(before, sent) or (urgent and _outcomes(before, sent)):
+    if _has_every_channel_failed(before, sent) or (urgent and _outcomes(before, sent)):
         return True
     delivered = _delivered_at(before, sent)
     return urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
@@ -180,7 +180,7 @@ def _is_given_up(step: Step, sent: Mapping[str, QueuedPage]) -> bool:
     if "escalated" in _outcomes((channel for each in people for channel in each.channels), sent):
         return True
     last = [channel for each in people for channel in each.contacts[-1].channels]
-    return bool(_outcomes(last, sent)) and _failed(last, sent)
+    return bool(_outcomes(last, sent)) and _has_every_channel_failed(last, sent)
 
 
 def _outcomes(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> set[PageOutcome]:
@@ -206,7 +206,7 @@ def _next_round_at(found: ChainProgress, pages: Sequence[QueuedPage], wait: time
     return max((end + wait for end in ends if end and end <= found.now + CLOCK_TOLERANCE), default=found.now)
 
 
-def _repeated(step: Step) -> Step:
+def _build_repeat_step(step: Step) -> Step:
     """Return the step to use when the chain repeats: its people, or its shared channels if it has no people."""
     return tuple(each for each in step if each.is_person) or step
 
@@ -215,6 +215,6 @@ def _delivered_at(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> da
     return min((at for name in channels if name in sent and (at := sent[name].delivered_at)), default=None)
 
 
-def _failed(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> bool:
+def _has_every_channel_failed(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> bool:
     """Return whether every channel was tried and each has refused the page or has reported it as missed."""
     return all(name in sent and (sent[name].has_failed or sent[name].outcome) for name in channels)

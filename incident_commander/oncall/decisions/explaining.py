@@ -4,21 +4,21 @@ from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from incident_commander.alerts.grouping.events import alert_payload
-from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.grouping.events import build_alert_payload
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Delivery, NotifiedState
-from incident_commander.core.store.repositories.paging import Fact
+from incident_commander.core.store.repositories.paging import PagingEvent
 
-from ..delivery.attempts import with_result
+from ..delivery.attempts import apply_delivery_result
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
-from ..silenced import covers
-from .due_pages import page
-from .history import Condition, History
+from ..silenced import covers_alert
+from .due_pages import compute_paging_plan
+from .history import Condition, PagingHistory
 from .paging_plan import DuePage, PagingPlan
 
 HORIZON = timedelta(days=8)
@@ -28,7 +28,7 @@ _INCIDENT = IncidentId("explained")
 
 
 @dataclass(slots=True)
-class Period:
+class RoutingPeriod:
     """A period during which the same routes apply to the alert, and the pages sent in that period.
 
     Attributes:
@@ -50,33 +50,35 @@ class Period:
         return self.routes[0]
 
 
-def explain(
+def simulate_alert_paging(
     alert: Alert, routing: Routing, silences: Sequence[Silence], began_at: datetime
-) -> tuple[Condition, list[Period]]:
+) -> tuple[Condition, list[RoutingPeriod]]:
     """Simulate the paging of an alert, and return the alert's condition and the periods with their pages.
 
     The simulation assumes that every delivery succeeds, and stops once the escalation chain has been completed.
     """
-    incident, history = _opened(alert, began_at)
+    incident, history = _create_simulated_incident(alert, began_at)
     (condition,) = history.firing
     known = NotifiedState(phase="needs_person", severity=alert.severity)
-    periods: list[Period] = []
+    periods: list[RoutingPeriod] = []
     now = began_at
 
     def conditions(at: datetime) -> tuple[tuple[Route, ...], Silence | None, Hashable]:
-        own = (each for each in silences if each.holds(at) and not each.incident and covers(each, condition.criteria))
+        own = (
+            each for each in silences if each.holds(at) and not each.incident and covers_alert(each, condition.criteria)
+        )
         return routing.routes_for(condition.criteria, at), next(own, None), routing.state_at(at)
 
     while now < began_at + HORIZON:
         routes, silence, _ = conditions(now)
         if not periods or (periods[-1].routes, periods[-1].silence) != (routes, silence):
-            periods.append(Period(now, routes, silence, _waits_until(routing, routes[0], condition, now)))
-        paging = page(incident, history, known, routing, [silence] if silence else [], now)
+            periods.append(RoutingPeriod(now, routes, silence, _waits_until(routing, routes[0], condition, now)))
+        paging = compute_paging_plan(incident, history, known, routing, [silence] if silence else [], now)
         if any(due.round for due in paging.due):
             periods[-1].repeats_at = now
             break
         periods[-1].pages += ((now, due) for due in paging.due)
-        known = _delivered(known, paging, now)
+        known = _mark_pages_delivered(known, paging, now)
         if paging.due:
             continue
         if paging.look_again_at is None and any(due.channel not in routing.always for _, due in periods[-1].pages):
@@ -89,10 +91,12 @@ def _waits_until(routing: Routing, route: Route, condition: Condition, now: date
     return None if condition.assumes_severity else routing.chain(route, now, condition.severity).waits_until
 
 
-def _delivered(known: NotifiedState, paging: PagingPlan, now: datetime) -> NotifiedState:
+def _mark_pages_delivered(known: NotifiedState, paging: PagingPlan, now: datetime) -> NotifiedState:
     known = known.updated({"paged": paging.paged})
     for due in paging.due:
-        known = with_result(known, Delivery(channel=due.channel, next_at=now, pages=(due.page,)), now, delivered=True)
+        known = apply_delivery_result(
+            known, Delivery(channel=due.channel, next_at=now, pages=(due.page,)), now, delivered=True
+        )
     return known
 
 
@@ -104,12 +108,12 @@ def _next_change(conditions: Callable[[datetime], object], now: datetime, until:
     return now
 
 
-def _opened(alert: Alert, now: datetime) -> tuple[Incident, History]:
+def _create_simulated_incident(alert: Alert, now: datetime) -> tuple[Incident, PagingHistory]:
     """Create an incident that contains only this alert and has been escalated to a person."""
-    about, history = identify(alert.labels), History()
+    about, history = identify_from_labels(alert.labels), PagingHistory()
     whole = alert.updated({"namespace": about.namespace, "environment": about.environment}).model_dump(mode="json")
-    payload = alert_payload(alert, "") | {"alert": whole, "scope": dict(about.scope)}
-    history.add(Fact(_INCIDENT, 1, "alert.grouped", "ingest", now, payload))
+    payload = build_alert_payload(alert, "") | {"alert": whole, "scope": dict(about.scope)}
+    history.add(PagingEvent(_INCIDENT, 1, "alert.grouped", "ingest", now, payload))
     incident = Incident(
         id=_INCIDENT,
         title=alert.name,

@@ -8,7 +8,7 @@ from incident_commander.core.oncall.notification import QueuedPage
 from ..routes.directory import Recipient
 from ..routes.routing import Chain, RouteCriteria, Routing, Step
 from ..routes.routing_file import Route
-from .escalation import walk
+from .escalation import walk_escalation_chain
 
 FALLBACK = "fallback "
 """The prefix of the key of a route's fallback escalation. The route's own key follows."""
@@ -16,7 +16,7 @@ RETRIES_FIRST = timedelta(seconds=20)
 """How long a failed page is retried before it counts as lost, so that one failed request wakes nobody else."""
 
 
-def needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime) -> set[str]:
+def find_needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime) -> set[str]:
     """Return the channels of which at least one must work if a route's pages are to reach anybody.
 
     If the route is meant for people, a chat does not count, but a paging service such as PagerDuty does.
@@ -34,11 +34,11 @@ def needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime)
     }
 
 
-def unreachable_at(
+def find_unreachable_time(
     routing: Routing, route: Route, chain: Chain, pages: Sequence[QueuedPage], now: datetime
 ) -> datetime | None:
     """Return when a chain counts as having reached nobody, or None if a page has arrived or may still arrive."""
-    needed = needed_channels(routing, route, chain, now)
+    needed = find_needed_channels(routing, route, chain, now)
     if not needed:
         return now
     own = [each for each in pages if each.channel in needed]
@@ -51,7 +51,7 @@ def unreachable_at(
     return last + RETRIES_FIRST if last <= now else now  # the clock may have been set back
 
 
-def all_missed_at(pages: Sequence[QueuedPage], now: datetime) -> datetime | None:
+def find_all_missed_time(pages: Sequence[QueuedPage], now: datetime) -> datetime | None:
     """Return when it is certain that all these pages were missed, or None if one has arrived or may still arrive."""
     if not pages or not all(page.has_failed or page.outcome for page in pages):
         return None
@@ -59,29 +59,29 @@ def all_missed_at(pages: Sequence[QueuedPage], now: datetime) -> datetime | None
     return last + RETRIES_FIRST if last is not None and last <= now else now  # the clock may have been set back
 
 
-def fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, now: datetime) -> Chain:
+def build_fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, now: datetime) -> Chain:
     """Return the chain that is paged if a route's own chain reaches nobody.
 
     It leaves out the people in that chain. If there is no other admin and nobody else is on call, it has everybody. If
     there is nobody else at all and that chain stops, its own people are paged again.
     """
     paged = {each for step in chain.steps for each in step}
-    first = _reachable(admins(routing, alert.established_services), paged)
-    second = _reachable(on_call(routing, now), {*paged, *first})
+    first = _reachable(list_admin_recipients(routing, alert.established_services), paged)
+    second = _reachable(list_on_call_recipients(routing, now), {*paged, *first})
     steps = tuple(step for step in (first, second) if step)
     people = [each for each in routing.named.values() if each.is_person]
     steps = steps or (_reachable(people, paged) or _reachable(people if chain.rounds else (), ()),)
     return Chain(steps, (chain.wait,) * len(steps), rounds=None)
 
 
-def admins(routing: Routing, services: Sequence[str] = ()) -> list[Recipient]:
+def list_admin_recipients(routing: Routing, services: Sequence[str] = ()) -> list[Recipient]:
     """Return the people who administer all services, or one of the given ones."""
     directory = routing.directory
     names = (each.name for each in directory.accounts() if each.rights.has("administer", services))
     return [person for name in names if (person := directory.anybody(name))]
 
 
-def on_call(routing: Routing, now: datetime) -> list[Recipient]:
+def list_on_call_recipients(routing: Routing, now: datetime) -> list[Recipient]:
     """Return the people who are on call in a schedule, or whom a route pages first."""
     if routing.file is None:
         return []
@@ -92,7 +92,7 @@ def on_call(routing: Routing, now: datetime) -> list[Recipient]:
 def _has_ended(chain: Chain, pages: Sequence[QueuedPage], now: datetime) -> bool:
     """Return whether a chain will send nothing more. The pages that are due must already be among `pages`."""
     is_sending = any(page.delivered_at is None and page.failed_at is None for page in pages)
-    return bool(pages) and not is_sending and walk(chain, pages, now, urgent=True).next_at is None
+    return bool(pages) and not is_sending and walk_escalation_chain(chain, pages, now, urgent=True).next_at is None
 
 
 def _ended_unanswered_at(routing: Routing, chain: Chain, pages: Sequence[QueuedPage], now: datetime) -> datetime | None:
@@ -103,7 +103,7 @@ def _ended_unanswered_at(routing: Routing, chain: Chain, pages: Sequence[QueuedP
     deadlines: list[datetime] = []
     for page in pages:
         channel = routing.channels[page.channel]
-        if missed_at := all_missed_at([page], now):
+        if missed_at := find_all_missed_time([page], now):
             deadlines.append(missed_at)
         elif page.delivered_at and channel.person and channel.twilio and channel.twilio.is_call:
             deadlines.append(min(page.delivered_at, now) + chain.waits[-1])

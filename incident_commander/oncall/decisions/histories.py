@@ -11,16 +11,16 @@ from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.paging import Fact
+from incident_commander.core.store.repositories.paging import PagingEvent
 
 from ..matching import Matcher
 from ..routes.routing import Routing
 from ..routes.routing_file import RoutingFile
-from ..silenced import silence_matchers
-from ..silences import active_silences, silences
-from .conditions import Conditions
-from .due_pages import page
-from .history import KINDS, History, silences_in
+from ..silenced import build_silence_matchers
+from ..silences import list_active_silences, list_silences
+from .conditions import ConditionFactory
+from .due_pages import compute_paging_plan
+from .history import KINDS, PagingHistory, read_recorded_silences
 from .paging_plan import PagingPlan
 
 EVENTS_AT_ONCE = 1000
@@ -37,28 +37,28 @@ class Histories:
 
     def __init__(self, routing: Routing) -> None:
         self._routing = routing
-        self._conditions: tuple[RoutingFile | None, Conditions] | None = None
+        self._conditions: tuple[RoutingFile | None, ConditionFactory] | None = None
         self._sequence: int | None = None
-        self._histories: dict[IncidentId, History] = {}
+        self._histories: dict[IncidentId, PagingHistory] = {}
         self._silences: list[Silence] = []
         self.is_behind = False
         """Whether the last `follow` left events unread."""
 
-    async def follow(self, unit: Unit, now: datetime) -> list[Fact]:
+    async def follow(self, unit: Unit, now: datetime) -> list[PagingEvent]:
         """Read the next events, and return those that may change who is notified."""
         newest = await unit.paging.newest_sequence()
         if self._sequence is None:
-            self._silences, self._sequence, self._conditions = await silences(unit, now), newest, None
+            self._silences, self._sequence, self._conditions = await list_silences(unit, now), newest, None
         last = min(newest, self._sequence + EVENTS_AT_ONCE)
         if last <= self._sequence:
             return []
         facts = await unit.paging.between(self._sequence, last, (*KINDS, "silence.set", "silence.ended"))
         if any(fact.kind.startswith("silence.") for fact in facts):
-            self._silences, self._conditions = await silences(unit, now), None
+            self._silences, self._conditions = await list_silences(unit, now), None
         self._sequence, self.is_behind = last, last < newest
         return [fact for fact in facts if fact.incident_id != INSTALLATION and self._add(fact)]
 
-    async def of(self, unit: Unit, incident_id: IncidentId) -> History:
+    async def of(self, unit: Unit, incident_id: IncidentId) -> PagingHistory:
         """Return an incident's history, and keep it up to date from then on."""
         while incident_id not in self._histories or self._is_too_coarse(self._histories[incident_id]):
             self._histories[incident_id] = await _read(unit, incident_id, self._sequence or 0, self._in_use())
@@ -76,62 +76,64 @@ class Histories:
         """Stop tracking an incident until it has another event."""
         self._histories.pop(incident_id, None)
 
-    def _add(self, fact: Fact) -> bool:
+    def _add(self, fact: PagingEvent) -> bool:
         if fact.kind == "incident.opened":
-            self._histories[fact.incident_id] = History(self._in_use())
+            self._histories[fact.incident_id] = PagingHistory(self._in_use())
         if fact.incident_id not in self._histories:
             return fact.kind != "update.published"
         history = self._histories[fact.incident_id]
         return _fold(history, fact) or self._is_too_coarse(history)
 
-    def _in_use(self) -> Conditions:
+    def _in_use(self) -> ConditionFactory:
         """Return the conditions for the current routes and silences."""
         if self._conditions is None or self._conditions[0] is not self._routing.file:
-            self._conditions = self._routing.file, Conditions(_matchers(self._routing, self._silences))
+            self._conditions = self._routing.file, ConditionFactory(_matchers(self._routing, self._silences))
         return self._conditions[1]
 
-    def _is_too_coarse(self, history: History) -> bool:
+    def _is_too_coarse(self, history: PagingHistory) -> bool:
         """Return whether a history may have combined alerts that a new route or silence treats differently."""
         needed = self._in_use()
         return history.conditions is not needed and history.has_several_alerts and not history.conditions.serves(needed)
 
 
-async def standing(database: Database, routing: Routing, incident_id: IncidentId) -> tuple[Incident, PagingPlan, int]:
+async def load_paging_state(
+    database: Database, routing: Routing, incident_id: IncidentId
+) -> tuple[Incident, PagingPlan, int]:
     """Return an incident, its current paging state, and the ledger's last sequence number. Raises UnknownIncident."""
     async with database.read(urgent=True) as unit:
         now = database.now()
-        incident, history, known, active, newest = await paging_inputs(unit, routing, incident_id, now)
-    return incident, page(incident, history, known, routing, active, now), newest
+        incident, history, known, active, newest = await load_paging_inputs(unit, routing, incident_id, now)
+    return incident, compute_paging_plan(incident, history, known, routing, active, now), newest
 
 
-async def paging_inputs(
+async def load_paging_inputs(
     unit: Unit, routing: Routing, incident_id: IncidentId, now: datetime
-) -> tuple[Incident, History, NotifiedState | None, Sequence[Silence], int]:
+) -> tuple[Incident, PagingHistory, NotifiedState | None, Sequence[Silence], int]:
     """Return an incident, its history, what was sent, the active silences and the ledger's last sequence number."""
     incident, newest = await unit.incidents.get(incident_id), await unit.paging.newest_sequence()
-    active = await active_silences(unit, now)
-    history = await _read(unit, incident_id, newest, Conditions(_matchers(routing, active)))
+    active = await list_active_silences(unit, now)
+    history = await _read(unit, incident_id, newest, ConditionFactory(_matchers(routing, active)))
     return incident, history, await unit.outbox.known(incident_id), active, newest
 
 
 def _matchers(routing: Routing, silences: Iterable[Silence]) -> frozenset[Matcher]:
     of_routes = routing.file.alert_matchers if routing.file else frozenset()
-    return of_routes.union(*map(silence_matchers, silences))
+    return of_routes.union(*map(build_silence_matchers, silences))
 
 
-async def _read(unit: Unit, incident_id: IncidentId, last: int, conditions: Conditions) -> History:
+async def _read(unit: Unit, incident_id: IncidentId, last: int, conditions: ConditionFactory) -> PagingHistory:
     facts = await unit.paging.of_incident(incident_id, last, KINDS)
     # An acknowledgement also depends on the silences of its time. `_fold` reports an event that cannot be read.
     with suppress(TypeError, ValueError):
-        if earlier := [silence_matchers(each) for fact in facts for each in silences_in(fact)]:
-            conditions = Conditions(conditions.matchers.union(*earlier))
-    history = History(conditions)
+        if earlier := [build_silence_matchers(each) for fact in facts for each in read_recorded_silences(fact)]:
+            conditions = ConditionFactory(conditions.matchers.union(*earlier))
+    history = PagingHistory(conditions)
     for fact in facts:
         _fold(history, fact)
     return history
 
 
-def _fold(history: History, fact: Fact) -> bool:
+def _fold(history: PagingHistory, fact: PagingEvent) -> bool:
     try:
         return history.add(fact)
     except (KeyError, TypeError, ValueError):

@@ -13,14 +13,14 @@ from incident_commander.core.event import PAGER, EventKind
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.incident import ACKNOWLEDGER
 from incident_commander.core.llm.investigation import ModelInvestigation
-from incident_commander.core.llm.opinion import ModelOpinion, opinion_of
+from incident_commander.core.llm.opinion import ModelOpinion, build_model_opinion
 from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
-from incident_commander.core.reason_codes import coded_reason
-from incident_commander.core.store.repositories.paging import Fact
-from incident_commander.core.texts.fault_texts import cause_words
+from incident_commander.core.reason_codes import read_coded_reason
+from incident_commander.core.store.repositories.paging import PagingEvent
+from incident_commander.core.texts.fault_texts import format_cause_label
 
 from .conditions import Condition as Condition
-from .conditions import Conditions
+from .conditions import ConditionFactory
 from .responsibility import Acknowledgement, Assignment, Responsibility, Scope
 
 KINDS: tuple[EventKind, ...] = (
@@ -34,7 +34,7 @@ KINDS: tuple[EventKind, ...] = (
 
 
 @dataclass(slots=True, eq=False)
-class Episode:
+class FiringEpisode:
     """A period in which at least one alert of a condition was firing.
 
     Attributes:
@@ -61,7 +61,7 @@ class Episode:
 
 
 @dataclass(slots=True)
-class History:
+class PagingHistory:
     """An incident's paging history, built from the events that were added so far.
 
     Attributes:
@@ -81,14 +81,14 @@ class History:
         was_announced: Whether any message about the incident is on the timeline.
     """
 
-    conditions: Conditions = field(default_factory=Conditions)
+    conditions: ConditionFactory = field(default_factory=ConditionFactory)
     sequence: int = 0
-    firing: dict[Condition, Episode] = field(default_factory=dict)
-    ended: list[Episode] = field(default_factory=list)
+    firing: dict[Condition, FiringEpisode] = field(default_factory=dict)
+    ended: list[FiringEpisode] = field(default_factory=list)
     last_firing: set[Condition] = field(default_factory=set)
     responsibility: Responsibility = field(default_factory=Responsibility)
-    resolved: dict[Condition, Episode] = field(default_factory=dict)
-    first_episodes: dict[tuple[tuple[str, str], Severity], Episode] = field(default_factory=dict)
+    resolved: dict[Condition, FiringEpisode] = field(default_factory=dict)
+    first_episodes: dict[tuple[tuple[str, str], Severity], FiringEpisode] = field(default_factory=dict)
     snoozed: frozenset[Condition] = frozenset()
     snooze: Acknowledgement | None = None
     ended_since_snooze: bool = False
@@ -133,7 +133,7 @@ class History:
         found = self._investigation
         if found is None or (self._recurred_at is not None and found.started_at < self._recurred_at):
             return None
-        return opinion_of(
+        return build_model_opinion(
             found,
             self._diagnosed_cause,
             is_labelled=self._is_labelled,
@@ -141,7 +141,7 @@ class History:
             may_be_firing=may_be_firing,
         )
 
-    def add(self, fact: Fact) -> bool:
+    def add(self, fact: PagingEvent) -> bool:
         """Add the next event, and return whether it may change who is notified. Most alerts in a storm return False."""
         self.sequence, payload, episodes = fact.sequence, fact.payload, self._episodes
         match fact.kind:
@@ -185,7 +185,7 @@ class History:
         is_of_alert = fact.kind.startswith("alert.") and fact.kind != "alert.acknowledged"
         return episodes != self._episodes if is_of_alert else fact.kind != "update.published"
 
-    def _reported(self, fact: Fact) -> None:
+    def _reported(self, fact: PagingEvent) -> None:
         payload = fact.payload
         fingerprint, severity = Fingerprint(str(payload["fingerprint"])), cast("Severity", payload["severity"])
         own, condition = self._alerts.get(fingerprint) or (severity, self.conditions.of(payload))
@@ -198,7 +198,7 @@ class History:
             self._fire(fingerprint, condition, fact)
         self._alerts[fingerprint] = severity, condition
 
-    def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: Fact) -> None:
+    def _fire(self, fingerprint: Fingerprint, condition: Condition, fact: PagingEvent) -> None:
         before = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
         newest = fact.sequence, fact.at
         if before is not None and fingerprint in before.alerts:
@@ -209,7 +209,7 @@ class History:
         if condition not in self.firing:
             if not self.firing:
                 self.last_firing.clear()
-            self.firing[condition] = Episode(
+            self.firing[condition] = FiringEpisode(
                 condition, fact.sequence, fact.at, *newest, was_escalating="was_escalating" in fact.payload
             )
             self._episodes += 1
@@ -221,7 +221,7 @@ class History:
             if self.responsibility.acknowledgements and condition.severity in URGENT:
                 self._episodes += 1
 
-    def _stop(self, fingerprint: Fingerprint, fact: Fact) -> None:
+    def _stop(self, fingerprint: Fingerprint, fact: PagingEvent) -> None:
         episode = self.firing.get(self._alerts[fingerprint][1]) if fingerprint in self._alerts else None
         if episode is None:
             return
@@ -236,23 +236,23 @@ class History:
             if self.responsibility.acknowledgements:
                 self.ended.append(episode)
 
-    def _change_firing(self, fact: Fact, **changes: Severity | datetime | bool | None) -> None:
+    def _change_firing(self, fact: PagingEvent, **changes: Severity | datetime | bool | None) -> None:
         for episode in tuple(self.firing.values()):
             changed = episode.condition._replace(**changes)  # type: ignore[arg-type]
             for fingerprint in tuple(episode.alerts):
                 self._fire(fingerprint, changed, fact)
                 self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
 
-    def _acknowledge(self, by: str, fact: Fact, scope: Scope | None = None) -> None:
+    def _acknowledge(self, by: str, fact: PagingEvent, scope: Scope | None = None) -> None:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
-        self._add_acknowledgement(Acknowledgement(by, seen, fact.at, silences_in(fact), scope))
+        self._add_acknowledgement(Acknowledgement(by, seen, fact.at, read_recorded_silences(fact), scope))
 
     def _add_acknowledgement(self, acknowledgement: Acknowledgement) -> None:
         self.responsibility.acknowledge(acknowledgement)
         oldest = min(each.seen for each in self.responsibility.acknowledgements)
         self.ended = [each for each in self.ended if (each.ended or 0) > oldest]
 
-    def _rated(self, severity: Severity, fact: Fact) -> None:
+    def _rated(self, severity: Severity, fact: PagingEvent) -> None:
         """Apply a manually set severity to all current alerts.
 
         If the person who set the severity had acknowledged the incident, their acknowledgement remains valid. It is not
@@ -271,8 +271,12 @@ class History:
                 unseen -= {rated(one.condition) for one in before if each.saw(one.began, one.condition)}
                 self._add_acknowledgement(replace(each, seen=fact.sequence, at=fact.at, unseen=frozenset(unseen)))
 
-    def _status_changed(self, fact: Fact) -> None:
-        before, status, code = fact.payload.get("from"), fact.payload["to"], coded_reason(fact.kind, fact.payload).code
+    def _status_changed(self, fact: PagingEvent) -> None:
+        before, status, code = (
+            fact.payload.get("from"),
+            fact.payload["to"],
+            read_coded_reason(fact.kind, fact.payload).code,
+        )
         self.is_acting, self.closed_by_person = False, code == "closed_by_person"
         if "began_at" in fact.payload:
             self._recurred_at = fact.at
@@ -294,10 +298,10 @@ class History:
             if fact.actor not in ("ingest", PAGER):
                 self._change_firing(fact, silenced_until=None)
 
-    def _diagnosed(self, diagnosis: Diagnosis, fact: Fact) -> None:
+    def _diagnosed(self, diagnosis: Diagnosis, fact: PagingEvent) -> None:
         self.diagnosed_at, self.is_acting, place = fact.at, False, diagnosis.location
         self._diagnosed_cause = diagnosis.cause
-        self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
+        self.cause = format_cause_label(diagnosis.cause) if diagnosis.cause else ""
         self.place = f"an unknown fault in {place.service}" if place and place.verdict != "inconclusive" else ""
         if cause := diagnosis.cause:
             # A reason without a kind needs an update if the last message named only the failing service.
@@ -306,16 +310,16 @@ class History:
             self.cause_key = f"unknown/{place.service}" if place and self.place else ""
 
 
-def silences_in(fact: Fact) -> tuple[Silence, ...]:
+def read_recorded_silences(fact: PagingEvent) -> tuple[Silence, ...]:
     """Return the silences that were active when an acknowledgement was recorded. Other events have none."""
     return tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
 
 
-def _handover(fact: Fact) -> Assignment:
+def _handover(fact: PagingEvent) -> Assignment:
     part = _scope(fact)
     to, covered = str(fact.payload["to"]), part or _scope(fact, "teams")
     return Assignment(to, fact.actor, fact.sequence, is_handover=True, scope=covered, is_whole=part is None)
 
 
-def _scope(fact: Fact, key: str = "scope") -> Scope | None:
+def _scope(fact: PagingEvent, key: str = "scope") -> Scope | None:
     return Scope.model_validate(fact.payload[key]) if key in fact.payload else None

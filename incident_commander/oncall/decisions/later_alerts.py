@@ -17,15 +17,15 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
 from incident_commander.core.oncall.slack_names import find_aliases
 
-from ..routes.routing import Chain, Routing, Step, first_channels
+from ..routes.routing import Chain, Routing, Step, list_first_channels
 from .addressing import JUST_PAGED, Envelope
-from .escalation import ChainProgress, ChannelToPage, walk
-from .fallback import FALLBACK, all_missed_at, fallback_chain, needed_channels
-from .history import Episode, History
+from .escalation import ChainProgress, ChannelToPage, walk_escalation_chain
+from .fallback import FALLBACK, build_fallback_chain, find_all_missed_time, find_needed_channels
+from .history import FiringEpisode, PagingHistory
 from .paging_plan import PagingPlan
 from .responsibility import Acknowledgement
 from .unheard_alerts import AlertsToName, UnheardAlerts
-from .updates import ENDED, Change, due_at, phase_in
+from .updates import ENDED, Change, compute_message_due_time, determine_notified_phase
 
 COMBINED_WITHIN = timedelta(seconds=30)
 """The shortest time between two messages about a route's new alerts, so that a storm causes only a few."""
@@ -44,20 +44,20 @@ class LaterAlerts:
         self,
         plan: PagingPlan,
         incident: Incident,
-        history: History,
+        history: PagingHistory,
         before: NotifiedState | None,
         routing: Routing,
         silences: Sequence[Silence],
         now: datetime,
     ) -> None:
         self._plan, self._history, self._before, self._routing, self._now = plan, history, before, routing, now
-        self._phase = phase_in(incident, is_acting=history.is_acting)
+        self._phase = determine_notified_phase(incident, is_acting=history.is_acting)
         self._routes = UnheardAlerts(plan, incident, history, routing, silences, now).collect_routes()
         self._records = {key: self._find_record(routed) for key, routed in self._routes.items()}
         self._unnamed = {key: self._find_unnamed_resolved(routed) for key, routed in self._routes.items()}
 
     @property
-    def urgent_alerts(self) -> list[Episode]:
+    def urgent_alerts(self) -> list[FiringEpisode]:
         """The critical and high alerts that every message lists, newest first. Some may have resolved already."""
         alerts = {episode for routed in self._routes.values() for episode in _select_urgent(routed.active)}
         for key, routed in self._routes.items():
@@ -111,7 +111,7 @@ class LaterAlerts:
         )
         return _with_names(record, known)
 
-    def _find_unnamed_resolved(self, routed: AlertsToName) -> list[Episode]:
+    def _find_unnamed_resolved(self, routed: AlertsToName) -> list[FiringEpisode]:
         """Return the alerts of a route that resolved before a message had named them, or their last recurrence."""
         named = {name for record in self._records.values() for name in record.alerts}
         holder, told_until = routed.acknowledgement, self._records[routed.route.key].sequence
@@ -122,7 +122,7 @@ class LaterAlerts:
             or (holder and episode.newest > told_until and not _has_seen(holder, episode))
         ]
 
-    def _find_brief_alerts(self, routed: AlertsToName) -> list[Episode]:
+    def _find_brief_alerts(self, routed: AlertsToName) -> list[FiringEpisode]:
         """Return the alerts that resolved too soon to be sure of a message, and that the holder has not seen."""
         holder = routed.acknowledgement
         return [
@@ -132,17 +132,20 @@ class LaterAlerts:
             and not (holder and _has_seen(holder, episode))
         ]
 
-    def _select_resolved(self, routed: AlertsToName) -> list[Episode]:
+    def _select_resolved(self, routed: AlertsToName) -> list[FiringEpisode]:
         record = self._records[routed.route.key]
         since = record.milder_since or record.started_at
         return [episode for episode in routed.resolved if (episode.resolved_at or since) > since]
 
     def _page_holder(
-        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode]
+        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[FiringEpisode]
     ) -> Escalation:
         record = self._records[routed.route.key]
         own = self._find_holder(acknowledgement.by)
-        news = self._find_news(routed, acknowledgement, covered, first_channels(own)) + self._unnamed[routed.route.key]
+        news = (
+            self._find_news(routed, acknowledgement, covered, list_first_channels(own))
+            + self._unnamed[routed.route.key]
+        )
         if not news or not self._has_come(min(self._notice_due_at(routed, episode) for episode in news)):
             last = self._find_last_notice(routed, acknowledgement, covered) if record.pages else ()
             return self._queue_notice(routed, record, own, last, "new_alert") if last else record
@@ -157,8 +160,8 @@ class LaterAlerts:
         return self._queue_notice(routed, record, own, news, "more_alerts" if is_aware else "new_alert")
 
     def _find_last_notice(
-        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode]
-    ) -> Sequence[Episode]:
+        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[FiringEpisode]
+    ) -> Sequence[FiringEpisode]:
         """Return the alerts for which the last notice goes on to other people if it does not reach the holder."""
         since = self._records[routed.route.key].started_at - COMBINED_WITHIN
         resolved = [episode for episode in self._find_brief_alerts(routed) if episode.began_at >= since]
@@ -175,8 +178,12 @@ class LaterAlerts:
         return tuple(person for person in dict.fromkeys((holder, *cover)) if person.is_reachable)
 
     def _find_news(
-        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode], own: Collection[str]
-    ) -> list[Episode]:
+        self,
+        routed: AlertsToName,
+        acknowledgement: Acknowledgement,
+        covered: Sequence[FiringEpisode],
+        own: Collection[str],
+    ) -> list[FiringEpisode]:
         """Return the covered alerts that have not been named to the holder, whose channels are `own`."""
         record, escalation = self._records[routed.route.key], self._plan.paged.escalations.get(routed.route.key)
         named, knows_until = set(record.alerts), acknowledgement.seen
@@ -192,9 +199,9 @@ class LaterAlerts:
             or (episode.newest > record.sequence and not _has_seen(acknowledgement, episode))
         ]
 
-    def _notice_due_at(self, routed: AlertsToName, episode: Episode) -> datetime:
+    def _notice_due_at(self, routed: AlertsToName, episode: FiringEpisode) -> datetime:
         record = self._records[routed.route.key]
-        due = due_at(episode.newest_at, episode.condition.severity, self._phase, self._history)
+        due = compute_message_due_time(episode.newest_at, episode.condition.severity, self._phase, self._history)
         if not record.pages:
             return due
         has_fired_before = episode.newest > episode.began or any(
@@ -204,7 +211,7 @@ class LaterAlerts:
         return max(due, record.started_at + (REPEATS_COMBINED_WITHIN if is_repeat else COMBINED_WITHIN))
 
     def _queue_notice(
-        self, routed: AlertsToName, record: Escalation, holder: Step, alerts: Sequence[Episode], change: Change
+        self, routed: AlertsToName, record: Escalation, holder: Step, alerts: Sequence[FiringEpisode], change: Change
     ) -> Escalation:
         """Page the holder. Whenever all channels of a step have failed, page the next one instead."""
         lead = min(alerts, key=lambda episode: (*_rank_news(episode), -episode.newest))
@@ -212,11 +219,11 @@ class LaterAlerts:
         channels = {name for step in chain.steps for recipient in step for name in recipient.channels}
         if any(page.channel in channels and page.delivered_at and not page.outcome for page in record.pages):
             return record
-        owed = walk(chain, record.pages, self._now, urgent=False).owed
+        owed = walk_escalation_chain(chain, record.pages, self._now, urgent=False).owed
         if not holder and not record.pages:
             first = self._routing.chain(routed.route, self._now).steps[0]
             shared = (
-                *first_channels(recipient for recipient in first if not recipient.is_person),
+                *list_first_channels(recipient for recipient in first if not recipient.is_person),
                 *self._routing.always,
             )
             owed += (ChannelToPage(0, 0, name) for name in dict.fromkeys(shared) if name not in channels)
@@ -227,18 +234,18 @@ class LaterAlerts:
         key = NAMED_PREFIX + routed.route.key
         return self._plan.queue(key, record, owed, lead.condition, len(chain.steps), change)
 
-    def _chain_for_notice(self, routed: AlertsToName, record: Escalation, holder: Step, lead: Episode) -> Chain:
+    def _chain_for_notice(self, routed: AlertsToName, record: Escalation, holder: Step, lead: FiringEpisode) -> Chain:
         """Return the holder, then the other people on the route, and then the fallback if they were all missed."""
         routing, now = self._routing, self._now
         chain = routing.chain(routed.route, now)
-        needed = needed_channels(routing, routed.route, chain, now)
+        needed = find_needed_channels(routing, routed.route, chain, now)
         steps = [holder]
         steps += (tuple(one for one in step if needed.intersection(one.channels)) for step in chain.steps)
         channels = {name for step in steps for recipient in step for name in recipient.channels}
-        missed_at = all_missed_at([page for page in record.pages if page.channel in channels], now)
+        missed_at = find_all_missed_time([page for page in record.pages if page.channel in channels], now)
         has_fallen_back = any(page.step >= len(steps) for page in record.pages)
         if has_fallen_back or not channels or (missed_at is not None and self._has_come(missed_at)):
-            steps += fallback_chain(routing, chain, lead.condition.criteria, now).steps
+            steps += build_fallback_chain(routing, chain, lead.condition.criteria, now).steps
         others = (tuple(recipient for recipient in step if recipient not in holder) for step in steps[1:])
         return Chain((holder, *others), (chain.wait,) * len(steps), rounds=1)
 
@@ -280,25 +287,25 @@ class LaterAlerts:
         return has_come
 
 
-def _select_urgent(episodes: Iterable[Episode]) -> list[Episode]:
+def _select_urgent(episodes: Iterable[FiringEpisode]) -> list[FiringEpisode]:
     return [episode for episode in episodes if episode.condition.severity in URGENT]
 
 
-def _rank_news(episode: Episode) -> tuple[bool, int]:
+def _rank_news(episode: FiringEpisode) -> tuple[bool, int]:
     """Return a sort key that puts firing alerts first, and then the most severe ones."""
     return episode.resolved_at is not None, SEVERITIES.index(episode.condition.severity)
 
 
-def _skip_resolved(record: Escalation, episodes: Iterable[Episode]) -> Escalation:
+def _skip_resolved(record: Escalation, episodes: Iterable[FiringEpisode]) -> Escalation:
     """Note that these resolved alerts need no message, even after their silence has ended."""
     times = (record.milder_since, *(episode.resolved_at for episode in episodes))
     return record.updated({"milder_since": max(at for at in times if at)})
 
 
-def _has_seen(acknowledgement: Acknowledgement, episode: Episode) -> bool:
+def _has_seen(acknowledgement: Acknowledgement, episode: FiringEpisode) -> bool:
     return acknowledgement.saw(episode.newest, episode.condition)
 
 
-def _with_names(record: Escalation, episodes: Iterable[Episode]) -> Escalation:
+def _with_names(record: Escalation, episodes: Iterable[FiringEpisode]) -> Escalation:
     names = dict.fromkeys((*record.alerts, *(episode.identity for episode in episodes)))
     return record.updated({"alerts": tuple(names)})

@@ -4,97 +4,103 @@ from collections.abc import Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from incident_commander.alerts.grouping.events import alert_payload
+from incident_commander.alerts.grouping.events import build_alert_payload
 from incident_commander.core.alert import URGENT, Alert, Severity
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.oncall.slack_names import find_aliases
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
 from ..routes.routing import Chain, Routing
-from ..silenced import covers
-from .conditions import Condition, Conditions
-from .due_pages import page
-from .histories import paging_inputs
+from ..silenced import covers_alert
+from .conditions import Condition, ConditionFactory
+from .due_pages import compute_paging_plan
+from .histories import load_paging_inputs
 
 _MAX_NAMES = 5
 _WEEK = timedelta(weeks=1)
 """The time after which the hours of all routes repeat."""
 
 
-class Outlook(NamedTuple):
+class PagingOutlook(NamedTuple):
     """Whether anybody is paged for an alert, and a sentence that says who, or why not."""
 
     pages: bool
     sentence: str
 
 
-def outlook_of_new(alert: Alert, routing: Routing, silences: Sequence[Silence], now: datetime) -> Outlook:
+def predict_new_alert_paging(
+    alert: Alert, routing: Routing, silences: Sequence[Silence], now: datetime
+) -> PagingOutlook:
     """Return who would be paged if an alert opened a new incident now."""
-    condition = Conditions().of(alert_payload(alert, "") | {"alert": alert.model_dump(mode="json")})
+    condition = ConditionFactory().of(build_alert_payload(alert, "") | {"alert": alert.model_dump(mode="json")})
     return _outlook(condition, routing, [each for each in silences if not each.incident], now)
 
 
-async def outlook_in(database: Database, routing: Routing, incident_id: IncidentId, alert: Fingerprint) -> Outlook:
+async def load_alert_outlook(
+    database: Database, routing: Routing, incident_id: IncidentId, alert: Fingerprint
+) -> PagingOutlook:
     """Return who is paged for one alert of an incident. Raises UnknownIncident."""
     async with database.read(urgent=True) as unit:
         now = database.now()
-        incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
-        in_trial_mode = await active_trial_mode(unit, now) is not None
+        incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
+        in_trial_mode = await load_active_trial_mode(unit, now) is not None
     episode = next((each for each in history.firing.values() if alert in each.alerts), None)
     if episode is None or incident.ended_at is not None:
         return _nobody("the incident has already ended")
     usual = _outlook(episode.condition, routing, [each for each in silences if each.applies_to(incident)], now)
     if not usual.pages:
         return usual
-    plan = page(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
+    plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
     routes = [each for each in plan.routes.values() if episode in each.active]
     if not routes:
         return _nobody("the incident is snoozed")
     if not any(episode in each.unseen for each in routes):
         return _describe_held(routes[0].holder, episode.condition.severity, routing)
     if handover := next((each.handover for each in routes if each.handover), None):
-        return Outlook(True, f"The incident is being handed over to {handover.to}.")
+        return PagingOutlook(True, f"The incident is being handed over to {handover.to}.")
     if all(each.lead.began < episode.began for each in routes):
-        return Outlook(True, "The people on its route have already been notified, and nobody has acknowledged it yet.")
+        return PagingOutlook(
+            True, "The people on its route have already been notified, and nobody has acknowledged it yet."
+        )
     return usual
 
 
-def _describe_held(holder: str, severity: Severity, routing: Routing) -> Outlook:
+def _describe_held(holder: str, severity: Severity, routing: Routing) -> PagingOutlook:
     """Return who is paged for an alert that joins an incident and is covered by the holder's acknowledgement."""
     if severity not in URGENT:
         return _nobody(f"{holder} has already acknowledged the incident")
     paged = holder if routing.channels_of(*find_aliases(holder)) else "the first step of the route"
-    return Outlook(True, f"This pages {paged} once, because {holder} has already acknowledged the incident.")
+    return PagingOutlook(True, f"This pages {paged} once, because {holder} has already acknowledged the incident.")
 
 
-def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence], now: datetime) -> Outlook:
+def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence], now: datetime) -> PagingOutlook:
     if condition.severity == "low":
         return _nobody("the severity is low")
-    if silence := next((each for each in silences if covers(each, condition.criteria)), None):
+    if silence := next((each for each in silences if covers_alert(each, condition.criteria)), None):
         return _nobody(f"{silence.by} has set a silence until {silence.ends_at:%d %b %H:%M} UTC")
     routes = routing.routes_for(condition.criteria, now)
     chains = [routing.chain(each, now, condition.severity) for each in routes]
     verb = "pages" if condition.severity in URGENT else "notifies"
     if names := [*dict.fromkeys(each.name for chain in chains for each in chain.steps[0])]:
-        return Outlook(True, f"This {verb} {some_of(names, _MAX_NAMES)}.")
+        return PagingOutlook(True, f"This {verb} {format_shortened_list(names, _MAX_NAMES)}.")
     if routing.file is None and routing.always:
-        return Outlook(True, "This notifies the channels that get every incident.")
+        return PagingOutlook(True, "This notifies the channels that get every incident.")
     if routing.file is None:
         return _nobody("no routes or channels are set up")
-    return _muted(condition, routing, now) if all(each.mutes for each in routes) else _later(chains[0])
+    return _describe_muted_alert(condition, routing, now) if all(each.mutes for each in routes) else _later(chains[0])
 
 
-def _muted(condition: Condition, routing: Routing, now: datetime) -> Outlook:
+def _describe_muted_alert(condition: Condition, routing: Routing, now: datetime) -> PagingOutlook:
     """Describe a muted alert. If its routes mute only during certain hours, say when it stops waiting."""
     at = now
     while at < now + _WEEK:
         routes = routing.routes_for(condition.criteria, at)
         if not all(each.mutes for each in routes):
-            return Outlook(
+            return PagingOutlook(
                 False, f"Nobody is paged now, because the route holds this incident until {at:%d %b %H:%M} UTC."
             )
         ends = [end for route in routes for hours in route.hours or () if (end := hours.until(at))]
@@ -104,15 +110,19 @@ def _muted(condition: Condition, routing: Routing, now: datetime) -> Outlook:
     return _nobody("a route mutes this incident")
 
 
-def _later(chain: Chain) -> Outlook:
+def _later(chain: Chain) -> PagingOutlook:
     """Describe a chain whose first step has nobody."""
     if chain.waits_until is not None:
-        return Outlook(False, f"Nobody is paged until the next shift begins ({chain.waits_until:%d %b %H:%M} UTC).")
+        return PagingOutlook(
+            False, f"Nobody is paged until the next shift begins ({chain.waits_until:%d %b %H:%M} UTC)."
+        )
     if names := [each.name for each in next(filter(None, chain.steps), ())]:
-        wait = text.duration(chain.wait.total_seconds())
-        return Outlook(False, f"Nobody is paged now. After {wait}, this pages {some_of(names, _MAX_NAMES)}.")
+        wait = text.format_duration(chain.wait.total_seconds())
+        return PagingOutlook(
+            False, f"Nobody is paged now. After {wait}, this pages {format_shortened_list(names, _MAX_NAMES)}."
+        )
     return _nobody("nobody on the route can be reached")
 
 
-def _nobody(reason: str) -> Outlook:
-    return Outlook(False, f"Nobody is paged, because {reason}.")
+def _nobody(reason: str) -> PagingOutlook:
+    return PagingOutlook(False, f"Nobody is paged, because {reason}.")

@@ -8,7 +8,7 @@ from incident_commander.core.oncall.notification import Escalation, EscalationSt
 
 from .attention import RouteAlerts
 from .escalation import ChannelToPage
-from .history import Condition, Episode
+from .history import Condition, FiringEpisode
 from .responders import AskedResponders
 from .updates import Change
 
@@ -72,8 +72,8 @@ class PagingPlan:
     due: list[DuePage] = field(default_factory=list)
     routes: dict[str, RouteAlerts] = field(default_factory=dict)
     all_routes: dict[str, RouteAlerts] = field(default_factory=dict)
-    muted: set[Episode] = field(default_factory=set)
-    active: list[Episode] = field(default_factory=list)
+    muted: set[FiringEpisode] = field(default_factory=set)
+    active: list[FiringEpisode] = field(default_factory=list)
     is_quiet: bool = False
     audience: list[str] = field(default_factory=list)
     ends_snooze: bool = False

@@ -5,24 +5,24 @@ from datetime import datetime
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted, listed
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count, join_with_and
 
 from ..routes.routing import Routing
-from .due_pages import page
-from .histories import paging_inputs
+from .due_pages import compute_paging_plan
+from .histories import load_paging_inputs
 
 MAX_INCIDENTS = 500
 """How many of the newest open incidents are checked, so that a preview stays quick during an alert storm."""
 MAX_NAMED = 10
 
 
-async def rerouting_warnings(database: Database, before: Routing, after: Routing) -> tuple[str, ...]:
+async def list_rerouting_warnings(database: Database, before: Routing, after: Routing) -> tuple[str, ...]:
     """Return sentences that say who would be paged because of a change, and about how many open incidents."""
     async with database.read() as unit:
         now, incidents = database.now(), await unit.incidents.unfinished(practice=False)
-        in_trial_mode = await active_trial_mode(unit, now) is not None
+        in_trial_mode = await load_active_trial_mode(unit, now) is not None
     paged: list[set[str]] = []
     for incident in incidents[-MAX_INCIDENTS:]:
         await asyncio.sleep(0)  # SQLite is read in the event loop
@@ -33,8 +33,12 @@ async def rerouting_warnings(database: Database, before: Routing, after: Routing
     warnings = []
     if paged:
         everybody = sorted({name for each in paged for name in each}, key=str.casefold)
-        people = listed(everybody) if len(everybody) <= MAX_NAMED else some_of(everybody, MAX_NAMED)
-        warnings.append(f"This change would immediately page {people} about {counted(len(paged), 'open incident')}.")
+        people = (
+            join_with_and(everybody) if len(everybody) <= MAX_NAMED else format_shortened_list(everybody, MAX_NAMED)
+        )
+        warnings.append(
+            f"This change would immediately page {people} about {format_count(len(paged), 'open incident')}."
+        )
     if len(incidents) > MAX_INCIDENTS and not in_trial_mode:
         warnings.append(
             f"Only the newest {MAX_INCIDENTS} of the {len(incidents):,} open incidents were checked. "
@@ -45,8 +49,8 @@ async def rerouting_warnings(database: Database, before: Routing, after: Routing
 
 async def _due(unit: Unit, routing: Routing, incident_id: IncidentId, now: datetime, in_trial_mode: bool) -> set[str]:
     """Return the people and shared channels that these routes would page now, and have not paged yet."""
-    incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
-    plan = page(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
+    incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident_id, now)
+    plan = compute_paging_plan(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
     if not (channels := {each.channel for each in plan.due}):
         return set()
     everybody = (*routing.named.values(), *routing.directory.unlisted.values())

@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from incident_commander.core.oncall.notification import Escalation
 from incident_commander.core.oncall.responders import ResponderRequest
 
-from ..routes.routing import Chain, Recipient, Routing, first_channels
-from .escalation import ChainProgress, walk
+from ..routes.routing import Chain, Recipient, Routing, list_first_channels
+from .escalation import ChainProgress, walk_escalation_chain
 
 ROUNDS = 3
 """How many times a responder is paged through all their contacts before the request counts as unanswered."""
@@ -33,7 +33,7 @@ class AskedResponders:
     def audience(self) -> tuple[str, ...]:
         """The channels that get updates: those of the people who have answered, and the shared channels."""
         answered = self.request.answered_by
-        return first_channels(each for each in self.recipients if each.name in answered or not each.is_person)
+        return list_first_channels(each for each in self.recipients if each.name in answered or not each.is_person)
 
     @property
     def waiting_channels(self) -> set[str]:
@@ -48,16 +48,18 @@ class AskedResponders:
         return name if name in self.request.people else next(with_channel, "")
 
 
-def progress_of(asked: AskedResponders, escalation: Escalation, now: datetime) -> ChainProgress | None:
+def compute_responder_progress(asked: AskedResponders, escalation: Escalation, now: datetime) -> ChainProgress | None:
     """Return the pages that a waiting request should have sent by `now`, or None if its last round has ended.
 
     A request that has only shared channels is sent once, and never ends as unanswered.
     """
     if not asked.request.people:
-        return walk(Chain((asked.recipients,), (ROUND_WAIT,), 1), escalation.pages, now, urgent=True)
+        return walk_escalation_chain(Chain((asked.recipients,), (ROUND_WAIT,), 1), escalation.pages, now, urgent=True)
     if not asked.recipients:  # they may get a channel again
         progress, longest = ChainProgress(now), ROUNDS * ROUND_WAIT
         return None if progress.has_come(escalation.started_at + longest, longest) else progress
     # The request ends when one more round would begin, so that there is time to answer the last one.
-    progress = walk(Chain((asked.recipients,), (ROUND_WAIT,), ROUNDS + 1), escalation.pages, now, urgent=True)
+    progress = walk_escalation_chain(
+        Chain((asked.recipients,), (ROUND_WAIT,), ROUNDS + 1), escalation.pages, now, urgent=True
+    )
     return None if any(each.step >= ROUNDS for each in progress.owed) else progress

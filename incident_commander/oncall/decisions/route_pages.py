@@ -7,13 +7,13 @@ from incident_commander.core.alert import URGENT, is_worse
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
 
-from ..routes.routing import Chain, Routing, first_channels
-from .attention import RouteAlerts, rank
-from .escalation import ChainProgress, ChannelToPage, walk
-from .fallback import FALLBACK, fallback_chain, unreachable_at
-from .history import History
+from ..routes.routing import Chain, Routing, list_first_channels
+from .attention import RouteAlerts, compute_episode_sort_key
+from .escalation import ChainProgress, ChannelToPage, walk_escalation_chain
+from .fallback import FALLBACK, build_fallback_chain, find_unreachable_time
+from .history import PagingHistory
 from .paging_plan import PagingPlan
-from .updates import ASKS, ENDED, SETTLES, Change, due_at, phase_in
+from .updates import ASKS, ENDED, SETTLES, Change, compute_message_due_time, determine_notified_phase
 
 ALERTS_REMEMBERED = 20
 """The number of alerts that an escalation remembers.
@@ -22,10 +22,10 @@ If one of these alerts clears and fires again, the escalation continues instead 
 """
 
 
-def page_route(
+def add_route_pages(
     found: PagingPlan,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     known: NotifiedState | None,
     routing: Routing,
     routed: RouteAlerts,
@@ -43,7 +43,7 @@ def page_route(
         found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
     running, fallback = escalations.get(key), escalations.get(FALLBACK + key)
     if known is not None and known.paged is None and known.phase not in ENDED:
-        running = _inherited(known, chain, routing.always, history, now)
+        running = _restore_legacy_escalation(known, chain, routing.always, history, now)
     escalation = _escalate(found, incident, history, routed, chain, routing.always, running, now)
     if escalation is not None or _later_start(incident, history, routed, chain, now) is None:
         fallback = _fall_back(found, history, routed, routing, chain, escalation, fallback, now)
@@ -51,19 +51,19 @@ def page_route(
     return {name: each for name, each in started.items() if each is not None}
 
 
-def followed_escalations(
+def list_running_escalations(
     before: IncidentEscalations, routes: Mapping[str, RouteAlerts], quiet: Collection[str], now: datetime
 ) -> dict[str, Escalation]:
     """Return the escalations that have not ended. Those of the routes in `quiet` have."""
     followed = {
-        key: _followed(each, routes.get(key.removeprefix(FALLBACK)), now)
+        key: _update_escalation(each, routes.get(key.removeprefix(FALLBACK)), now)
         for key, each in before.escalations.items()
         if key.removeprefix(FALLBACK) not in quiet
     }
     return {key: each for key, each in followed.items() if each is not None}
 
 
-def _followed(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
+def _update_escalation(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
     """Update an escalation for the alerts that are still firing, or return None if it has ended.
 
     An escalation continues for a while after its alerts clear, so that a flapping alert does not restart the chain.
@@ -72,7 +72,7 @@ def _followed(escalation: Escalation, routed: RouteAlerts | None, now: datetime)
         if escalation.remaining is None:
             return None
         escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
-    severity = min(routed.active, key=rank).condition.severity if routed else None
+    severity = min(routed.active, key=compute_episode_sort_key).condition.severity if routed else None
     if routed and severity and not is_worse(escalation.severity, severity):
         is_same = any(each.identity in escalation.alerts for each in routed.active)
         # `_escalate` starts again for another alert, of which the first step has not heard.
@@ -88,7 +88,7 @@ def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
 def _escalate(
     found: PagingPlan,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     routed: RouteAlerts,
     chain: Chain,
     always: Sequence[str],
@@ -105,7 +105,7 @@ def _escalate(
         escalation = running
     elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
         # Somebody has these alerts, and only their route has changed.
-        found.audience += first_channels(chain.steps[0])
+        found.audience += list_first_channels(chain.steps[0])
         return None
     elif (starts_at := _later_start(incident, history, routed, chain, now)) is not None:
         found.wait_until(starts_at)
@@ -124,8 +124,8 @@ def _escalate(
         routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), _why(change, routed, chain)
     )
     paged = {each.channel for each in escalation.pages}
-    found.audience += first_channels(chain.steps[0])
-    found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
+    found.audience += list_first_channels(chain.steps[0])
+    found.audience += (name for step in chain.steps[1:] for name in list_first_channels(step) if name in paged)
     return escalation if escalation.pages else None
 
 
@@ -135,7 +135,7 @@ def _why(change: Change | None, routed: RouteAlerts, chain: Chain) -> Change:
     return "unreachable" if has_stand_ins and routed.unseen else change or "new"
 
 
-def _attended_until(history: History, routed: RouteAlerts) -> int:
+def _attended_until(history: PagingHistory, routed: RouteAlerts) -> int:
     """Return the sequence number of the last event at which somebody acknowledged, closed or handed over a route."""
     handed_over = routed.handover.sequence if routed.handover else 0
     return max(history.responsibility.attended_until(routed.route.key), handed_over)
@@ -143,7 +143,7 @@ def _attended_until(history: History, routed: RouteAlerts) -> int:
 
 def _fall_back(
     found: PagingPlan,
-    history: History,
+    history: PagingHistory,
     routed: RouteAlerts,
     routing: Routing,
     chain: Chain,
@@ -159,7 +159,7 @@ def _fall_back(
     if not routed.unseen or severity not in URGENT or routed.is_muted:
         return None
     if running is None or running.sequence <= attended:
-        starts_at = unreachable_at(routing, routed.route, chain, escalation.pages if escalation else (), now)
+        starts_at = find_unreachable_time(routing, routed.route, chain, escalation.pages if escalation else (), now)
         if starts_at is None or starts_at > now:
             found.wait_until(starts_at)
             return None
@@ -167,18 +167,20 @@ def _fall_back(
         running = Escalation(started_at=now, sequence=sequence, severity=severity, alerts=(routed.lead.identity,))
         found.starts_fallback = True
     found.uses_fallback = True
-    fallback = fallback_chain(routing, chain, routed.lead.condition.criteria, now)
-    walked = walk(fallback, running.pages, now, urgent=True)
+    fallback = build_fallback_chain(routing, chain, routed.lead.condition.criteria, now)
+    walked = walk_escalation_chain(fallback, running.pages, now, urgent=True)
     found.wait_until(walked.next_at)
     key, steps = FALLBACK + routed.route.key, len(fallback.steps)
     running = found.queue(key, running, walked.owed, routed.lead.condition, steps, "unreachable")
-    found.audience += (name for step in fallback.steps for name in first_channels(step) if name in running.channels)
+    found.audience += (
+        name for step in fallback.steps for name in list_first_channels(step) if name in running.channels
+    )
     return running
 
 
 def _channels_to_page(
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     routed: RouteAlerts,
     chain: Chain,
     always: Sequence[str],
@@ -187,11 +189,13 @@ def _channels_to_page(
 ) -> tuple[list[ChannelToPage], datetime | None]:
     """Return the channels that an escalation should have paged by `now`, and the time of its next step."""
     if not routed.unseen:
-        first = () if escalation.pages else (*first_channels(chain.steps[0]), *always)
+        first = () if escalation.pages else (*list_first_channels(chain.steps[0]), *always)
         return [ChannelToPage(0, 0, name) for name in first], None
-    asks = phase_in(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
+    asks = determine_notified_phase(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
     asked_at = (history.asked_at or incident.opened_at) if asks else None
-    walked = walk(chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at)
+    walked = walk_escalation_chain(
+        chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at
+    )
     is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
     return [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)], walked.next_at
 
@@ -215,25 +219,27 @@ def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: 
 
 
 def _later_start(
-    incident: Incident, history: History, routed: RouteAlerts, chain: Chain, now: datetime
+    incident: Incident, history: PagingHistory, routed: RouteAlerts, chain: Chain, now: datetime
 ) -> datetime | None:
     """Return when a new escalation starts, or None if it starts now."""
     if routed.handover is not None:
         return None
     lead, waiting = routed.lead, ChainProgress(now)
     began_at = max(lead.began_at, history.returned_at or lead.began_at)
-    due = due_at(began_at, lead.condition.severity, phase_in(incident, is_acting=history.is_acting), history)
+    due = compute_message_due_time(
+        began_at, lead.condition.severity, determine_notified_phase(incident, is_acting=history.is_acting), history
+    )
     delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
     return None if waiting.has_come(due + delay, delay + SETTLES) else waiting.next_at
 
 
-def _inherited(
-    known: NotifiedState, chain: Chain, always: Sequence[str], history: History, now: datetime
+def _restore_legacy_escalation(
+    known: NotifiedState, chain: Chain, always: Sequence[str], history: PagingHistory, now: datetime
 ) -> Escalation | None:
     """Reconstruct an escalation from an earlier version's state, so that an upgrade does not page anyone twice."""
     reached = [number for number, step in enumerate(chain.steps) if step][: known.reminders + 1]
     channels = [(0, name) for name in always]
-    channels += ((number, name) for number in reached for name in first_channels(chain.steps[number]))
+    channels += ((number, name) for number in reached for name in list_first_channels(chain.steps[number]))
     pages = tuple(
         QueuedPage(step=step, channel=name, delivered_at=now) for step, name in channels if name in known.channels
     )

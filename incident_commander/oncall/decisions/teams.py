@@ -9,12 +9,12 @@ from incident_commander.core.store import Database
 from ..routes.routing import Routing
 from .attention import RouteAlerts, wakes_somebody
 from .fallback import FALLBACK
-from .histories import standing
-from .history import Condition, Episode
+from .histories import load_paging_state
+from .history import Condition, FiringEpisode
 from .paging_plan import PagingPlan
 from .responsibility import Scope
 
-_Part = set[tuple[str, Episode]]
+_Part = set[tuple[str, FiringEpisode]]
 """Alerts, each with the key of a route that it takes. An alert that takes two routes escalates twice."""
 
 
@@ -76,13 +76,15 @@ class Responder:
         return services is None or any(name.lower() in services for name in condition.criteria.established_services)
 
 
-async def share_of(database: Database, routing: Routing, incident_id: IncidentId, responder: Responder) -> Share:
+async def load_responder_share(
+    database: Database, routing: Routing, incident_id: IncidentId, responder: Responder
+) -> Share:
     """Return a responder's part of an incident. Raises UnknownIncident."""
-    incident, plan, _ = await standing(database, routing, incident_id)
-    return share_in(plan, responder) if incident.traits.staffed else Share(holder=incident.taken_by)
+    incident, plan, _ = await load_paging_state(database, routing, incident_id)
+    return compute_responder_share(plan, responder) if incident.traits.staffed else Share(holder=incident.taken_by)
 
 
-def share_in(plan: PagingPlan, responder: Responder) -> Share:
+def compute_responder_share(plan: PagingPlan, responder: Responder) -> Share:
     """Return a responder's part of an incident, given its paging state.
 
     For a person who was paged, these are the chains that paged them. For anybody else, they are the services that
@@ -93,7 +95,7 @@ def share_in(plan: PagingPlan, responder: Responder) -> Share:
     asked = [(request, name) for request, name in named if name]
     if not asked:
         return share
-    is_paged = any(plan.routes[key].unseen for key in own_chains(plan, responder) & plan.routes.keys())
+    is_paged = any(plan.routes[key].unseen for key in find_own_chains(plan, responder) & plan.routes.keys())
     answers = tuple((request.id, name) for request, name in asked if name not in request.answered_by)
     return replace(share, answers=answers, only_answers=not is_paged)
 
@@ -101,9 +103,9 @@ def share_in(plan: PagingPlan, responder: Responder) -> Share:
 def _share_of_alerts(plan: PagingPlan, responder: Responder) -> Share:
     teams = {key: each for key, each in plan.routes.items() if _notifies(each)}
     alerts = _active(teams.values()) or _firing(plan)
-    chains = own_chains(plan, responder) & teams.keys()
+    chains = find_own_chains(plan, responder) & teams.keys()
     own = {(key, each) for key, each in alerts if (key in chains if chains else responder.has_role_for(each.condition))}
-    if own == alerts and not foreign_alerts(plan, responder):
+    if own == alerts and not find_foreign_alerts(plan, responder):
         return Share(holder=plan.holder)
     paging = [each for key, each in teams.items() if wakes_somebody(each) and not own >= _on(key, each.unseen)]
     holders = {
@@ -116,7 +118,7 @@ def _share_of_alerts(plan: PagingPlan, responder: Responder) -> Share:
     )
 
 
-def scope_of_all(plan: PagingPlan) -> Scope:
+def compute_incident_scope(plan: PagingPlan) -> Scope:
     """Return the routes and services that the whole incident has now.
 
     Silenced, muted and low-severity alerts are included only if the incident has no others.
@@ -125,7 +127,7 @@ def scope_of_all(plan: PagingPlan) -> Scope:
     return _scope(plan, alerts, alerts)
 
 
-def own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
+def find_own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
     """Return the keys of the routes that have paged a person, or that the person has acknowledged."""
     channels = set(responder.channels)
     escalations = plan.paged.only_routes().escalations
@@ -134,13 +136,13 @@ def own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
     return {*(key.removeprefix(FALLBACK) for key in paged), *held}
 
 
-def foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:
+def find_foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:
     """Return the firing alerts that are neither in the responder's role nor on a chain that has paged them.
 
     Silenced and snoozed alerts are included, because they will page again. Low-severity alerts never do,
     and neither do those that are muted at all hours.
     """
-    chains = own_chains(plan, responder)
+    chains = find_own_chains(plan, responder)
     return {
         (key, each)
         for key, each in _firing(plan)
@@ -162,7 +164,7 @@ def _scope(plan: PagingPlan, own: _Part, alerts: _Part) -> Scope:
     return Scope(routes=tuple(sorted(routes)), services=tuple(sorted(services)))
 
 
-def _on(key: str, episodes: Iterable[Episode]) -> _Part:
+def _on(key: str, episodes: Iterable[FiringEpisode]) -> _Part:
     return {(key, each) for each in episodes}
 
 

@@ -14,9 +14,9 @@ from incident_commander.core.incident import Incident
 
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
-from ..silenced import covers
+from ..silenced import covers_alert
 from .attention import RouteAlerts, find_acknowledgement, is_silenced
-from .history import Episode, History
+from .history import FiringEpisode, PagingHistory
 from .paging_plan import PagingPlan
 from .responsibility import Acknowledgement
 
@@ -35,8 +35,8 @@ class AlertsToName(RouteAlerts):
     """
 
     is_paused: bool = False
-    resolved: list[Episode] = field(default_factory=list)
-    muted: list[Episode] = field(default_factory=list)
+    resolved: list[FiringEpisode] = field(default_factory=list)
+    muted: list[FiringEpisode] = field(default_factory=list)
 
 
 class UnheardAlerts:
@@ -46,7 +46,7 @@ class UnheardAlerts:
         self,
         plan: PagingPlan,
         incident: Incident,
-        history: History,
+        history: PagingHistory,
         routing: Routing,
         silences: Sequence[Silence],
         now: datetime,
@@ -83,7 +83,7 @@ class UnheardAlerts:
                 self._add_resolved(episode)
         return {key: routed for key, routed in self._routes.items() if not (self._routing.file and routed.is_muted)}
 
-    def _add_paused(self, episode: Episode) -> None:
+    def _add_paused(self, episode: FiringEpisode) -> None:
         pause = self._find_pause(episode)
         if pause is None or self._is_muted(episode, pause):
             return
@@ -93,7 +93,7 @@ class UnheardAlerts:
             routed.is_paused = True
             self._assign_holder(routed, episode, pause)
 
-    def _add_resolved(self, episode: Episode) -> None:
+    def _add_resolved(self, episode: FiringEpisode) -> None:
         pause = self._find_pause(episode)
         is_muted = self._is_muted(episode, pause)
         for route in self._routing.routes_for(episode.condition.criteria, episode.resolved_at or self._now):
@@ -105,18 +105,18 @@ class UnheardAlerts:
     def _find_route(self, route: Route) -> AlertsToName:
         return self._routes.setdefault(route.key, AlertsToName(route))
 
-    def _assign_holder(self, routed: AlertsToName, episode: Episode, pause: Acknowledgement | None) -> None:
+    def _assign_holder(self, routed: AlertsToName, episode: FiringEpisode, pause: Acknowledgement | None) -> None:
         given = routed.acknowledgement or find_acknowledgement(self._history, routed.route.key, episode, self._routing)
         routed.acknowledgement = given or pause
 
-    def _find_pause(self, episode: Episode) -> Acknowledgement | None:
+    def _find_pause(self, episode: FiringEpisode) -> Acknowledgement | None:
         """Return the last snooze or silence of the incident that applies to an episode."""
-        pauses = [pause for silence, pause in self._pauses if covers(silence, episode.condition.criteria)]
+        pauses = [pause for silence, pause in self._pauses if covers_alert(silence, episode.condition.criteria)]
         if self._history.snooze and (self._incident.snoozed_until or self._now) > self._now:
             pauses.append(self._history.snooze)
         return max(pauses, key=lambda pause: pause.seen, default=None)
 
-    def _is_muted(self, episode: Episode, pause: Acknowledgement | None) -> bool:
+    def _is_muted(self, episode: FiringEpisode, pause: Acknowledgement | None) -> bool:
         """Return whether an alert is muted explicitly, or had fired at this severity or a higher one before a pause."""
         condition = episode.condition
         if is_silenced(condition, self._mutes, self._now) or (self._plan.in_trial_mode and not condition.is_requested):
@@ -126,6 +126,6 @@ class UnheardAlerts:
         return pause is not None and any(first and first.began <= pause.seen for first in firsts)
 
 
-def _find_last_seen(history: History, at: datetime) -> int:
+def _find_last_seen(history: PagingHistory, at: datetime) -> int:
     """Return the sequence number of the last event at which a new alert had begun to fire by this time."""
     return max((episode.began for episode in history.first_episodes.values() if episode.began_at <= at), default=0)

@@ -9,7 +9,7 @@ from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
 from incident_commander.core.incident import Incident, IncidentStatus
 from incident_commander.core.oncall.notification import NotifiedState, Phase
 
-from .history import Episode, History
+from .history import FiringEpisode, PagingHistory
 
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken",
@@ -48,11 +48,11 @@ class UpdateDecision:
     look_again_at: datetime | None = None
 
 
-def decide(
+def decide_on_update(
     known: NotifiedState | None,
     incident: Incident,
-    history: History,
-    active: Sequence[Episode],
+    history: PagingHistory,
+    active: Sequence[FiringEpisode],
     now: datetime,
     *,
     at_once: bool = False,
@@ -67,11 +67,11 @@ def decide(
         in_pager: Whether a paging service such as PagerDuty has a matching incident, which must be resolved when this
             incident ends.
     """
-    current = current_state(known, incident, history, active)
+    current = build_notified_state(known, incident, history, active)
     if known is None and history.was_announced:
         # An earlier version, which stored no such record, has already notified people.
         return UpdateDecision(None, current)
-    change = None if ends_quietly(known, current) and not in_pager else _change(known, current)
+    change = None if has_ended_quietly(known, current) and not in_pager else _change(known, current)
     if change is None:
         return UpdateDecision(None, known)
     due = _due(change, known, current, incident, history, active)
@@ -81,10 +81,10 @@ def decide(
     if known is not None and known.phase == "needs_approval" and change == "acting":
         # Whoever approved it knows. The next message says how it ended.
         return UpdateDecision(None, known.updated({"phase": "acting", "plan": None}))
-    return UpdateDecision(change, _learned(known, current, change))
+    return UpdateDecision(change, _apply_notified_change(known, current, change))
 
 
-def due_at(began_at: datetime, severity: Severity, phase: Phase, history: History) -> datetime:
+def compute_message_due_time(began_at: datetime, severity: Severity, phase: Phase, history: PagingHistory) -> datetime:
     """Return when a message is due: immediately if the investigation has a result, or else after the `PATIENCE`
     delay.
     """
@@ -99,7 +99,7 @@ def is_urgent(change: Change, current: NotifiedState) -> bool:
     return change in ("new", "back", "needs_person", "needs_approval", "worse")
 
 
-def ends_quietly(known: NotifiedState | None, current: NotifiedState) -> bool:
+def has_ended_quietly(known: NotifiedState | None, current: NotifiedState) -> bool:
     """Return whether a non-urgent incident ended before it needed a person.
 
     In that case only paging services such as PagerDuty are notified of the end.
@@ -110,7 +110,7 @@ def ends_quietly(known: NotifiedState | None, current: NotifiedState) -> bool:
     return was_investigated and current.phase == "over" and current.severity not in URGENT
 
 
-def phase_in(incident: Incident, *, is_acting: bool) -> Phase:
+def determine_notified_phase(incident: Incident, *, is_acting: bool) -> Phase:
     """Return an incident's phase, as reported in notifications."""
     if incident.status in _PHASES:
         return _PHASES[incident.status]
@@ -119,15 +119,15 @@ def phase_in(incident: Incident, *, is_acting: bool) -> Phase:
     return "needs_person" if incident.status == "escalated" else "investigating"
 
 
-def current_state(
-    known: NotifiedState | None, incident: Incident, history: History, active: Sequence[Episode]
+def build_notified_state(
+    known: NotifiedState | None, incident: Incident, history: PagingHistory, active: Sequence[FiringEpisode]
 ) -> NotifiedState:
     """Return the current state of an incident, as a notification would report it.
 
     If a cause was already reported and the newest diagnosis identifies only the failing service, the reported cause is
     kept.
     """
-    phase = phase_in(incident, is_acting=history.is_acting)
+    phase = determine_notified_phase(incident, is_acting=history.is_acting)
     alerts = [each.condition for each in active[:1]] or (() if phase in ENDED else history.last_firing)
     cause, cause_key = history.cause or history.place, history.cause_key
     if known and known.cause and not history.cause:
@@ -157,7 +157,7 @@ def _change(known: NotifiedState | None, current: NotifiedState) -> Change | Non
     return "service" if set(current.services) - set(known.services) else None
 
 
-def _learned(known: NotifiedState | None, current: NotifiedState, change: Change) -> NotifiedState:
+def _apply_notified_change(known: NotifiedState | None, current: NotifiedState, change: Change) -> NotifiedState:
     """Return the notification state after a message about this change has been sent."""
     if known is None:
         return current
@@ -181,8 +181,8 @@ def _due(
     known: NotifiedState | None,
     current: NotifiedState,
     incident: Incident,
-    history: History,
-    active: Sequence[Episode],
+    history: PagingHistory,
+    active: Sequence[FiringEpisode],
 ) -> datetime:
     """Return when the message about a change may be sent."""
     if change in ENDED:
@@ -198,8 +198,8 @@ def _due(
     elif change in ("cause", "back"):
         began_at = history.diagnosed_at if change == "cause" else history.returned_at
     severity: Severity = "medium" if change == "service" else current.severity
-    return due_at(began_at or incident.opened_at, severity, current.phase, history)
+    return compute_message_due_time(began_at or incident.opened_at, severity, current.phase, history)
 
 
-def _first(episodes: Iterable[Episode]) -> datetime | None:
+def _first(episodes: Iterable[FiringEpisode]) -> datetime | None:
     return min((each.began_at for each in episodes), default=None)

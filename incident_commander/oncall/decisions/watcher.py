@@ -15,19 +15,19 @@ from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.store import Database, Unit, is_unavailable
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..routes.routing import Routing
 from ..trial_mode.holding import add_rehearsal
-from ..trial_mode.rehearsal import rehearse
+from ..trial_mode.rehearsal import rehearse_escalations
 from .acknowledging import queue_acknowledgement
-from .dispatch import Dispatch, apply, prepare
+from .dispatch import Dispatch, prepare_dispatch, store_dispatches
 from .emergency import Emergency
 from .histories import Histories
 
 PAUSE_SECONDS = 0.1
 """The pause after each pass, so that a burst of commits is handled together."""
-LONGEST_PAUSE_SECONDS = 0.4
+MAX_PAUSE_SECONDS = 0.4
 """The longest pause between passes. While no urgent incident is waiting, the pause is a multiple of the last pass's
 duration.
 """
@@ -114,7 +114,7 @@ class Watcher:
                     await asyncio.sleep(0)
                     continue
                 took = time.monotonic() - began
-                await asyncio.sleep(max(self._pause_seconds, min(2 * took, LONGEST_PAUSE_SECONDS)))
+                await asyncio.sleep(max(self._pause_seconds, min(2 * took, MAX_PAUSE_SECONDS)))
                 if not self._waiting:
                     await self._until_needed()
         finally:
@@ -160,7 +160,7 @@ class Watcher:
         if self._now is None:
             self._severities |= await unit.paging.unsettled(RECENT_INCIDENTS)
             self._mark(self._severities, now)
-        self._trial_mode = await active_trial_mode(unit, now)
+        self._trial_mode = await load_active_trial_mode(unit, now)
         conditions = self._routing.state_at(now), self._histories.silences(now), self._trial_mode
         if conditions != self._conditions or (self._now is not None and now < self._now):
             self._mark(self._histories.followed(), now)
@@ -215,11 +215,11 @@ class Watcher:
         history, trial = await self._histories.of(unit, incident.id), self._trial_mode
         inputs = incident, history, known, self._routing, self._histories.silences(now)
         may_quote = self._message_text.may_quote_model
-        found = await prepare(
+        found = await prepare_dispatch(
             unit, *inputs, self._page, now, may_quote_model=may_quote, in_trial_mode=trial is not None
         )
         if trial is not None:
-            rehearsal = await rehearse(unit, trial, *inputs, now)
+            rehearsal = await rehearse_escalations(unit, trial, *inputs, now)
             await add_rehearsal(unit, found, rehearsal, history, self._routing, self._page, now)
         return found
 
@@ -231,7 +231,7 @@ class Watcher:
             async with self._database.write(
                 urgent=any(self._is_urgent(each.incident.id) for each in dispatches)
             ) as unit:
-                outdated = await apply(unit, dispatches, now)
+                outdated = await store_dispatches(unit, dispatches, now)
                 stored = [each for each in dispatches if each.incident.id not in outdated]
                 announced = await self._emergency.announce(unit, stored, now)
         except Exception as error:  # noqa: BLE001 - one incident must not hold up the others

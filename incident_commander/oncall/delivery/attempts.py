@@ -9,22 +9,22 @@ from incident_commander.core.oncall.notification import NAMED_PREFIX, Delivery, 
 from incident_commander.core.store import Unit
 
 from ..channels import Channel
-from ..channels.answers import Refusal
-from .publishing import publish
+from ..channels.answers import MessageRefusal
+from .publishing import record_published_update
 
 FIRST_RETRY = timedelta(seconds=5)
-LONGEST_URGENT_RETRY = timedelta(seconds=15)
+MAX_URGENT_RETRY_INTERVAL = timedelta(seconds=15)
 """The longest interval between attempts to send an urgent message.
 
 Because the outbox is polled, the actual interval can be up to 20 seconds.
 """
-LONGEST_RETRY = timedelta(minutes=5)
+MAX_RETRY_INTERVAL = timedelta(minutes=5)
 GIVEN_UP_AFTER = timedelta(hours=24)
 
 
 def is_due(delivery: Delivery, now: datetime) -> bool:
     """Return whether a delivery is due, or is scheduled so far ahead that the clock must have been set back."""
-    return not now < delivery.next_at <= now + (LONGEST_RETRY if delivery.attempts else FIRST_RETRY)
+    return not now < delivery.next_at <= now + (MAX_RETRY_INTERVAL if delivery.attempts else FIRST_RETRY)
 
 
 def is_dealt_with(delivery: Delivery, incident: Incident, known: NotifiedState | None) -> bool:
@@ -63,7 +63,7 @@ async def record_attempt(
             left = _without(left, channel.name)
         # It is on the timeline once every channel was tried, and again after each late success.
         if all(each.attempts for each in left.deliveries) and (left.recorded == 0 or left.taken):
-            publish(unit, left, now, failures)
+            record_published_update(unit, left, now, failures)
             left = left.updated({"taken": (), "recorded": left.recorded + 1})
         await unit.outbox.update(number, left)
         if notification.ending and channel.keeps_incidents and not failure:
@@ -79,13 +79,13 @@ async def note_repeating(unit: Unit, channel: Channel, incident_id: IncidentId, 
         await unit.outbox.remember(incident_id, known.updated({"repeating": (*known.repeating, channel.name)}))
 
 
-async def withdraw(unit: Unit, pages: Collection[tuple[int, str]], now: datetime) -> None:
+async def withdraw_failed_pages(unit: Unit, pages: Collection[tuple[int, str]], now: datetime) -> None:
     """Stop retrying failed pages. Each page is identified by its message number and channel."""
     for number, channel in pages:
         for notification in (await unit.outbox.some([number])).values():
             left = _without(notification, channel)
             if not left.deliveries and (left.taken or not left.recorded):
-                publish(unit, left, now)
+                record_published_update(unit, left, now)
             await unit.outbox.update(number, left)
 
 
@@ -95,10 +95,10 @@ async def note_pages(
     """Record the success or failure of a delivery in the escalations that it belongs to."""
     known = await unit.outbox.known(incident_id)
     if known is not None:
-        await unit.outbox.remember(incident_id, with_result(known, delivery, now, delivered=delivered))
+        await unit.outbox.remember(incident_id, apply_delivery_result(known, delivery, now, delivered=delivered))
 
 
-def with_result(known: NotifiedState, delivery: Delivery, now: datetime, *, delivered: bool) -> NotifiedState:
+def apply_delivery_result(known: NotifiedState, delivery: Delivery, now: datetime, *, delivered: bool) -> NotifiedState:
     """Return the incident's notification state, updated with the success or failure of a delivery."""
     if known.paged is None:
         return known
@@ -119,14 +119,14 @@ def _after_attempt(
     left = _without(notification, delivery.channel)
     if not failure:
         return left.updated({"taken": (*left.taken, delivery.channel)})
-    longest = LONGEST_URGENT_RETRY if notification.urgent else LONGEST_RETRY
+    longest = MAX_URGENT_RETRY_INTERVAL if notification.urgent else MAX_RETRY_INTERVAL
     pause = min(longest, FIRST_RETRY * 2 ** min(delivery.attempts, 10))
     again = delivery.updated(
         {
             "attempts": delivery.attempts + 1,
             "next_at": delivery.next_at if began_at is None else began_at + pause,
             "failure": str(failure),
-            "refused": delivery.refused or isinstance(failure, Refusal),
+            "refused": delivery.refused or isinstance(failure, MessageRefusal),
         }
     )
     return left.updated({"deliveries": (*left.deliveries, again)})

@@ -14,7 +14,7 @@ REREAD_SECONDS = 60.0
 """How often the whole outbox is read, in case a former leader has changed it. Other workers only add messages."""
 
 
-class Backlog:
+class OutboxBacklog:
     """The messages in the outbox, as the leader last read them."""
 
     def __init__(self) -> None:

@@ -7,39 +7,39 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.oncall.notification import Delivery, Notification
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
 from ..channels import Message
-from ..channels.message import MAX_NOTE_CHARACTERS, cut
+from ..channels.message import MAX_NOTE_CHARACTERS, shorten_message_text
 
 Waiting = Mapping[int, tuple[Notification, Delivery]]
 """The messages that are waiting for one channel, keyed by number, oldest first."""
 
-MOST_ONE_BY_ONE = 5
+MAX_SINGLE_MESSAGES = 5
 """The maximum number of waiting urgent messages that are still sent one at a time.
 
 If more are waiting, they are combined into one list, so that no message is delayed.
 """
-MOST_TOGETHER = 100
+MAX_MESSAGES_PER_BATCH = 100
 """The maximum number of messages in one list. The rest follow in the next list."""
-MOST_IN_DETAIL = 25
+MAX_DETAILED_ENTRIES = 25
 """A list with more entries than this shows only the subject and the link of each incident."""
 
 
-def urgent_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
+def select_urgent_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
     """Return the urgent messages to send next as one batch, together with earlier messages about the same incidents."""
     urgent = _by_severity(waiting, [number for number in due if waiting[number][0].urgent])
     is_retry = any(waiting[number][1].attempts and not _goes_alone(waiting, number) for number in urgent)
-    return _batch(waiting, urgent, MOST_TOGETHER if is_retry or len(urgent) > MOST_ONE_BY_ONE else 1)
+    return _batch(waiting, urgent, MAX_MESSAGES_PER_BATCH if is_retry or len(urgent) > MAX_SINGLE_MESSAGES else 1)
 
 
 def list_batch(waiting: Waiting, due: Collection[int]) -> dict[int, Notification]:
     """Return the non-urgent messages to send next as one list. The result is empty if none should be sent yet."""
     chosen = _by_severity(waiting, [number for number in due if not waiting[number][0].urgent])
-    return _batch(waiting, chosen, MOST_TOGETHER)
+    return _batch(waiting, chosen, MAX_MESSAGES_PER_BATCH)
 
 
-def pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Notification]]:
+def select_pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Notification]]:
     """Return the next messages for a paging service that tracks its own incidents, such as PagerDuty.
 
     Each batch holds one message, and there is at most one message for each incident. The order matters, because the
@@ -57,7 +57,7 @@ def pager_batches(waiting: Waiting, due: Collection[int]) -> list[dict[int, Noti
     return [{number: waiting[number][0]} for number in _by_severity(waiting, ready.values())]
 
 
-def parts_of(batch: Mapping[int, Notification]) -> list[dict[int, Notification]]:
+def split_batch_by_incident(batch: Mapping[int, Notification]) -> list[dict[int, Notification]]:
     """Divide a batch into the messages about each incident, with the most severe incident first."""
     parts: dict[IncidentId | str, dict[int, Notification]] = {}
     for number, each in batch.items():
@@ -65,7 +65,7 @@ def parts_of(batch: Mapping[int, Notification]) -> list[dict[int, Notification]]
     return sorted(parts.values(), key=lambda part: min(SEVERITIES.index(each.severity) for each in part.values()))
 
 
-def fitting(
+def select_fitting_messages(
     parts: Sequence[Mapping[int, Notification]], fits: Callable[[Sequence[Notification]], bool]
 ) -> dict[int, Notification]:
     """Return the messages of as many parts as fit into one request, and of at least one part."""
@@ -81,7 +81,7 @@ def fitting(
     return first(1 + bisect_left(range(2, len(parts)), True, key=is_too_long))
 
 
-def message_of(
+def combine_notifications(
     notifications: Sequence[Notification],
     ops: str = "",
     acknowledge: Callable[[IncidentId], str] | None = None,
@@ -108,7 +108,9 @@ def message_of(
         for each in listed
     ]
     first = listed[0]
-    note = cut(" ".join(dict.fromkeys(each.note for each in notifications if each.note)), MAX_NOTE_CHARACTERS)
+    note = shorten_message_text(
+        " ".join(dict.fromkeys(each.note for each in notifications if each.note)), MAX_NOTE_CHARACTERS
+    )
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
@@ -121,7 +123,7 @@ def message_of(
         urgent = any(each.urgent for each in listed)
         return Message(subject, body, first.severity, urgent, first.ending, link=ops, note=note)
 
-    detailed = written(in_detail=len(listed) <= MOST_IN_DETAIL)
+    detailed = written(in_detail=len(listed) <= MAX_DETAILED_ENTRIES)
     return detailed if fits(detailed) else written(in_detail=False)
 
 
@@ -130,13 +132,13 @@ def _subject_of_list(listed: Sequence[Notification]) -> str:
     incidents = [each for each in listed if each.incident_id != INSTALLATION]
     trial = next((each for each in listed if each.is_trial_notice), None)
     if not incidents:
-        return f"{(trial or listed[0]).subject}, and {counted(len(listed) - 1, 'other notice')}"
+        return f"{(trial or listed[0]).subject}, and {format_count(len(listed) - 1, 'other notice')}"
     asking = sum(each.audience == "on_call" and not each.ending for each in incidents)
     ended = sum(each.ending for each in incidents)
     counts = ((asking, "need you"), (len(incidents) - asking - ended, "for information"), (ended, "over"))
     told = ", ".join(f"{count} {what}" for count, what in counts if count)
-    notices = f" and {counted(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
-    subject = f"{listed[0].severity.upper()}: {counted(len(incidents), 'incident')} ({told}){notices}"
+    notices = f" and {format_count(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
+    subject = f"{listed[0].severity.upper()}: {format_count(len(incidents), 'incident')} ({told}){notices}"
     return f"{trial.subject}. {subject}" if trial else subject
 
 

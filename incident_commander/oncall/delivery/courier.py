@@ -16,30 +16,39 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.store.upkeep.outage import despite_outages
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.store.upkeep.outage import retry_during_outage
 
 from ..channels import Channel, Message
-from ..channels.answers import Refusal
+from ..channels.answers import MessageRefusal
 from ..channels.twilio_errors import has_known_cause
 from ..links import Links
 from ..phone_health import PhoneHealth
 from ..replies.sent_pages import SentPages
 from ..routes.routing import RouteCriteria, Routing
 from ..template_failures import note_result
-from ..trial_mode.queued import is_held, withdraw_held
-from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
-from .backlog import Backlog
-from .batch import MOST_TOGETHER, Waiting, fitting, list_batch, message_of, pager_batches, parts_of, urgent_batch
+from ..trial_mode.queued import is_held, withdraw_held_messages
+from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw_failed_pages
+from .backlog import OutboxBacklog
+from .batch import (
+    MAX_MESSAGES_PER_BATCH,
+    Waiting,
+    combine_notifications,
+    list_batch,
+    select_fitting_messages,
+    select_pager_batches,
+    select_urgent_batch,
+    split_batch_by_incident,
+)
 from .earlier_messages import conceal_batch
-from .pacing import Pace
-from .publishing import publish
+from .pacing import ChannelPace
+from .publishing import record_published_update
 
 TOGETHER = timedelta(seconds=15)
 """The minimum interval between non-urgent messages. Messages queued during the interval are combined into one."""
 LOOK_AGAIN = timedelta(seconds=4)
 """How often the outbox is polled. Polling is needed because other workers also add messages."""
-PAGER_REQUESTS = 8
+MAX_CONCURRENT_PAGER_REQUESTS = 8
 """The maximum number of incidents that are sent concurrently to one paging service."""
 FINISH_SECONDS = 3.0
 """How long messages in flight may take to finish at shutdown. The next leader resends any that do not finish."""
@@ -93,9 +102,9 @@ class Courier:
         self._together = together
         self._changed = asyncio.Event()
         self._list_at: dict[str, datetime] = {}
-        self._paces: WeakKeyDictionary[Channel, Pace] = WeakKeyDictionary()
+        self._paces: WeakKeyDictionary[Channel, ChannelPace] = WeakKeyDictionary()
         self._sending: dict[asyncio.Task[None], _Sending] = {}
-        self._backlog = Backlog()
+        self._backlog = OutboxBacklog()
         self._touched: set[IncidentId] = set()
         self.looked_at: float | None = None
 
@@ -105,7 +114,7 @@ class Courier:
 
     async def run(self) -> None:
         """Send messages until cancelled."""
-        self._backlog = Backlog()  # another worker may have been the leader
+        self._backlog = OutboxBacklog()  # another worker may have been the leader
         try:
             while True:
                 self._changed.clear()
@@ -140,24 +149,24 @@ class Courier:
         sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
         async with self._database.read(urgent=True) as unit:
             by_channel = await self._backlog.read(unit, self._touched)
-            in_trial_mode = bool(by_channel) and await active_trial_mode(unit, self._database.now()) is not None
+            in_trial_mode = bool(by_channel) and await load_active_trial_mode(unit, self._database.now()) is not None
         self._touched = {message.incident_id for each in sending for message in each.batch.values()}
         now, self.looked_at = self._database.now(), time.monotonic()
         if in_trial_mode and self._has_held(by_channel):
             await self._withdraw_held(now)
             return await self._start_due()
         if by_channel.keys() - self._routing.channels.keys():
-            self._backlog = Backlog()
+            self._backlog = OutboxBacklog()
             await self._readdress(now)
             return await self._start_due()
         times = [now + LOOK_AGAIN]
         for name, waiting in by_channel.items():
             channel, in_flight = self._routing.channels[name], [each for each in sending if each.channel == name]
-            pace = self._paces.setdefault(channel, Pace())
+            pace = self._paces.setdefault(channel, ChannelPace())
             self._list_at[name] = min(self._list_at.get(name, now), now + self._together)
             if pace.failure and in_flight:
                 continue
-            if held := dict(islice(pace.held(waiting, now).items(), MOST_TOGETHER)):
+            if held := dict(islice(pace.held(waiting, now).items(), MAX_MESSAGES_PER_BATCH)):
                 self._start(channel, held, partial(self._record, channel, held, pace.failure, None))
                 continue
             for batch in self._batches(channel, waiting, in_flight, now)[: 1 if pace.failure else None]:
@@ -171,13 +180,13 @@ class Courier:
         return any(is_held(each, channels.get(name)) for name, own in by_channel.items() for each, _ in own.values())
 
     async def _withdraw_held(self, now: datetime) -> None:
-        self._backlog = Backlog()
+        self._backlog = OutboxBacklog()
         async with self._database.write(urgent=True) as unit:
-            changed = await withdraw_held(unit, self._routing.channels, now)
+            changed = await withdraw_held_messages(unit, self._routing.channels, now)
         self._paged(changed)
 
     def _start(self, channel: Channel, batch: Mapping[int, Notification], work: Callable[[], Awaitable[None]]) -> None:
-        task = asyncio.create_task(_logged(channel, work))
+        task = asyncio.create_task(_run_and_log_errors(channel, work))
         self._sending[task] = _Sending(channel.name, batch)
         self._touched.update(each.incident_id for each in batch.values())
         task.add_done_callback(self._sent)
@@ -195,8 +204,8 @@ class Courier:
         for each in sending:
             due = _apart_from(each.batch, due, waiting)
         if channel.keeps_incidents:
-            return pager_batches(waiting, due)[: PAGER_REQUESTS - len(sending)]
-        urgent = {} if any(each.is_urgent for each in sending) else urgent_batch(waiting, due)
+            return select_pager_batches(waiting, due)[: MAX_CONCURRENT_PAGER_REQUESTS - len(sending)]
+        urgent = {} if any(each.is_urgent for each in sending) else select_urgent_batch(waiting, due)
         may_list = self._list_at[channel.name] <= now and all(each.is_urgent for each in sending)
         listed = list_batch(waiting, _apart_from(urgent, due, waiting)) if may_list else {}
         return [batch for batch in (urgent, listed) if batch]
@@ -208,9 +217,11 @@ class Courier:
         batch = await conceal_batch(self._database, batch, self._routing.directory.find_log_access(channel.person))
         pace, began_at = self._paces[channel], self._database.now()
         acknowledge = partial(self._links.link, person=channel.person, now=began_at) if channel.person else None
-        write = partial(message_of, ops=self._ops, acknowledge=acknowledge, fits=channel.fits)
-        batch = fitting(parts_of(batch)[: pace.most], lambda some: channel.fits(write(some)))
-        incidents, was_refused = len(parts_of(batch)), waiting[max(batch)][1].refused
+        write = partial(combine_notifications, ops=self._ops, acknowledge=acknowledge, fits=channel.fits)
+        batch = select_fitting_messages(
+            split_batch_by_incident(batch)[: pace.most], lambda some: channel.fits(write(some))
+        )
+        incidents, was_refused = len(split_batch_by_incident(batch)), waiting[max(batch)][1].refused
         # A service may have objected to the text or to its size, so the retry has only the subject and the links.
         message = write([_brief(each) if was_refused else each for each in batch.values()])
         # Unless Twilio gave another reason, it may have objected to the callback URL.
@@ -221,7 +232,7 @@ class Courier:
         pace.note(failure, incidents, began_at, now, was_refused=was_refused)
         if failure:
             log.warning("channel=<%s>, reason=<%s> | a notification was not delivered", channel.name, failure)
-        if isinstance(failure, Refusal) and incidents > 1:
+        if isinstance(failure, MessageRefusal) and incidents > 1:
             if not pace.failure:
                 return  # the messages are sent again at once, in smaller lists
             failure = pace.failure
@@ -243,7 +254,7 @@ class Courier:
         current = ((n, states[batch[n].incident_id]) for n in failed if batch[n].incident_id in states)
         if stale := [(number, channel.name) for number, state in current if is_dealt_with(waiting[number][1], *state)]:
             async with self._database.write(urgent=True) as unit:
-                await withdraw(unit, stale, self._database.now())
+                await withdraw_failed_pages(unit, stale, self._database.now())
         return bool(stale)
 
     async def _record(
@@ -268,7 +279,7 @@ class Courier:
                     paged.add(batch[newest].incident_id)
                 return paged
 
-        self._paged(await despite_outages(record))
+        self._paged(await retry_during_outage(record))
 
     def _sent(self, task: asyncio.Task[None]) -> None:
         del self._sending[task]
@@ -296,12 +307,14 @@ class Courier:
                     names = self._routing.recipients(RouteCriteria(notification.severity), now).first
                     left = [Delivery(channel=name, next_at=now) for name in names]
                 if not left and (notification.taken or not notification.recorded):
-                    publish(unit, notification, now, tuple(f"{each.channel}: it was removed" for each in gone))
+                    record_published_update(
+                        unit, notification, now, tuple(f"{each.channel}: it was removed" for each in gone)
+                    )
                 await unit.outbox.update(number, notification.updated({"deliveries": tuple(left)}))
         self._paged(paged)
 
 
-async def _logged(channel: Channel, work: Callable[[], Awaitable[None]]) -> None:
+async def _run_and_log_errors(channel: Channel, work: Callable[[], Awaitable[None]]) -> None:
     try:
         await work()
     except Exception:

@@ -6,22 +6,22 @@ from datetime import UTC, datetime, timedelta
 from incident_commander.core.base import IncidentId
 from incident_commander.core.oncall.notification import Notification
 
-from ..channels.answers import InternalError, RateLimit, Refusal
+from ..channels.answers import InternalError, MessageRefusal, RateLimit
 from .attempts import GIVEN_UP_AFTER, is_due
-from .batch import MOST_TOGETHER, Waiting
+from .batch import MAX_MESSAGES_PER_BATCH, Waiting
 
 PAUSE = timedelta(seconds=5)
 """The minimum interval between requests to a failing channel, and between retries of refused messages."""
-LONGEST_URGENT_PAUSE = timedelta(seconds=18)
+MAX_URGENT_PAUSE = timedelta(seconds=18)
 """How far Retry-After is followed for pages, which must be retried every 20 seconds."""
-LONGEST_PAUSE = timedelta(hours=1)
-MOST_REFUSALS = 10
+MAX_PAUSE = timedelta(hours=1)
+MAX_REFUSALS = 10
 """A channel that refuses this many new requests in a row is failing. Some services answer 400 to a wrong token."""
 _NEVER = datetime.min.replace(tzinfo=UTC)
 
 
 @dataclass(slots=True)
-class Pace:
+class ChannelPace:
     """What is known about one channel. It is not stored, so a new leader begins by trying every channel.
 
     Attributes:
@@ -35,7 +35,7 @@ class Pace:
 
     failure: str = ""
     works: bool = False
-    most: int = MOST_TOGETHER
+    most: int = MAX_MESSAGES_PER_BATCH
     pages_at: datetime = _NEVER
     updates_at: datetime = _NEVER
     refused_at: datetime = _NEVER
@@ -55,19 +55,19 @@ class Pace:
         if not failure:
             if not began_at < self._failed_at <= now:  # a request that was already in flight does not end a pause
                 self.failure, self.works, self._refusals, self.refused_at = "", True, 0, _NEVER
-                self.most = min(2 * self.most, MOST_TOGETHER)
+                self.most = min(2 * self.most, MAX_MESSAGES_PER_BATCH)
             return
-        if isinstance(failure, Refusal):
+        if isinstance(failure, MessageRefusal):
             self.most = incidents // 2 or self.most
             self.refused_at = now + PAUSE
             self._refusals += not was_refused
-            if self._refusals < MOST_REFUSALS:
+            if self._refusals < MAX_REFUSALS:
                 self.failure = ""
                 return
-        asked = min(failure.seconds, LONGEST_PAUSE.total_seconds()) if isinstance(failure, RateLimit) else 0
+        asked = min(failure.seconds, MAX_PAUSE.total_seconds()) if isinstance(failure, RateLimit) else 0
         self.failure, self.works, self._failed_at = str(failure), False, now
         self.updates_at = now + max(PAUSE, timedelta(seconds=asked))
-        self.pages_at = max(now + PAUSE, min(self.updates_at, began_at + LONGEST_URGENT_PAUSE))
+        self.pages_at = max(now + PAUSE, min(self.updates_at, began_at + MAX_URGENT_PAUSE))
 
     def held(self, waiting: Waiting, now: datetime) -> dict[int, Notification]:
         """Return the paused messages that must be recorded as failed, so that escalations do not wait for them."""

@@ -16,7 +16,9 @@ After that, only every sixth repeat is recorded, because the chain of an ignored
 """
 
 
-def publish(unit: Unit, notification: Notification, now: datetime, failures: tuple[str, ...] = ()) -> None:
+def record_published_update(
+    unit: Unit, notification: Notification, now: datetime, failures: tuple[str, ...] = ()
+) -> None:
     """Record `update.published`: the message, the channels that accepted it, and why the other channels failed."""
     if notification.round > EVERY_ROUND_UNTIL and notification.round % EVERY_ROUND_UNTIL and not failures:
         return
@@ -40,7 +42,7 @@ def publish(unit: Unit, notification: Notification, now: datetime, failures: tup
     )
 
 
-def of_installation(
+def build_installation_notice(
     subject: str, body: str, severity: Severity, channels: Sequence[str], now: datetime
 ) -> Notification:
     """Return a message that belongs to no incident, and so has no acknowledgement link."""

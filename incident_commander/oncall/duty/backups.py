@@ -8,10 +8,10 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from ..routes.routing_file import Route
-from ..schedules.backup import Absence
-from ..schedules.turns import Turn, segments
-from ..schedules.wording import people_text, period_text
-from .outlook import Outlook
+from ..schedules.backup import CoveredPeriod
+from ..schedules.turns import Turn, split_at_period_bounds
+from ..schedules.wording import format_people, format_schedule_period
+from .outlook import OnCallOutlook
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class _Finding(NamedTuple):
     text: tuple[str, ...]
 
 
-def lost_backups(before: Outlook, after: Outlook, changed: Collection[str]) -> list[str]:
+def describe_lost_backups(before: OnCallOutlook, after: OnCallOutlook, changed: Collection[str]) -> list[str]:
     """Return a sentence for each way in which a route has fewer backups after a change.
 
     Args:
@@ -54,7 +54,7 @@ def lost_backups(before: Outlook, after: Outlook, changed: Collection[str]) -> l
     return list(dict.fromkeys(found))
 
 
-def missing_backups(outlook: Outlook, schedules: Collection[str]) -> list[str]:
+def describe_missing_backups(outlook: OnCallOutlook, schedules: Collection[str]) -> list[str]:
     """Return a sentence for each route of these schedules whose backup is the person on call, or is away."""
     members = outlook.routing.members
     routes = {each.key: each for each in outlook.routes if any(name in schedules for name in members(*each.notify))}
@@ -62,17 +62,17 @@ def missing_backups(outlook: Outlook, schedules: Collection[str]) -> list[str]:
     return list(dict.fromkeys(found))
 
 
-def _losses(before: Outlook, old: Route, after: Outlook, new: Route) -> Iterator[_Finding]:
+def _losses(before: OnCallOutlook, old: Route, after: OnCallOutlook, new: Route) -> Iterator[_Finding]:
     was_away = _absences(before, old)
     # An edit that moves somebody's shifts does not end their holiday.
     remaining = {each.id for each in after.on_call.overrides} if was_away else set()
     away = [*_absences(after, new), *(each for each in was_away if each.override in remaining)]
-    periods: list[Turn | Absence] = [*_turns(before, old), *_turns(after, new), *was_away, *away]
-    for start, end, _ in segments(periods, after.start, after.end):
+    periods: list[Turn | CoveredPeriod] = [*_turns(before, old), *_turns(after, new), *was_away, *away]
+    for start, end, _ in split_at_period_bounds(periods, after.start, after.end):
         was, will_be = _steps(before, old, was_away, start), _steps(after, new, away, start)
         text: tuple[str, ...] = ()
         if _is_worse(will_be, was):
-            text = _unavailable(will_be, "would be", was) or _dropped(was, will_be)
+            text = _unavailable(will_be, "would be", was) or _describe_dropped_backup(was, will_be)
         yield _Finding(start, end, text)
 
 
@@ -83,49 +83,51 @@ def _is_worse(will_be: _Steps, was: _Steps) -> bool:
     return len(will_be.backups) < len(was.backups)
 
 
-def _missing(outlook: Outlook, route: Route) -> Iterator[_Finding]:
+def _missing(outlook: OnCallOutlook, route: Route) -> Iterator[_Finding]:
     away = _absences(outlook, route)
-    periods: list[Turn | Absence] = [*_turns(outlook, route), *away]
-    for start, end, _ in segments(periods, outlook.start, outlook.end):
+    periods: list[Turn | CoveredPeriod] = [*_turns(outlook, route), *away]
+    for start, end, _ in split_at_period_bounds(periods, outlook.start, outlook.end):
         steps = _steps(outlook, route, away, start)
         yield _Finding(start, end, _unavailable(steps, "will be") if steps.away or not steps.backups else ())
 
 
 def _unavailable(steps: _Steps, verb: str, known: _Steps | None = None) -> tuple[str, ...]:
     if steps.doubled and not (known and known.doubled == steps.doubled):
-        return f"{people_text(steps.doubled)} {verb} both on call and the backup", "."
+        return f"{format_people(steps.doubled)} {verb} both on call and the backup", "."
     if steps.away:
         return (
-            f"{people_text(steps.away)} {verb} the backup",
+            f"{format_people(steps.away)} {verb} the backup",
             ", but may be away then, because an override replaces them.",
         )
     return ()
 
 
-def _dropped(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
+def _describe_dropped_backup(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
     if will_be.first and not will_be.backups and set(will_be.first) != set(was.first):
-        return f"{people_text(will_be.first)} would have no backup", "."
+        return f"{format_people(will_be.first)} would have no backup", "."
     people = _distinct(person for step in was.backups if step not in will_be.backups for person in step)
     lost = people or was.away or was.backups[-1]
-    return f"{people_text(lost)} would no longer be the backup for {people_text(was.first)}", "."
+    return f"{format_people(lost)} would no longer be the backup for {format_people(was.first)}", "."
 
 
-def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> list[str]:
+def _sentences(findings: Iterable[_Finding], outlook: OnCallOutlook, route: Route) -> list[str]:
     """Return each distinct sentence once, with the first period to which it applies."""
     schedule = next((name for name in _names(outlook, route) if name in outlook.on_call.schedules), None)
     zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
-    first_step = people_text(route.notify) if route.notify else ""
+    first_step = format_people(route.notify) if route.notify else ""
     sentences: dict[tuple[str, ...], str] = {}
     for text, group in groupby(findings, key=lambda each: each.text):
         if text and text not in sentences:
             own = list(group)
             end = own[-1].end if own[-1].end < outlook.end or not outlook.is_open else None
             scope = f"For {first_step}, " if first_step and not text[0].startswith(f"{first_step} ") else ""
-            sentences[text] = f"{scope}{text[0]} {period_text(own[0].start, end, zone, outlook.now)}{text[1]}"
+            sentences[text] = (
+                f"{scope}{text[0]} {format_schedule_period(own[0].start, end, zone, outlook.now)}{text[1]}"
+            )
     return list(sentences.values())
 
 
-def _steps(outlook: Outlook, route: Route, absences: Sequence[Absence], moment: datetime) -> _Steps:
+def _steps(outlook: OnCallOutlook, route: Route, absences: Sequence[CoveredPeriod], moment: datetime) -> _Steps:
     def recipients(name: str) -> tuple[str, ...]:
         people = (each for member in outlook.routing.members(name) for each in outlook.turn_at(member, moment).people)
         return _distinct(each for each in people if outlook.routing.named[each].is_reachable)
@@ -161,19 +163,19 @@ def _same_routes(before: Sequence[Route], after: Sequence[Route]) -> Iterator[tu
             yield old, new or edited[0]
 
 
-def _names(outlook: Outlook, route: Route) -> tuple[str, ...]:
+def _names(outlook: OnCallOutlook, route: Route) -> tuple[str, ...]:
     return outlook.routing.members(*route.notify, *route.then)
 
 
-def _turns(outlook: Outlook, route: Route) -> list[Turn]:
+def _turns(outlook: OnCallOutlook, route: Route) -> list[Turn]:
     return [turn for name in _names(outlook, route) for turn in outlook.turns(name)]
 
 
-def _absences(outlook: Outlook, route: Route) -> list[Absence]:
+def _absences(outlook: OnCallOutlook, route: Route) -> list[CoveredPeriod]:
     return [each for name in _names(outlook, route) for each in outlook.absences(name)]
 
 
-def _reachable(outlook: Outlook) -> set[str]:
+def _reachable(outlook: OnCallOutlook) -> set[str]:
     return {name for name, each in outlook.routing.named.items() if each.is_reachable}
 
 

@@ -8,7 +8,7 @@ from pydantic import AliasPath, BaseModel, Field, SecretStr, ValidationError
 
 from incident_commander.core.base import UtcDatetime
 
-from ..schedules.ical_events import MOST_SHIFTS, shifts_in
+from ..schedules.ical_events import MAX_SHIFTS, read_calendar_shifts
 from ..schedules.ical_text import split_calendar
 from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable, Shift
 
@@ -16,8 +16,8 @@ TIMEOUT_SECONDS = 10.0
 """The timeout for one request, including its redirects."""
 PARSE_SECONDS = 30.0
 """The time limit for parsing a calendar. An 8.5 MB calendar with 30,000 events takes about 2 CPU seconds."""
-MOST_BYTES = 10_000_000
-MOST_REDIRECTS = 5
+MAX_CALENDAR_BYTES = 10_000_000
+MAX_REDIRECTS = 5
 
 _LOOPBACK = ("127.0.0.1", "localhost")
 
@@ -32,8 +32,8 @@ async def read_ical(address: str, now: datetime, time_zone: str | None = None) -
         CalendarUnreadable: The server does not respond, or the response is not a calendar.
     """
     url = _url(address)
-    body, charset = await _get(url, {"Accept": "text/calendar, */*;q=0.5"}, MOST_REDIRECTS)
-    parsing = asyncio.to_thread(lambda: shifts_in(split_calendar(body, charset, url.host), time_zone, now))
+    body, charset = await _get(url, {"Accept": "text/calendar, */*;q=0.5"}, MAX_REDIRECTS)
+    parsing = asyncio.to_thread(lambda: read_calendar_shifts(split_calendar(body, charset, url.host), time_zone, now))
     try:
         return await asyncio.wait_for(parsing, PARSE_SECONDS)
     except TimeoutError:
@@ -64,7 +64,7 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
     }  # fmt: skip
     url = _url(f"{api.rstrip('/')}/oncalls")
     found: list[_OnCall] = []
-    while len(found) <= MOST_SHIFTS:
+    while len(found) <= MAX_SHIFTS:
         body, _ = await _get(url.copy_merge_params(query | {"offset": str(len(found))}), headers, redirects=0)
         try:
             page = _OnCalls.model_validate_json(body)
@@ -74,7 +74,7 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
         if not page.more or not page.oncalls:
             break
     else:
-        raise CalendarUnreadable(f"{url.host} lists more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
+        raise CalendarUnreadable(f"{url.host} lists more than {MAX_SHIFTS:,} shifts in {AHEAD.days} days")
     if not found:
         # That list has only schedules that an escalation policy uses. The schedule itself lacks the email addresses.
         url = _url(f"{api.rstrip('/')}/schedules/{schedule}")
@@ -134,7 +134,7 @@ async def _get(url: httpx.URL, headers: dict[str, str], redirects: int) -> tuple
                 async with client.stream("GET", url, headers=headers) as answer:
                     if not (redirects and answer.has_redirect_location):
                         return await _body(answer), answer.charset_encoding
-                    url = _redirected(url, answer.headers["location"])
+                    url = _resolve_redirect(url, answer.headers["location"])
     except TimeoutError:
         raise CalendarUnreadable(f"{url.host} did not answer within {TIMEOUT_SECONDS:.0f} seconds") from None
     except (httpx.HTTPError, httpx.InvalidURL) as error:
@@ -142,7 +142,7 @@ async def _get(url: httpx.URL, headers: dict[str, str], redirects: int) -> tuple
     raise CalendarUnreadable(f"{url.host} redirects more than {redirects} times; check the schedule's address")
 
 
-def _redirected(url: httpx.URL, location: str) -> httpx.URL:
+def _resolve_redirect(url: httpx.URL, location: str) -> httpx.URL:
     """Return the target of a redirect. The target must use HTTPS, unless both URLs point to this machine."""
     target = _url(str(url.join(location)))
     if target.scheme != "https" and not (target.scheme == "http" and {url.host, target.host} <= set(_LOOPBACK)):
@@ -166,6 +166,6 @@ async def _body(answer: httpx.Response) -> bytes:
     body = bytearray()
     async for chunk in answer.aiter_bytes():
         body += chunk
-        if len(body) > MOST_BYTES:
-            raise CalendarUnreadable(f"{host} answered with more than {MOST_BYTES // 1_000_000} MB")
+        if len(body) > MAX_CALENDAR_BYTES:
+            raise CalendarUnreadable(f"{host} answered with more than {MAX_CALENDAR_BYTES // 1_000_000} MB")
     return bytes(body)

@@ -11,10 +11,10 @@ from incident_commander.core.oncall.absence import Absence
 from incident_commander.core.oncall.override import Override
 
 from ..routes.routing import Routing
-from ..schedules.turns import Turn, segments
-from ..schedules.wording import people_text, period_text, time_text
-from .backups import lost_backups
-from .outlook import Outlook
+from ..schedules.turns import Turn, split_at_period_bounds
+from ..schedules.wording import format_people, format_schedule_period, format_schedule_time
+from .backups import describe_lost_backups
+from .outlook import OnCallOutlook
 
 COMPARED = timedelta(weeks=8)
 """How far ahead a change to the routes is compared."""
@@ -46,19 +46,19 @@ class ShiftChange(Value):
 
 
 @dataclass(frozen=True)
-class Comparison:
+class ShiftComparison:
     """The shifts of two versions of the routes and overrides, in the same time range."""
 
-    before: Outlook
-    after: Outlook
+    before: OnCallOutlook
+    after: OnCallOutlook
 
     @classmethod
     def of(
         cls, before: Routing, after: Routing, now: datetime, period: Override | Absence | None = None
-    ) -> "Comparison":
+    ) -> "ShiftComparison":
         """Compare the coming eight weeks, or else the rest of the period of an override or an absence."""
         start, end = (max(now, period.starts_at), period.ends_at) if period else (now, now + COMPARED)
-        return cls(*(Outlook(each, now, start, end, is_open=period is None) for each in (before, after)))
+        return cls(*(OnCallOutlook(each, now, start, end, is_open=period is None) for each in (before, after)))
 
     @cached_property
     def shifts(self) -> tuple[ShiftChange, ...]:
@@ -80,7 +80,7 @@ class Comparison:
         """Return a sentence for each way in which a route loses a backup."""
         changed = {name for pair in self._schedules for name in pair}
         changed.update(self.before.on_call.covered_people, self.after.on_call.covered_people)
-        return lost_backups(self.before, self.after, changed)
+        return describe_lost_backups(self.before, self.after, changed)
 
     def absent_on_call(self) -> list[str]:
         """Return a sentence for each person who gains shifts in a schedule while they are away, about the first."""
@@ -90,7 +90,7 @@ class Comparison:
             for absence in self.after.on_call.away_of(person):
                 start, end = max(change.start, absence.starts_at), min(change.end, absence.ends_at)
                 if start < end:
-                    period = period_text(start, end, ZoneInfo(change.time_zone), self.after.now)
+                    period = format_schedule_period(start, end, ZoneInfo(change.time_zone), self.after.now)
                     text = f"{person} would be on call for {change.schedule} {period}, although they are away."
                     sentences.setdefault((person, change.schedule), text)
         return list(sentences.values())
@@ -126,7 +126,7 @@ class Comparison:
             return
         zone = self.after.on_call.zone(new) if new else self.before.on_call.zone(old)
         was, will_be = self.before.turns(old), self.after.turns(new)
-        for start, end, _ in segments((*was, *will_be), self.before.start, self.before.end):
+        for start, end, _ in split_at_period_bounds((*was, *will_be), self.before.start, self.before.end):
             before, after = self.before.turn_at(old, start).people, self.after.turn_at(new, start).people
             if set(before) != set(after):
                 yield ShiftChange(
@@ -135,7 +135,7 @@ class Comparison:
 
     def _current_shift(self, old: str, new: str) -> str:
         was, will_be = self.before.turns(old)[0], self.after.turns(new)[0]
-        outgoing, incoming = people_text(was.people), people_text(will_be.people)
+        outgoing, incoming = format_people(was.people), format_people(will_be.people)
         if not new:
             return f"{outgoing} would no longer be on call for {old}, because it is removed." if was.people else ""
         if not self.after.on_call.is_known(new):
@@ -152,12 +152,14 @@ class Comparison:
         if was.end == will_be.end or not was.people or is_backup or not self.after.is_open:
             return ""
         zone = self.after.on_call.zone(name)
-        old, new = (time_text(at, zone) if at < self.after.end else "further notice" for at in (was.end, will_be.end))
-        return f"{people_text(was.people)} would be on call for {name} until {new}, instead of until {old}."
+        old, new = (
+            format_schedule_time(at, zone) if at < self.after.end else "further notice" for at in (was.end, will_be.end)
+        )
+        return f"{format_people(was.people)} would be on call for {name} until {new}, instead of until {old}."
 
     def _voided(self, override: Override) -> str:
         name, now = override.schedule, self.before.now
-        period = period_text(override.starts_at, override.ends_at, self.before.on_call.zone(name), now)
+        period = format_schedule_period(override.starts_at, override.ends_at, self.before.on_call.zone(name), now)
         return (
             f"The override that puts {override.person} on call for {name}{override.in_place_of} {period} "
             "would no longer have any effect."

@@ -11,21 +11,21 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from incident_commander.core.alert import SEVERITIES, Alert
-from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.base import UtcDatetime, Value, get_utc_now
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 
 from ..routes.routing import RouteCriteria
-from ..schedules.model import LONGEST_TURN
-from ..schedules.wording import people_text, time_text
+from ..schedules.model import MAX_TURN_DURATION
+from ..schedules.wording import format_people, format_schedule_time
 from ..service import Notifications
 from .roster import WEEK, OnCall
 from .shift_notices import send_shift_notices
 
 LOOK_SECONDS = 5.0
 WARN_EVERY = timedelta(days=1)
-MOST_LISTED = 10
+MAX_LISTED_INCIDENTS = 10
 """The maximum number of open incidents that a notice lists. The rest are only counted."""
 QUIET_AFTER_IMPORT = timedelta(seconds=30)
 """How long the schedules that an import changed are not announced, so that the leader has loaded all of the change."""
@@ -55,11 +55,11 @@ class _Notice(NamedTuple):
 async def send_notices(database: Database, notifications: Notifications, now: datetime | None = None) -> None:
     """Queue the notices that are due. Each person gets at most one message about handovers and gaps."""
     await send_shift_notices(database, notifications)
-    on_call, now = notifications.routing.on_call, now or utc_now()
+    on_call, now = notifications.routing.on_call, now or get_utc_now()
     if on_call is None:
         return
     async with database.read() as unit:
-        before = await _announced(unit)
+        before = await _load_announcements(unit)
     if _due(on_call, before, now) == before:
         return
     async with database.read() as unit:
@@ -68,7 +68,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
             each.id: _paged_names(notifications, await unit.alerts.of_incident(each.id), now) for each in incidents
         }
     async with database.write() as unit:
-        before = await _announced(unit)
+        before = await _load_announcements(unit)
         after = _due(on_call, before, now)
         notices: list[_Notice] = []
         before |= {name: after[name] for name in await _quiet_schedules(unit, now) & after.keys()}
@@ -79,19 +79,19 @@ async def send_notices(database: Database, notifications: Notifications, now: da
                 notices += _handover(on_call, name, old.people, new.people, own, now)
             if new.warned_at != old.warned_at:
                 notices.append(_gap_warning(on_call, name, now))
-        warning = [trial.headline] if (trial := await active_trial_mode(unit, now)) else []
+        warning = [trial.headline] if (trial := await load_active_trial_mode(unit, now)) else []
         for person, mine in _by_person(notices).items():
             body = "\n\n".join((*(notice.body for notice in mine), *warning, f"{notifications.page}/on-call"))
             await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
         await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
 
 
-async def keep_quiet(unit: Unit, schedules: Collection[str], now: datetime) -> None:
+async def suppress_import_notices(unit: Unit, schedules: Collection[str], now: datetime) -> None:
     """Send no notice about the handovers and gaps that an import causes in these schedules. Later ones are sent."""
     quiet = _Quiet(schedules=await _quiet_schedules(unit, now) | set(schedules), until=now + QUIET_AFTER_IMPORT)
     await unit.values.put(_QUIET, quiet.model_dump(mode="json"))
     # No leader may be running until the quiet period is over.
-    announced = await _announced(unit) | dict.fromkeys(schedules, _Announced(warned_at=now))
+    announced = await _load_announcements(unit) | dict.fromkeys(schedules, _Announced(warned_at=now))
     await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in announced.items()})
 
 
@@ -109,7 +109,7 @@ def _by_person(notices: Sequence[_Notice]) -> dict[str, list[_Notice]]:
     return found
 
 
-async def _announced(unit: Unit) -> dict[str, _Announced]:
+async def _load_announcements(unit: Unit) -> dict[str, _Announced]:
     return {name: _Announced.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
 
 
@@ -143,19 +143,19 @@ def _handover(
     incoming, outgoing = [each for each in new if each not in old], [each for each in old if each not in new]
     for person in incoming:
         end = _end_of_shift(on_call, name, person, now)
-        until = f" until {time_text(end, on_call.zone(name))}" if end else ""
-        relieved = f" You take over from {people_text(outgoing)}." if outgoing else ""
+        until = f" until {format_schedule_time(end, on_call.zone(name))}" if end else ""
+        relieved = f" You take over from {format_people(outgoing)}." if outgoing else ""
         body = f"You are on call for {name}{until}.{relieved}\n{_incidents_text(incidents)}"
         yield _Notice([person], f"You are now on call for {name}", body)
     if outgoing:
-        successors = f"{people_text(new)} {'are' if len(new) > 1 else 'is'} on call now"
+        successors = f"{format_people(new)} {'are' if len(new) > 1 else 'is'} on call now"
         body = f"Your shift for {name} has ended, and {successors}.\n{_incidents_text(incidents)}"
         yield _Notice(outgoing, f"You are no longer on call for {name}", body)
 
 
 def _end_of_shift(on_call: OnCall, name: str, person: str, now: datetime) -> datetime | None:
     """Return when a person goes off call, or None if that is more than a year away."""
-    for ahead in (WEEK + WEEK, LONGEST_TURN):  # most shifts end soon, and a year of turns takes long to compute
+    for ahead in (WEEK + WEEK, MAX_TURN_DURATION):  # most shifts end soon, and a year of turns takes long to compute
         turns = on_call.turns(name, now, now + ahead)
         if end := next((turn.start for turn in turns if person not in turn.people), None):
             return end
@@ -165,7 +165,7 @@ def _end_of_shift(on_call: OnCall, name: str, person: str, now: datetime) -> dat
 def _incidents_text(incidents: Sequence[Incident]) -> str:
     if not incidents:
         return "There are no open incidents."
-    listed = sorted(incidents, key=lambda each: SEVERITIES.index(each.severity))[:MOST_LISTED]
+    listed = sorted(incidents, key=lambda each: SEVERITIES.index(each.severity))[:MAX_LISTED_INCIDENTS]
     lines = [
         f"- {each.severity.upper()}: {each.title} "
         + (f"(acknowledged by {each.taken_by})" if each.taken_by else "(not acknowledged)")

@@ -9,18 +9,18 @@ from incident_commander.core.oncall.override import Override
 
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
-from ..schedules.backup import Absence
+from ..schedules.backup import CoveredPeriod
 from ..schedules.turns import Turn
 
 
-def snapshot(routing: Routing) -> Routing:
+def copy_routing(routing: Routing) -> Routing:
     """Return a copy of the routes and schedules that later changes do not affect, for use in another thread."""
     other = copy.copy(routing)
     other.on_call = routing.on_call and routing.on_call.snapshot()
     return other
 
 
-class Outlook:
+class OnCallOutlook:
     """Who is on call from `start` to `end`. Each schedule is computed once, when it is first needed.
 
     Args:
@@ -37,7 +37,7 @@ class Outlook:
         self.now, self.start, self.end = now, start, end
         self.is_open = is_open
         self._turns: dict[str, tuple[Turn, ...]] = {}
-        self._absences: dict[str, list[Absence]] = {}
+        self._absences: dict[str, list[CoveredPeriod]] = {}
 
     @property
     def routes(self) -> tuple[Route, ...]:
@@ -56,7 +56,7 @@ class Outlook:
         turns = self.turns(name)
         return turns[bisect_right(turns, moment, key=lambda turn: turn.start) - 1]
 
-    def absences(self, name: str) -> list[Absence]:
+    def absences(self, name: str) -> list[CoveredPeriod]:
         """Return who is away according to the overrides of a schedule."""
         if name not in self._absences:
             self._absences[name] = self.on_call.absences(name, self.start, self.end)

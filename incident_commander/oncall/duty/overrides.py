@@ -7,32 +7,32 @@ from datetime import datetime
 from pydantic import Field
 
 from incident_commander.core.access.form_fields import Ahead, Line, Name
-from incident_commander.core.base import UtcDatetime, Value, utc_now
+from incident_commander.core.base import UtcDatetime, Value, get_utc_now
 from incident_commander.core.event import INSTALLATION
-from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
 from ..routes.routing import Routing
 from ..schedules.shifts import AHEAD
-from ..schedules.wording import people_text
-from .absences.stored import absences_in, absences_text
-from .changes import Comparison, require_confirmation
-from .outlook import snapshot
+from ..schedules.wording import format_people
+from .absences.stored import parse_stored_absences, read_absences_text
+from .changes import ShiftComparison, require_confirmation
+from .outlook import copy_routing
 from .roster import OnCall
-from .shift_notices import shift_notices, store_shift_notices
+from .shift_notices import store_shift_notices, write_shift_notices
 from .stored_overrides import (
     MAX_OVERRIDES,
-    new_override_id,
-    override_payload,
-    overrides_in,
-    overrides_text,
-    room_for_overrides,
+    build_override_payload,
+    count_free_override_slots,
+    generate_override_id,
+    load_stored_overrides,
+    parse_stored_overrides,
+    read_overrides_text,
     store_overrides,
-    stored_overrides,
 )
-from .threads import computed
+from .threads import compute_in_thread
 
 LOAD_SECONDS = 1.0
 """How often a worker checks for overrides that other workers have changed."""
@@ -74,8 +74,8 @@ class UnknownOverride(ValueError):
 async def load_overrides(database: Database, on_call: OnCall) -> None:
     """Load the overrides and the absences from an open database into `on_call`."""
     async with database.read(urgent=True) as unit:
-        on_call.set_overrides(await stored_overrides(unit))
-        on_call.set_away(absences_in(await absences_text(unit)))
+        on_call.set_overrides(await load_stored_overrides(unit))
+        on_call.set_away(parse_stored_absences(await read_absences_text(unit)))
 
 
 class Overrides:
@@ -97,11 +97,11 @@ class Overrides:
             return
         async with self._loading:
             async with self._database.read(urgent=True) as unit:
-                overrides, absences = await overrides_text(unit), await absences_text(unit)
+                overrides, absences = await read_overrides_text(unit), await read_absences_text(unit)
             if overrides != self._loaded_overrides:
-                self._on_call.set_overrides(overrides_in(overrides))
+                self._on_call.set_overrides(parse_stored_overrides(overrides))
             if absences != self._loaded_absences:
-                self._on_call.set_away(absences_in(absences))
+                self._on_call.set_away(parse_stored_absences(absences))
             self._loaded_overrides, self._loaded_absences = overrides, absences
 
     async def add(self, by: str, asked: OverrideAsked, confirmed: Collection[str] | None = None) -> OverrideChanged:
@@ -111,15 +111,15 @@ class Overrides:
             BadOverride: The schedule or the person is unknown, the times are out of order, the person to replace
                 is not on call, or there are too many overrides.
         """
-        now = utc_now()
+        now = get_utc_now()
         if self._on_call is None or not self._on_call.schedules:
             remedy = "add one on the On call page, or to the routes file that IC_NOTIFY_FILE names"
             raise BadOverride("schedule", asked.schedule, "there are no schedules", remedy)
         override = Override(
-            id=new_override_id(),
-            schedule=known_name("schedule", asked.schedule, self._on_call.schedules),
-            person=known_name("person", asked.person, self._on_call.people),
-            replaces=asked.replaces and known_name("replaces", asked.replaces, self._on_call.people),
+            id=generate_override_id(),
+            schedule=require_known_name("schedule", asked.schedule, self._on_call.schedules),
+            person=require_known_name("person", asked.person, self._on_call.people),
+            replaces=asked.replaces and require_known_name("replaces", asked.replaces, self._on_call.people),
             starts_at=max(asked.starts_at or now, now),
             ends_at=asked.ends_at,
             reason=asked.reason,
@@ -129,35 +129,35 @@ class Overrides:
             problem = "the override must end after it starts"
             raise BadOverride("starts_at", override.starts_at.isoformat(), problem, "choose a later end")
         await self.load()  # another worker may just have changed who is on call
-        before = snapshot(self._routing)
-        warnings, notices = await computed(lambda: _effects_of_adding(before, override, now))
+        before = copy_routing(self._routing)
+        warnings, notices = await compute_in_thread(lambda: _effects_of_adding(before, override, now))
         require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
-            others = await stored_overrides(unit)
-            if not room_for_overrides(others, now):
+            others = await load_stored_overrides(unit)
+            if not count_free_override_slots(others, now):
                 problem = f"there are {MAX_OVERRIDES:,} overrides, which is the limit"
                 raise BadOverride("request", "", problem, "remove one first")
             await store_overrides(unit, [*others, override], now)
             await store_shift_notices(unit, notices)
-            await append(unit, INSTALLATION, "override.set", by, override_payload(override))
+            await record_manual_change(unit, INSTALLATION, "override.set", by, build_override_payload(override))
         await self.load()
         return OverrideChanged(**dict(override), warnings=tuple(warnings))
 
     async def remove(self, by: str, override_id: str, confirmed: Collection[str] | None = None) -> OverrideChanged:
         """Remove a current or future override, and record the removal in the ledger. Raises UnknownOverride."""
-        now = utc_now()
+        now = get_utc_now()
         await self.load()
         async with self._database.read(urgent=True) as unit:
-            removed = _current(await stored_overrides(unit), override_id, now)
-        before = snapshot(self._routing)
-        warnings, notices = await computed(lambda: _effects_of_removing(before, removed, by, now))
+            removed = _current(await load_stored_overrides(unit), override_id, now)
+        before = copy_routing(self._routing)
+        warnings, notices = await compute_in_thread(lambda: _effects_of_removing(before, removed, by, now))
         require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
-            stored = await stored_overrides(unit)
+            stored = await load_stored_overrides(unit)
             stored.remove(_current(stored, override_id, now))
             await store_overrides(unit, stored, now)
             await store_shift_notices(unit, notices)
-            await append(unit, INSTALLATION, "override.removed", by, override_payload(removed))
+            await record_manual_change(unit, INSTALLATION, "override.removed", by, build_override_payload(removed))
         await self.load()
         return OverrideChanged(**dict(removed), warnings=tuple(warnings))
 
@@ -168,7 +168,7 @@ def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tu
         raise BadOverride("schedule", override.schedule, "the schedule was just removed", "choose another one")
     if override.replaces:
         _check_replaced(before.on_call, override, now)
-    comparison = Comparison.of(before, _with(before, [*before.on_call.overrides, override]), now, override)
+    comparison = ShiftComparison.of(before, _with(before, [*before.on_call.overrides, override]), now, override)
     warnings = [*comparison.lost_backups(), *comparison.voided_overrides(), *comparison.absent_on_call()]
     absences = before.on_call.away_of(override.person)
     if any(each.covers and each.overlaps(override.starts_at, override.ends_at) for each in absences):
@@ -177,7 +177,7 @@ def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tu
     if rotation and any(override.person in turn.people for turn in comparison.after.turns(rotation)):
         warnings.append(f"The override does not apply while {override.person} is on call for {rotation}.")
     cause = f"{override.by} added an override{': ' + override.reason if override.reason else '.'}"
-    notices = shift_notices(cause, comparison.shifts, now)
+    notices = write_shift_notices(cause, comparison.shifts, now)
     notices.setdefault(override.person, f"{override.by} added an override: {override.summary}")
     return warnings, notices
 
@@ -188,12 +188,12 @@ def _effects_of_removing(
     if before.on_call is None:
         return [], {}
     remaining = [each for each in before.on_call.overrides if each.id != override.id]
-    comparison = Comparison.of(before, _with(before, remaining), now, override)
-    return comparison.warnings(), shift_notices(f"{by} removed an override.", comparison.shifts, now)
+    comparison = ShiftComparison.of(before, _with(before, remaining), now, override)
+    return comparison.warnings(), write_shift_notices(f"{by} removed an override.", comparison.shifts, now)
 
 
 def _with(routing: Routing, overrides: Sequence[Override]) -> Routing:
-    other = snapshot(routing)
+    other = copy_routing(routing)
     if other.on_call is not None:
         other.on_call.set_overrides(overrides)
     return other
@@ -214,15 +214,15 @@ def _check_replaced(on_call: OnCall, override: Override, now: datetime) -> None:
     scheduled = tuple(dict.fromkeys(person for turn in turns for person in turn.people))
     is_known = not on_call.schedules[override.schedule].is_external or override.ends_at < now + AHEAD
     if override.replaces not in scheduled and is_known:
-        problem = f"{override.replaces} is not on call in that period, which is covered by {people_text(scheduled)}"
+        problem = f"{override.replaces} is not on call in that period, which is covered by {format_people(scheduled)}"
         raise BadOverride("replaces", override.replaces, problem, "change the period or the person to replace")
 
 
-def known_name(field: str, name: str, known: Iterable[str]) -> str:
+def require_known_name(field: str, name: str, known: Iterable[str]) -> str:
     """Return a name as it is spelled in the routes file. Raises BadOverride for `field` if there is none."""
     names = tuple(known)
     if found := [each for each in names if each == name] or [each for each in names if each.lower() == name.lower()]:
         return found[0]
-    remedy = nearest(name, names).removeprefix("; ") if names else "add it there first"
+    remedy = suggest_similar_word(name, names).removeprefix("; ") if names else "add it there first"
     kind = "schedule" if field == "schedule" else "person"
     raise BadOverride(field, name, f"there is no {kind} {name[:80]!r} in the routes file", remedy)

@@ -17,23 +17,23 @@ from pydantic import SecretStr
 from incident_commander.core.oncall import absence as domain
 from incident_commander.core.oncall.override import Override
 
-from ..routes.routing_file import Person
-from ..schedules.backup import Absence, backup_covers, while_not_on_call
-from ..schedules.copies import load_copy, source_of, store_copy
-from ..schedules.matching import Matched, matched
-from ..schedules.mistakes import people_without_shifts
-from ..schedules.model import LONGEST_TURN, Schedule
-from ..schedules.rotation import rotation_covers
+from ..routes.routing_file import NotifiedPerson
+from ..schedules.backup import CoveredPeriod, clip_backup_override, compute_backup_covers
+from ..schedules.copies import hash_schedule_source, load_copy, store_copy
+from ..schedules.matching import Matched, match_shifts_to_people
+from ..schedules.mistakes import check_people_without_shifts
+from ..schedules.model import MAX_TURN_DURATION, Schedule
+from ..schedules.rotation import compute_rotation_covers
 from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable
-from ..schedules.stand_ins import StandIns, skipped_as_backup, stand_in_covers
-from ..schedules.turns import Cover, Turn, segments, turns_of, turns_within
-from ..schedules.wording import gaps_text
+from ..schedules.stand_ins import StandIns, compute_stand_in_covers, find_backup_absences
+from ..schedules.turns import OnCallCover, Turn, clip_turns, compute_turns, split_at_period_bounds
+from ..schedules.wording import describe_schedule_gaps
 from .calendars import read_ical, read_pagerduty
 
 REFRESH_SECONDS = 300.0
 WEEK = timedelta(days=7)
 """How far ahead to look for periods in which nobody is on call."""
-MOST_PROBLEMS = 10
+MAX_PROBLEMS = 10
 """The maximum number of problems with events to list for one calendar. Further problems are only counted."""
 
 _CACHED = timedelta(days=14)
@@ -65,7 +65,7 @@ class OnCall:
     def __init__(
         self,
         schedules: Mapping[str, Schedule],
-        people: Mapping[str, Person],
+        people: Mapping[str, NotifiedPerson],
         folder: Path,
         pagerduty_api: str = "",
         pagerduty_token: SecretStr | None = None,
@@ -85,12 +85,14 @@ class OnCall:
         self._turns: dict[str, tuple[Turn, ...]] = {}
         self._places = {person: place for place, person in enumerate(people)}
         self._aliases = {person: known.names for person, known in people.items()}
-        self._override_covers: dict[str, list[Cover]] = {}
+        self._override_covers: dict[str, list[OnCallCover]] = {}
         self._stand_ins = StandIns({})
         self._away_by_person: dict[str, list[domain.Absence]] = {}
         self._prepared: OnCall | None = None
 
-    async def prepare(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person] | None = None) -> None:
+    async def prepare(
+        self, schedules: Mapping[str, Schedule], people: Mapping[str, NotifiedPerson] | None = None
+    ) -> None:
         """Download new calendars and compute new turns in a thread, so that `configure` can switch to them at once."""
         prepared = self.snapshot()
         await asyncio.to_thread(prepared.configure, schedules, self.people if people is None else people)
@@ -100,11 +102,15 @@ class OnCall:
         await asyncio.to_thread(lambda: [prepared.problems(name, now) for name in schedules])
         self._prepared = prepared
 
-    def configure(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person]) -> None:
+    def configure(self, schedules: Mapping[str, Schedule], people: Mapping[str, NotifiedPerson]) -> None:
         """Replace the schedules and the people. Call `refresh` afterwards to read new calendars."""
         known = self._prepared if self._prepared and self._prepared.people is people else self.snapshot()
-        before = {name: source_of(each) for name, each in self.schedules.items() if each.is_external}
-        same = {name for name, source in before.items() if name in schedules and source_of(schedules[name]) == source}
+        before = {name: hash_schedule_source(each) for name, each in self.schedules.items() if each.is_external}
+        same = {
+            name
+            for name, source in before.items()
+            if name in schedules and hash_schedule_source(schedules[name]) == source
+        }
         self._readings = {name: reading for name, reading in self._readings.items() if name in same}
         self.troubles = {name: why for name, why in self.troubles.items() if name in same}
         self._tried &= same
@@ -153,7 +159,7 @@ class OnCall:
 
     def compute_direct_turns(self, person: str, start: datetime, end: datetime) -> list[Turn]:
         """Return the result of `find_direct_recipient` for each part of a time range."""
-        parts = segments(self._stand_ins.for_people([person], start, end), start, end)
+        parts = split_at_period_bounds(self._stand_ins.for_people([person], start, end), start, end)
         return [Turn(begin, until, (self.find_direct_recipient(person, begin),)) for begin, until, _ in parts]
 
     def find_direct_sources(self, person: str, start: datetime, end: datetime) -> set[str]:
@@ -214,7 +220,7 @@ class OnCall:
     def next_change(self, schedule: str, now: datetime) -> datetime | None:
         """Return the time at which the people on call next change, or None if that is more than a year away."""
         turn = self._turn_at(schedule, now)
-        for needed in (AHEAD, LONGEST_TURN):
+        for needed in (AHEAD, MAX_TURN_DURATION):
             if turn is self._turns[schedule][-1] and turn.end < now + needed:
                 self._turns[schedule] = self.turns(schedule, now - BEHIND, now + needed + AHEAD)
                 turn = self._turn_at(schedule, now)
@@ -222,15 +228,15 @@ class OnCall:
 
     def turns(self, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
         """Return the on-call turns in a time range, including the gaps in which nobody is on call."""
-        return turns_of(self._covers(schedule, start, end), start, end, self._places)
+        return compute_turns(self._covers(schedule, start, end), start, end, self._places)
 
-    def absences(self, schedule: str, start: datetime, end: datetime) -> list[Absence]:
+    def absences(self, schedule: str, start: datetime, end: datetime) -> list[CoveredPeriod]:
         """Return who is away according to the overrides of a schedule that overlap a time range.
 
         The people whom an override replaces at any time are away for its whole period.
         """
         return [
-            Absence(each.start, each.end, each.replaces or self._displaced(schedule, each), each.override)
+            CoveredPeriod(each.start, each.end, each.replaces or self._displaced(schedule, each), each.override)
             for each in self._override_covers.get(schedule, ())
             if each.start < end and each.end > start and schedule in self.schedules
         ]
@@ -248,7 +254,7 @@ class OnCall:
         gaps = tuple(turn for turn in self._week(schedule, now) if not turn.people)
         if gaps and (rotation := self.schedules[schedule].backup_of):
             shifts = [turn for turn in self._week(rotation, now) if turn.people]
-            return tuple(gap for gap in gaps if turns_within(shifts, gap.start, gap.end))
+            return tuple(gap for gap in gaps if clip_turns(shifts, gap.start, gap.end))
         return gaps
 
     def is_known(self, schedule: str) -> bool:
@@ -271,15 +277,15 @@ class OnCall:
 
     def problems(self, schedule: str, now: datetime) -> tuple[str, ...]:
         """Return a message for each problem with a schedule. Gaps in coverage are listed last."""
-        found = list(people_without_shifts(self.schedules[schedule], now.date()))
+        found = list(check_people_without_shifts(self.schedules[schedule], now.date()))
         if schedule in self.troubles:
             copy = "Its last copy is used" if self.is_known(schedule) else "There is no earlier copy to use"
             found.append(f"It could not be read: {self.troubles[schedule]}. {copy}.")
         if reading := self._reading(schedule):
             events = (*reading.problems, *self._match(schedule).problems(now))
-            found += events[:MOST_PROBLEMS]
-            if len(events) > MOST_PROBLEMS:
-                found.append(f"{len(events) - MOST_PROBLEMS} more problems with its events are not listed.")
+            found += events[:MAX_PROBLEMS]
+            if len(events) > MAX_PROBLEMS:
+                found.append(f"{len(events) - MAX_PROBLEMS} more problems with its events are not listed.")
         found += (
             f"An override is ignored because {each.person!r} is no longer in the routes file; remove the override."
             for each in self.overrides
@@ -287,7 +293,7 @@ class OnCall:
         )
         gaps = self.gaps(schedule, now)
         if gaps and self.schedules[schedule].warn_of_gaps:
-            found.append(gaps_text(gaps, self.zone(schedule), now, now + WEEK))
+            found.append(describe_schedule_gaps(gaps, self.zone(schedule), now, now + WEEK))
         return tuple(found)
 
     def _turn_at(self, schedule: str, now: datetime) -> Turn:
@@ -295,7 +301,7 @@ class OnCall:
         return turns[bisect_right(turns, now, key=lambda turn: turn.start) - 1]
 
     def _week(self, schedule: str, now: datetime) -> tuple[Turn, ...]:
-        return turns_within(self._cached(schedule, now, now + WEEK), now, now + WEEK)
+        return clip_turns(self._cached(schedule, now, now + WEEK), now, now + WEEK)
 
     def _cached(self, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
         turns = self._turns.get(schedule)
@@ -303,7 +309,7 @@ class OnCall:
             turns = self._turns[schedule] = self.turns(schedule, start - BEHIND, start + _CACHED)
         return turns
 
-    def _covers(self, name: str, start: datetime, end: datetime) -> Iterator[Cover]:
+    def _covers(self, name: str, start: datetime, end: datetime) -> Iterator[OnCallCover]:
         schedule = self.schedules.get(name)
         if schedule is None:
             return
@@ -313,24 +319,24 @@ class OnCall:
         rotation: Sequence[Turn] = ()
         if schedule.backup_of and (overrides or stand_ins):
             rotation = self.turns(schedule.backup_of, start, end)
-            overrides = [part for each in overrides for part in while_not_on_call(each, rotation)]
+            overrides = [part for each in overrides for part in clip_backup_override(each, rotation)]
         yield from (*shifts, *overrides)
-        yield from stand_in_covers(name, stand_ins, overrides, rotation)
+        yield from compute_stand_in_covers(name, stand_ins, overrides, rotation)
 
-    def _scheduled(self, name: str, start: datetime, end: datetime) -> Iterable[Cover]:
+    def _scheduled(self, name: str, start: datetime, end: datetime) -> Iterable[OnCallCover]:
         """Return a schedule's shifts without its own overrides."""
         schedule = self.schedules[name]
         if rotation := schedule.backup_of:
             covers, turns = list(self._scheduled(rotation, start, end)), self.turns(rotation, start, end)
             stand_ins = self._stand_ins.for_people(self.members(rotation, start), start, end)
-            away = [*self.absences(rotation, start, end), *skipped_as_backup(name, rotation, stand_ins, turns)]
-            return backup_covers(self.schedules[rotation], covers, turns, away)
-        return self._match(name).covers if schedule.is_external else rotation_covers(schedule, start, end)
+            away = [*self.absences(rotation, start, end), *find_backup_absences(name, rotation, stand_ins, turns)]
+            return compute_backup_covers(self.schedules[rotation], covers, turns, away)
+        return self._match(name).covers if schedule.is_external else compute_rotation_covers(schedule, start, end)
 
-    def _displaced(self, name: str, override: Cover) -> frozenset[str]:
+    def _displaced(self, name: str, override: OnCallCover) -> frozenset[str]:
         """Return who is scheduled during an override for everybody, and who was covering for them until then."""
         start, end = override.start, override.end
-        turns = turns_of(self._scheduled(name, start, end), start, end, self._places)
+        turns = compute_turns(self._scheduled(name, start, end), start, end, self._places)
         people = {person for turn in turns for person in turn.people}
         for earlier in self._override_covers[name][: override.rank[1]]:
             if earlier.start < end and earlier.end > start and earlier.replaces <= people:
@@ -340,7 +346,9 @@ class OnCall:
     def _match(self, name: str) -> Matched:
         if name not in self._matched:
             reading = self._reading(name)
-            self._matched[name] = matched(reading.shifts, self._aliases, name) if reading else Matched((), ())
+            self._matched[name] = (
+                match_shifts_to_people(reading.shifts, self._aliases, name) if reading else Matched((), ())
+            )
         return self._matched[name]
 
     def _reading(self, name: str) -> CalendarShifts | None:
@@ -355,7 +363,7 @@ class OnCall:
         for each in (each for each in self.overrides if each.person in self.people):
             covers = self._override_covers.setdefault(each.schedule, [])
             rank, replaces = (_OVERRIDE_RANK, len(covers)), frozenset([each.replaces] if each.replaces else [])
-            covers.append(Cover(each.starts_at, each.ends_at, (each.person,), rank, each.id, replaces))
+            covers.append(OnCallCover(each.starts_at, each.ends_at, (each.person,), rank, each.id, replaces))
         places = [self._places[person] for person in known.people if person in self._places]
         candidates = known._turns if places == sorted(places) else ()  # turns list their people in the file's order
         same = {name for name in candidates if not self.differs_from(known, name)}

@@ -13,7 +13,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.store import Database, Unit
 
-from ..schedules.wording import period_text
+from ..schedules.wording import format_schedule_period
 from ..service import Notifications
 from .changes import ShiftChange
 
@@ -26,7 +26,7 @@ _NAME = "on-call shift notices"
 _SUBJECT = "Your on-call shifts have changed"
 
 
-def shift_notices(cause: str, changes: Iterable[ShiftChange], now: datetime) -> dict[str, str]:
+def write_shift_notices(cause: str, changes: Iterable[ShiftChange], now: datetime) -> dict[str, str]:
     """Return a text for each person who gains or loses a shift. `cause` is a sentence that says who changed what."""
     own: dict[str, list[ShiftChange]] = defaultdict(list)
     for change in changes:
@@ -63,5 +63,5 @@ async def send_shift_notices(database: Database, notifications: Notifications) -
 
 
 def _line(person: str, change: ShiftChange, now: datetime) -> str:
-    period = period_text(change.start, change.end, ZoneInfo(change.time_zone), now)
+    period = format_schedule_period(change.start, change.end, ZoneInfo(change.time_zone), now)
     return f"- You are {'' if person in change.after else 'no longer '}on call for {change.schedule} {period}."

@@ -19,26 +19,26 @@ _NAME = "on-call overrides"
 _BY_ID = TypeAdapter(dict[str, Override])
 
 
-def new_override_id() -> str:
+def generate_override_id() -> str:
     return f"ovr-{secrets.token_hex(6)}"
 
 
-async def stored_overrides(unit: Unit) -> list[Override]:
+async def load_stored_overrides(unit: Unit) -> list[Override]:
     """Return the overrides, oldest first. They include those that ended recently."""
-    return overrides_in(await overrides_text(unit))
+    return parse_stored_overrides(await read_overrides_text(unit))
 
 
-async def overrides_text(unit: Unit) -> str:
+async def read_overrides_text(unit: Unit) -> str:
     """Return the overrides as they are stored. Comparing two such texts is much cheaper than parsing one."""
     return await unit.values.document(_NAME) or "{}"
 
 
-def overrides_in(text: str) -> list[Override]:
-    """Parse the result of `overrides_text`."""
+def parse_stored_overrides(text: str) -> list[Override]:
+    """Parse the result of `read_overrides_text`."""
     return list(_BY_ID.validate_json(text).values())
 
 
-def room_for_overrides(overrides: Iterable[Override], now: datetime) -> int:
+def count_free_override_slots(overrides: Iterable[Override], now: datetime) -> int:
     """Return how many overrides can be added to these before the limit is reached."""
     return max(0, MAX_OVERRIDES - sum(each.ends_at > now for each in overrides))
 
@@ -52,6 +52,6 @@ async def store_overrides(unit: Unit, overrides: Iterable[Override], now: dateti
     await unit.values.put_document(_NAME, _BY_ID.dump_json(kept, exclude_none=True).decode())
 
 
-def override_payload(override: Override) -> JsonObject:
+def build_override_payload(override: Override) -> JsonObject:
     """Return the payload of the ledger events `override.set` and `override.removed`."""
     return override.model_dump(mode="json", exclude_none=True)  # workers of an earlier version reject unknown fields

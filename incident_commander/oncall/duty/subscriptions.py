@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
 _NAME = "on-call subscriptions"
 
@@ -26,15 +26,15 @@ class SubscriptionKeys:
         return hmac.new(self.secret.encode(), json.dumps([schedule, person]).encode(), "sha256").hexdigest()[:32]
 
 
-async def subscription_keys(database: Database) -> SubscriptionKeys:
+async def load_subscription_keys(database: Database) -> SubscriptionKeys:
     """Return the installation's keys. Their secret is created at the first call."""
     if keys := await _existing(database):
         return keys
     async with database.write() as unit:
-        return await _stored(database, unit) or await _store(database, unit, secrets.token_hex(32))
+        return await _load_stored_keys(database, unit) or await _store(database, unit, secrets.token_hex(32))
 
 
-async def opens(database: Database, key: str, schedule: str, person: str) -> bool:
+async def grants_calendar_access(database: Database, key: str, schedule: str, person: str) -> bool:
     """Return whether a key grants access to a calendar."""
     keys = await _existing(database)
     return keys is not None and key.isascii() and hmac.compare_digest(key, keys.of(schedule, person))
@@ -45,10 +45,10 @@ async def reset_subscriptions(database: Database, by: str) -> None:
     async with database.write() as unit:
         await _store(database, unit, secrets.token_hex(32))
         payload = {"name": "Calendar subscriptions", "change": "reset", "detail": "Earlier addresses no longer work."}
-        await append(unit, INSTALLATION, "access.changed", by, {**payload})
+        await record_manual_change(unit, INSTALLATION, "access.changed", by, {**payload})
 
 
-async def revocation_reminder(database: Database) -> str:
+async def write_revocation_reminder(database: Database) -> str:
     """Return a reminder that revoking an account does not end subscriptions. It is empty if there can be none."""
     if await _existing(database) is None:
         return ""
@@ -62,13 +62,13 @@ async def _existing(database: Database) -> SubscriptionKeys | None:
     """Return the stored keys. If an earlier version stored their secret as plain text, encrypt it."""
     async with database.read() as unit:
         if "secret" not in (await unit.values.get(_NAME) or {}):
-            return await _stored(database, unit)
+            return await _load_stored_keys(database, unit)
     async with database.write() as unit:
-        keys = await _stored(database, unit)
+        keys = await _load_stored_keys(database, unit)
         return keys and await _store(database, unit, keys.secret)
 
 
-async def _stored(database: Database, unit: Unit) -> SubscriptionKeys | None:
+async def _load_stored_keys(database: Database, unit: Unit) -> SubscriptionKeys | None:
     try:
         plain = (await unit.values.get(_NAME) or {}).get("secret")
         secret = plain or await EncryptedValues(database, unit).get(_NAME, bytes.decode)

@@ -31,7 +31,7 @@ class ImportFailed(ValueError):
     """The old tool could not be read. The message says why and what to do, and never contains the key."""
 
 
-class Refused(ImportFailed):
+class ImportRefused(ImportFailed):
     """The tool refused one request, for example because the account's plan lacks a feature."""
 
     def __init__(self, message: str, status: int) -> None:
@@ -138,11 +138,11 @@ class Client:
             raise ImportFailed(f"{self._title} did not accept the API key; check the key and the region")
         if not response.is_success:
             advice = "check the address of the API, and that the key has permission to read the configuration"
-            raise Refused(f"{self._title} refused to return {url.path} (status {status}); {advice}", status)
+            raise ImportRefused(f"{self._title} refused to return {url.path} (status {status}); {advice}", status)
 
 
 @asynccontextmanager
-async def connected(
+async def open_import_client(
     title: str, address: str, headers: Mapping[str, str], waiting: Waiting = nullcontext
 ) -> AsyncIterator[Client]:
     """Open a client for the API at an address. `headers` contain the key. Raises ImportFailed for invalid arguments."""

@@ -11,7 +11,7 @@ from incident_commander.core.oncall.override import Override
 from ..duty.roster import OnCall
 from ..routes.routing_file import RoutingFile
 from ..schedules.model import Schedule
-from ..schedules.turns import Cover, Turn, turns_of, turns_within
+from ..schedules.turns import OnCallCover, Turn, clip_turns, compute_turns
 from . import model
 from .conversion.schedules import is_imported
 
@@ -21,7 +21,7 @@ _EDITED = "The schedule was edited in Incident Commander."
 _REMOVED_OVERRIDE = "An imported override was removed in Incident Commander."
 
 
-class Difference(Value):
+class OnCallDifference(Value):
     """A period in which different people are on call.
 
     Attributes:
@@ -49,7 +49,7 @@ class ScheduleComparison(Value):
     schedule: str
     shifts: int = 0
     identical: int = 0
-    differences: tuple[Difference, ...] = ()
+    differences: tuple[OnCallDifference, ...] = ()
     not_compared: str = ""
 
     @property
@@ -70,7 +70,7 @@ class LocalChanges(NamedTuple):
 
 
 def compare_schedule(
-    old: model.Schedule,
+    old: model.ImportedSchedule,
     name: str,
     people: Mapping[str, str],
     routes: RoutingFile,
@@ -106,7 +106,7 @@ def compare_schedule(
     strangers = {each.person: _stranger(each) for each in final_shifts if each.person not in people}
     own_overrides = [each for each in overrides if each.schedule == name and not is_imported(each)]
 
-    def with_cause(difference: Difference) -> Difference:
+    def with_cause(difference: OnCallDifference) -> OnCallDifference:
         cause = _local_cause(difference, without_change) or _cause(difference, old, strangers.values(), own_overrides)
         return difference.updated({"cause": cause})
 
@@ -121,20 +121,20 @@ def compare_schedule(
 
 
 def _final_turns(
-    shifts: Sequence[model.Shift], names: Mapping[str, str], start: datetime, end: datetime
+    shifts: Sequence[model.ImportedShift], names: Mapping[str, str], start: datetime, end: datetime
 ) -> Sequence[Turn]:
     """Return the old tool's final shifts as turns, with a name in place of each ID."""
-    covers = [Cover(each.starts_at, each.ends_at, (names[each.person],)) for each in shifts]
-    return turns_of(covers, start, end, sorted({each.people[0] for each in covers}))
+    covers = [OnCallCover(each.starts_at, each.ends_at, (names[each.person],)) for each in shifts]
+    return compute_turns(covers, start, end, sorted({each.people[0] for each in covers}))
 
 
-def _differences_by_shift(theirs: Sequence[Turn], ours: Sequence[Turn]) -> list[list[Difference]]:
+def _differences_by_shift(theirs: Sequence[Turn], ours: Sequence[Turn]) -> list[list[OnCallDifference]]:
     """Return the differences in each of the old tool's shifts. A gap counts only if somebody is on call here."""
     compared = ((turn, list(_differences(turn, ours))) for turn in theirs)
     return [differences for turn, differences in compared if turn.people or differences]
 
 
-def _why_not_comparable(old: model.Schedule, name: str, routes: RoutingFile) -> str:
+def _why_not_comparable(old: model.ImportedSchedule, name: str, routes: RoutingFile) -> str:
     if name not in routes.schedules:
         return "The schedule was not imported."
     if routes.schedules[name].is_external:
@@ -144,31 +144,34 @@ def _why_not_comparable(old: model.Schedule, name: str, routes: RoutingFile) -> 
     return ""
 
 
-def _stranger(shift: model.Shift) -> str:
+def _stranger(shift: model.ImportedShift) -> str:
     return "a deleted user" if shift.name in ("", shift.person) else f"{shift.name} (not imported)"
 
 
-def _local_cause(difference: Difference, without_change: Mapping[str, Sequence[Turn]]) -> str:
+def _local_cause(difference: OnCallDifference, without_change: Mapping[str, Sequence[Turn]]) -> str:
     """Return the sentence for the first local change without which other people would be on call in the period."""
     for cause, turns in without_change.items():
-        within = turns_within(turns, difference.starts_at, difference.ends_at)
+        within = clip_turns(turns, difference.starts_at, difference.ends_at)
         if any(set(each.people) != set(difference.here) for each in within):
             return cause
     return ""
 
 
-def _differences(theirs: Turn, ours: Sequence[Turn]) -> Iterator[Difference]:
-    for turn in turns_within(ours, theirs.start, theirs.end):
+def _differences(theirs: Turn, ours: Sequence[Turn]) -> Iterator[OnCallDifference]:
+    for turn in clip_turns(ours, theirs.start, theirs.end):
         if set(turn.people) != set(theirs.people):
-            yield Difference(
+            yield OnCallDifference(
                 starts_at=turn.start, ends_at=turn.end, there=theirs.people, here=tuple(sorted(turn.people))
             )
 
 
 def _cause(
-    difference: Difference, old: model.Schedule, strangers: Collection[str], own_overrides: Sequence[Override]
+    difference: OnCallDifference,
+    old: model.ImportedSchedule,
+    strangers: Collection[str],
+    own_overrides: Sequence[Override],
 ) -> str:
-    def overlaps(periods: Iterable[Override | model.Override]) -> bool:
+    def overlaps(periods: Iterable[Override | model.ImportedOverride]) -> bool:
         return any(each.starts_at < difference.ends_at and each.ends_at > difference.starts_at for each in periods)
 
     length = difference.ends_at - difference.starts_at

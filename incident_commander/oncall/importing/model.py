@@ -13,7 +13,7 @@ from incident_commander.core.base import UtcDatetime, Value
 from ..channels.addresses import Method
 
 
-class Finding(Value):
+class ImportFinding(Value):
     """Something that could not be converted exactly, for the import's report.
 
     Attributes:
@@ -32,7 +32,7 @@ class Finding(Value):
     left_out: str = ""
 
 
-class Contact(Value):
+class ImportedContact(Value):
     """One way in which a person is notified of an urgent alert.
 
     Attributes:
@@ -46,7 +46,7 @@ class Contact(Value):
     after: timedelta = timedelta()
 
 
-class Person(Value):
+class ImportedPerson(Value):
     """A user who can be paged. Deleted and blocked users are left out.
 
     Attributes:
@@ -57,10 +57,10 @@ class Person(Value):
     name: str
     email: str = ""
     aliases: tuple[str, ...] = ()
-    contacts: tuple[Contact, ...] = ()
+    contacts: tuple[ImportedContact, ...] = ()
 
 
-class Team(Value):
+class ImportedTeam(Value):
     """A group of people. `members` holds their IDs."""
 
     id: str
@@ -68,7 +68,7 @@ class Team(Value):
     members: tuple[str, ...] = ()
 
 
-class Window(Value):
+class WeeklyWindow(Value):
     """A time range in every week, in minutes after Monday 00:00 local time.
 
     The start is within the week. The end is exclusive and after the start, so it can be in the following week.
@@ -79,7 +79,7 @@ class Window(Value):
     time_zone: str
 
 
-class Rotation(Value):
+class ImportedRotation(Value):
     """People who take turns being on call.
 
     Attributes:
@@ -101,12 +101,12 @@ class Rotation(Value):
     starts_at: UtcDatetime | None = None
     ends_at: UtcDatetime | None = None
     time_zone: str
-    windows: tuple[Window, ...] = ()
+    windows: tuple[WeeklyWindow, ...] = ()
     skips_uncovered_days: bool = False
-    alternatives: tuple["Rotation", ...] = ()
+    alternatives: tuple["ImportedRotation", ...] = ()
 
 
-class Override(Value):
+class ImportedOverride(Value):
     """A period in which other people are on call. Of two overlapping overrides, the later one in the list applies.
 
     Attributes:
@@ -122,7 +122,7 @@ class Override(Value):
     rotations: tuple[str, ...] = ()
 
 
-class Shift(Value):
+class ImportedShift(Value):
     """A period in which the old tool says that a person is on call. `name` is how it shows that person."""
 
     person: str
@@ -131,7 +131,7 @@ class Shift(Value):
     ends_at: UtcDatetime
 
 
-class Schedule(Value):
+class ImportedSchedule(Value):
     """An on-call schedule.
 
     Attributes:
@@ -142,14 +142,14 @@ class Schedule(Value):
     id: str
     name: str
     time_zone: str
-    rotations: tuple[Rotation, ...] = ()
-    overrides: tuple[Override, ...] = ()
+    rotations: tuple[ImportedRotation, ...] = ()
+    overrides: tuple[ImportedOverride, ...] = ()
     ical: str = ""
     ical_overrides: str = ""
-    final_shifts: tuple[Shift, ...] | None = None
+    final_shifts: tuple[ImportedShift, ...] | None = None
 
 
-class Target(Value):
+class ImportedTarget(Value):
     """Whom an escalation step pages.
 
     `team` is every member of a team, and `next_on_call` is the person whose turn in a schedule comes next.
@@ -159,14 +159,14 @@ class Target(Value):
     id: str
 
 
-class Step(Value):
+class ImportedStep(Value):
     """A step of an escalation. `after` is the time since the alert, not since the previous step."""
 
     after: timedelta
-    targets: tuple[Target, ...]
+    targets: tuple[ImportedTarget, ...]
 
 
-class Escalation(Value):
+class ImportedEscalation(Value):
     """The steps that are paged until somebody acknowledges. Without steps, it pages nobody on purpose.
 
     Attributes:
@@ -177,13 +177,13 @@ class Escalation(Value):
 
     id: str
     name: str
-    steps: tuple[Step, ...]
+    steps: tuple[ImportedStep, ...]
     repeats: int = 0
     repeats_after: timedelta | None = None
     is_complete: bool = True
 
 
-class Condition(Value):
+class ImportedCondition(Value):
     """A condition on a label, as Incident Commander reads it from the alert. `service` is the alert's service.
 
     A regular expression has the RE2 syntax, and must match the whole value.
@@ -194,7 +194,7 @@ class Condition(Value):
     value: str
 
 
-class Rule(Value):
+class ImportedRule(Value):
     """A routing rule. The first rule that matches an alert applies. Alternatives are written as consecutive rules.
 
     Attributes:
@@ -207,15 +207,15 @@ class Rule(Value):
     """
 
     name: str
-    scope: tuple[Condition, ...] = ()
-    conditions: tuple[Condition, ...] = ()
+    scope: tuple[ImportedCondition, ...] = ()
+    conditions: tuple[ImportedCondition, ...] = ()
     unknown_conditions: tuple[str, ...] = ()
     severities: tuple[Severity, ...] | None = None
-    windows: tuple[Window, ...] = ()
+    windows: tuple[WeeklyWindow, ...] = ()
     escalation: str | None
 
 
-class Heartbeat(Value):
+class HeartbeatToImport(Value):
     """A job that pings regularly. `labels` are given to the alert that fires when it stops, so that it is routed."""
 
     name: str
@@ -239,10 +239,10 @@ class Organisation(Value):
     tool: str
     compared_from: UtcDatetime
     compared_until: UtcDatetime
-    people: tuple[Person, ...] = ()
-    teams: tuple[Team, ...] = ()
-    schedules: tuple[Schedule, ...] = ()
-    escalations: tuple[Escalation, ...] = ()
-    rules: tuple[Rule, ...] = ()
-    heartbeats: tuple[Heartbeat, ...] = ()
-    findings: tuple[Finding, ...] = ()
+    people: tuple[ImportedPerson, ...] = ()
+    teams: tuple[ImportedTeam, ...] = ()
+    schedules: tuple[ImportedSchedule, ...] = ()
+    escalations: tuple[ImportedEscalation, ...] = ()
+    rules: tuple[ImportedRule, ...] = ()
+    heartbeats: tuple[HeartbeatToImport, ...] = ()
+    findings: tuple[ImportFinding, ...] = ()

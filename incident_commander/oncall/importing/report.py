@@ -7,11 +7,11 @@ from itertools import groupby
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
-from ..schedules.wording import people_text, period_text
-from .comparison import Difference, ScheduleComparison
-from .model import Finding
+from ..schedules.wording import format_people, format_schedule_period
+from .comparison import OnCallDifference, ScheduleComparison
+from .model import ImportFinding
 from .sources.source import COMPARED_PERIOD
 
 _KINDS = {
@@ -26,7 +26,7 @@ _KINDS = {
 """The heading for each kind of finding, in the order of the report."""
 
 
-class Problem(Value):
+class ImportProblem(Value):
     """A problem, and the names of all objects that have it."""
 
     subjects: tuple[str, ...]
@@ -37,11 +37,11 @@ class FindingGroup(Value):
     """The findings about one kind of object that have the same remedy."""
 
     title: str
-    problems: tuple[Problem, ...]
+    problems: tuple[ImportProblem, ...]
     advice: str
 
 
-class Proof(Value):
+class ImportProof(Value):
     """The comparison of our shifts with the old tool's.
 
     Attributes:
@@ -58,7 +58,7 @@ class Proof(Value):
     time_zones: frozenset[str]
 
 
-class Report(Value):
+class ImportReport(Value):
     """Everything that an admin should know before saving an import.
 
     Attributes:
@@ -73,7 +73,7 @@ class Report(Value):
     read_at: datetime
     counts: dict[str, int]
     changes: tuple[str, ...]
-    proof: Proof
+    proof: ImportProof
     urgent: tuple[FindingGroup, ...]
     other: tuple[FindingGroup, ...]
     to_confirm: tuple[str, ...]
@@ -102,23 +102,23 @@ class Report(Value):
         return "".join("".join(each if each.isprintable() else " " for each in line) + "\n" for line in lines)
 
 
-def proof_of(
+def describe_schedule_comparisons(
     tool: str, comparisons: Sequence[ScheduleComparison], zones: Mapping[str, ZoneInfo], now: datetime
-) -> Proof:
+) -> ImportProof:
     """Describe the comparisons. `zones` has the time zone of each schedule that was compared."""
 
-    def described(schedule: str, one: Difference) -> str:
-        period = period_text(one.starts_at, one.ends_at, zones[schedule], now)
-        return f"{period}: {people_text(one.there)} in {tool}, but {people_text(one.here)} here"
+    def described(schedule: str, one: OnCallDifference) -> str:
+        period = format_schedule_period(one.starts_at, one.ends_at, zones[schedule], now)
+        return f"{period}: {format_people(one.there)} in {tool}, but {format_people(one.here)} here"
 
-    def summary(schedule: str, same: Sequence[Difference]) -> str:
+    def summary(schedule: str, same: Sequence[OnCallDifference]) -> str:
         if len(same) == 1:
             return f"{schedule}, {described(schedule, same[0])}. {same[0].cause}".strip()
         count = f"{schedule} differs in {len(same):,} periods. {same[0].cause}".strip()
         return f"{count} The first is {described(schedule, same[0])}."
 
     pairs = [(each.schedule, one) for each in comparisons for one in each.differences]
-    groups: defaultdict[tuple[str, str], list[Difference]] = defaultdict(list)
+    groups: defaultdict[tuple[str, str], list[OnCallDifference]] = defaultdict(list)
     for schedule, one in pairs:
         groups[schedule, one.cause].append(one)
     differences = tuple(summary(schedule, same) for (schedule, _), same in groups.items())
@@ -128,9 +128,9 @@ def proof_of(
     shifts, identical = sum(each.shifts for each in comparisons), sum(each.identical for each in comparisons)
     verdict = _verdict(shifts, identical)
     if skipped:
-        verdict += f" {counted(len(skipped), 'schedule')} could not be compared."
+        verdict += f" {format_count(len(skipped), 'schedule')} could not be compared."
     is_complete = shifts > 0 and not differences and not skipped
-    return Proof(
+    return ImportProof(
         verdict=verdict,
         is_complete=is_complete,
         differences=differences,
@@ -140,7 +140,7 @@ def proof_of(
     )
 
 
-def grouped(findings: Iterable[Finding]) -> tuple[FindingGroup, ...]:
+def group_import_findings(findings: Iterable[ImportFinding]) -> tuple[FindingGroup, ...]:
     """Group findings by their kind and their advice, and list each problem once."""
     groups: dict[tuple[str, str], dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
     for finding in sorted(findings, key=lambda each: list(_KINDS).index(each.kind)):
@@ -148,7 +148,7 @@ def grouped(findings: Iterable[Finding]) -> tuple[FindingGroup, ...]:
     return tuple(
         FindingGroup(
             title=_KINDS[kind],
-            problems=tuple(Problem(subjects=tuple(subjects), text=text) for text, subjects in problems.items()),
+            problems=tuple(ImportProblem(subjects=tuple(subjects), text=text) for text, subjects in problems.items()),
             advice=advice,
         )
         for (kind, advice), problems in groups.items()

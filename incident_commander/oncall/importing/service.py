@@ -13,28 +13,28 @@ from pydantic import Field
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store.encrypted import EncryptedValues
-from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.messages import format_as_sentence
 
 from ..duty.changes import require_confirmation
-from ..duty.stored_overrides import stored_overrides
-from ..duty.threads import computed
+from ..duty.stored_overrides import load_stored_overrides
+from ..duty.threads import compute_in_thread
 from ..routes.documents import Document
 from ..routes.editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
-from ..routes.review import Review
+from ..routes.review import RoutesReview
 from ..schedules.model import Schedule
-from .client import ImportFailed, connected
+from .client import ImportFailed, open_import_client
 from .comparison import LocalChanges, compare_schedule
 from .conversion.heartbeats import plan_heartbeats
-from .conversion.memory import Memory
+from .conversion.memory import ImportMemory
 from .conversion.merging import ORIGIN
 from .conversion.overrides import plan_overrides
 from .conversion.people import INVITE_THEM
 from .conversion.plan import ImportPlan, plan_import
 from .conversion.schedules import is_imported
 from .model import Organisation
-from .report import Proof, Report, grouped, proof_of
-from .sources.source import ProgressWithWaits, ReportProgress, Source
-from .stored import Imported, LastImport, last_import, read_imported
+from .report import ImportProof, ImportReport, describe_schedule_comparisons, group_import_findings
+from .sources.source import ImportSource, ProgressWithWaits, ReportProgress
+from .stored import Imported, LastImport, read_imported, read_last_import
 
 MAX_KEY_CHARACTERS = 1000
 HAS_ROUTES_FILE = (
@@ -43,7 +43,7 @@ HAS_ROUTES_FILE = (
 )
 
 
-class Proposal(Value):
+class ImportProposal(Value):
     """An import that waits to be saved. It does not contain the API key.
 
     Attributes:
@@ -57,21 +57,23 @@ class Proposal(Value):
     before: Imported
     after: Imported
     invited: tuple[str, ...]
-    report: Report
+    report: ImportReport
 
 
 async def read_organisation(
-    source: Source, key: str, now: datetime, report: ReportProgress, *, region: str = "", address: str = ""
+    source: ImportSource, key: str, now: datetime, report: ReportProgress, *, region: str = "", address: str = ""
 ) -> Organisation:
     """Read an organisation from an address, or else from a region of the tool. Raises ImportFailed."""
     if not 1 <= len(key.strip()) <= MAX_KEY_CHARACTERS:
         raise ImportFailed(f"enter an API key of at most {MAX_KEY_CHARACTERS:,} characters")
     progress, headers = ProgressWithWaits(report, source.title), source.headers(key.strip())
-    async with connected(source.title, api_address(source, region, address), headers, progress.waiting) as client:
+    async with open_import_client(
+        source.title, resolve_api_address(source, region, address), headers, progress.waiting
+    ) as client:
         return await source.read(client, now, progress.report)
 
 
-def api_address(source: Source, region: str, address: str) -> str:
+def resolve_api_address(source: ImportSource, region: str, address: str) -> str:
     """Return the address if there is one, or else that of the region or the default region. Raises ImportFailed."""
     if address.strip():
         return address
@@ -90,7 +92,7 @@ class Importer:
 
     async def preview(
         self, organisation: Organisation, *, invite: bool = False, same_people: Sequence[str] = ()
-    ) -> tuple[Proposal, Review]:
+    ) -> tuple[ImportProposal, RoutesReview]:
         """Merge an organisation into the routes and compare its shifts, without saving, fetching or sending anything.
 
         Args:
@@ -104,11 +106,11 @@ class Importer:
         current, now = await self.editor.current(), database.now()
         async with database.read() as unit:
             accounts = [each.name for each in await unit.accounts.all()]
-            before, stored = await read_imported(unit, now), await stored_overrides(unit)
-        memory = before.memories.get(tool, Memory())
+            before, stored = await read_imported(unit, now), await load_stored_overrides(unit)
+        memory = before.memories.get(tool, ImportMemory())
         own = (each for each in stored if not is_imported(each) and each.ends_at > now)
         in_overrides = {name for each in own for name in (each.person, each.schedule)}
-        plan = await computed(
+        plan = await compute_in_thread(
             lambda: plan_import(organisation, current.routes, now, accounts, memory, in_overrides, same_people)
         )
         invited = _link_accounts(plan, accounts) if invite else ()
@@ -121,19 +123,21 @@ class Importer:
         converted = (each for each in plan.findings if not (invite and each.advice == INVITE_THEM))
         findings = (*converted, *overrides.findings, *heartbeats.findings)
         overwrites = plan.overwrites if effect.changes else ()
-        read_only = [as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
-        report = Report(
+        read_only = [format_as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
+        report = ImportReport(
             tool=tool,
             read_at=now,
             counts=_counts(organisation, plan, after),
             changes=effect.sentences,
-            proof=await computed(lambda: _proof(organisation, plan, after.among(stored, now), overrides.removed_here)),
-            urgent=grouped(each for each in findings if each.affects_paging),
-            other=grouped(each for each in findings if not each.affects_paging),
+            proof=await compute_in_thread(
+                lambda: _proof(organisation, plan, after.among(stored, now), overrides.removed_here)
+            ),
+            urgent=group_import_findings(each for each in findings if each.affects_paging),
+            other=group_import_findings(each for each in findings if not each.affects_paging),
             to_confirm=(*overwrites, *effect.risks, *effect.side_effects),
             warnings=(*read_only, *effect.warnings),
         )
-        proposal = Proposal(
+        proposal = ImportProposal(
             revision=current.revision,
             routes=plan.routes,
             before=before,
@@ -143,7 +147,7 @@ class Importer:
         )
         return proposal, effect
 
-    async def save(self, by: str, proposal: Proposal, confirmed: Collection[str]) -> None:
+    async def save(self, by: str, proposal: ImportProposal, confirmed: Collection[str]) -> None:
         """Save the routes, the overrides, the heartbeats and the report in one transaction.
 
         Args:
@@ -170,7 +174,7 @@ class Importer:
     async def last_report(self) -> str:
         """Return the report of the last import that was saved. Raises ValueError if there is none."""
         async with self.editor.database.read() as unit:
-            if (last := await last_import(unit)) is None:
+            if (last := await read_last_import(unit)) is None:
                 raise ValueError("no import has been saved")
             return last.report(self.editor.database, unit)
 
@@ -204,7 +208,7 @@ def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> di
 
 def _proof(
     organisation: Organisation, plan: ImportPlan, overrides: Sequence[Override], removed: Sequence[Override]
-) -> Proof:
+) -> ImportProof:
     routes = plan.routing_file()
     start, end = organisation.compared_from, organisation.compared_until
     unedited = {name: Schedule.model_validate(each) for name, each in plan.unedited.items() if "layers" in each}
@@ -216,4 +220,4 @@ def _proof(
         for old in organisation.schedules
     ]
     zones = {name: ZoneInfo(each.time_zone or "UTC") for name, each in routes.schedules.items()}
-    return proof_of(organisation.tool, comparisons, zones, start)
+    return describe_schedule_comparisons(organisation.tool, comparisons, zones, start)

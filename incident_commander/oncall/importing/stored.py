@@ -5,26 +5,26 @@ from datetime import datetime
 
 from pydantic import Field, TypeAdapter
 
-from incident_commander.alerts.opsgenie.definitions import definition_of
+from incident_commander.alerts.opsgenie.definitions import read_heartbeat_definition
 from incident_commander.alerts.opsgenie.imported_heartbeats import (
     ImportedHeartbeat,
-    heartbeats_by_name,
-    imported_heartbeats,
+    load_heartbeats_by_name,
+    load_imported_heartbeats,
     store_imported_heartbeats,
 )
 from incident_commander.core.base import Value
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.encrypted import EncryptedValues
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
-from ..duty.stored_overrides import store_overrides, stored_overrides
-from .conversion.memory import Memory
+from ..duty.stored_overrides import load_stored_overrides, store_overrides
+from .conversion.memory import ImportMemory
 from .conversion.schedules import is_imported
 
 _LAST_IMPORT = "last import"
 _MEMORIES = "import memories"
-_BY_TOOL = TypeAdapter(dict[str, Memory])
+_BY_TOOL = TypeAdapter(dict[str, ImportMemory])
 
 
 class LastImport(Value):
@@ -53,7 +53,7 @@ class Imported(Value):
     overrides: tuple[Override, ...] = ()
     heartbeats: dict[str, ImportedHeartbeat] = {}
     last: LastImport | None = None
-    memories: dict[str, Memory] = Field(default={}, exclude_if=lambda memories: not memories)
+    memories: dict[str, ImportMemory] = Field(default={}, exclude_if=lambda memories: not memories)
     active: frozenset[str] = Field(default=frozenset(), exclude=True)
 
     def among(self, stored: Sequence[Override], now: datetime) -> list[Override]:
@@ -70,7 +70,7 @@ class Imported(Value):
             overrides = ["changed: the order of imported overrides"]
         kept = before.active & (before.heartbeats.keys() - self.heartbeats.keys())
         paused = {name: each for name, each in before.heartbeats.items() if name not in kept}
-        resumed = [f"kept: {counted(len(kept), 'resumed heartbeat')}"] if kept else []
+        resumed = [f"kept: {format_count(len(kept), 'resumed heartbeat')}"] if kept else []
         return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed]
 
 
@@ -90,18 +90,20 @@ class Undo(Value):
 
 async def read_imported(unit: Unit, now: datetime) -> Imported:
     """Return what imports have stored."""
-    overrides = tuple(each for each in await stored_overrides(unit) if is_imported(each) and each.ends_at > now)
-    pinged = (definition_of(each) for same in (await heartbeats_by_name(unit)).values() for each in same)
+    overrides = tuple(each for each in await load_stored_overrides(unit) if is_imported(each) and each.ends_at > now)
+    pinged = (
+        read_heartbeat_definition(each) for same in (await load_heartbeats_by_name(unit)).values() for each in same
+    )
     return Imported(
         overrides=overrides,
-        heartbeats=await imported_heartbeats(unit),
-        last=await last_import(unit),
+        heartbeats=await load_imported_heartbeats(unit),
+        last=await read_last_import(unit),
         memories=_BY_TOOL.validate_json(await unit.values.document(_MEMORIES) or "{}"),
         active=frozenset(each.name for each in pinged if each and each.enabled),
     )
 
 
-async def last_import(unit: Unit) -> LastImport | None:
+async def read_last_import(unit: Unit) -> LastImport | None:
     """Return the last import, or None if there is none."""
     stored = await unit.values.document(_LAST_IMPORT)
     return None if stored is None else LastImport.model_validate_json(stored)
@@ -109,7 +111,7 @@ async def last_import(unit: Unit) -> LastImport | None:
 
 async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
     """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
-    await store_overrides(unit, imported.among(await stored_overrides(unit), now), now)
+    await store_overrides(unit, imported.among(await load_stored_overrides(unit), now), now)
     await store_imported_heartbeats(unit, imported.heartbeats)
     await unit.values.put_document(_MEMORIES, _BY_TOOL.dump_json(imported.memories).decode())
     if imported.last is None:
@@ -124,4 +126,4 @@ def _changes(what: str, old: Mapping[str, object], new: Mapping[str, object]) ->
         "changed": sum(old[key] != new[key] for key in old.keys() & new.keys()),
         "removed": len(old.keys() - new.keys()),
     }
-    yield from (f"{verb}: {counted(number, what)}" for verb, number in numbers.items() if number)
+    yield from (f"{verb}: {format_count(number, what)}" for verb, number in numbers.items() if number)

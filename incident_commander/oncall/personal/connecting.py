@@ -4,25 +4,27 @@ from collections.abc import Mapping
 from itertools import count
 
 from ..channels import BadChannel, Message
-from ..channels.addresses import Method, normalised_recipient
+from ..channels.addresses import Method, normalise_recipient
 from ..confirmed_sending import send_and_confirm
 from ..pager_testing import SUBJECT, Tested
 from ..routes.unconnected import NOT_CONNECTED
 from .providers import METHODS, MailServer, Provider, TwilioSender
 from .service import PersonalChannels
-from .templates import Template, senders_of
+from .templates import ChannelTemplate, select_paging_templates
 
 _TEMPLATE_NAMES: Mapping[Method, str] = {"sms": "SMS", "call": "Call", "email": "Email"}
 _TEST = Message(SUBJECT, "Incident Commander can reach you. You do not need to do anything.", "critical")
 
 
-def provider_templates(templates: Mapping[str, Template], provider: Provider) -> dict[Method, Template]:
+def select_provider_templates(
+    templates: Mapping[str, ChannelTemplate], provider: Provider
+) -> dict[Method, ChannelTemplate]:
     """Return the templates through which addresses are paged with this provider. It is connected if there are any."""
-    senders = senders_of(templates.values())
+    senders = select_paging_templates(templates.values())
     return {each: senders[each] for each in METHODS[provider] if each in senders and senders[each].has_form}
 
 
-async def connect(
+async def connect_provider(
     channels: PersonalChannels, entered: TwilioSender | MailServer, by: str, test_to: str = ""
 ) -> Tested | None:
     """Check and save the settings of a provider. Raises BadChannel or BadAddress, and changes nothing then.
@@ -34,15 +36,17 @@ async def connect(
         The result of that test page, or None if none was requested.
     """
     await channels.load()
-    present = provider_templates(channels.templates, "twilio" if isinstance(entered, TwilioSender) else "mail")
+    present = select_provider_templates(channels.templates, "twilio" if isinstance(entered, TwilioSender) else "mail")
     urls = entered.completed_from(next(iter(present.values()), None)).urls()
     # A template keeps its name, because the addresses in people's accounts refer to it.
     templates = {
-        method: Template(present[method].name if method in present else _unused_name(method, channels.templates), url)
+        method: ChannelTemplate(
+            present[method].name if method in present else _unused_name(method, channels.templates), url
+        )
         for method, url in urls.items()
     }
     method, first = next(iter(templates.items()))
-    recipient = test_to and normalised_recipient(method, test_to)
+    recipient = test_to and normalise_recipient(method, test_to)
     if problem := (await first.example_channel().probe()).failure:
         raise BadChannel(f"nothing was saved, because {problem}")
     tested = await send_and_confirm(first.channel(recipient), _TEST, channels.phone_health) if recipient else None
@@ -55,9 +59,9 @@ async def connect(
 async def send_provider_test(channels: PersonalChannels, method: Method, recipient: str) -> Tested:
     """Send a test page to any phone number or email address. Raises BadChannel if it fails."""
     await channels.load()
-    if (template := senders_of(channels.templates.values()).get(method)) is None:
+    if (template := select_paging_templates(channels.templates.values()).get(method)) is None:
         raise BadChannel(NOT_CONNECTED[method])
-    channel = template.channel(normalised_recipient(method, recipient))
+    channel = template.channel(normalise_recipient(method, recipient))
     tested = await channels.send_confirmed(channel, _TEST)
     await channels.note_result(channel, tested.failure)
     if tested.failure:
@@ -65,14 +69,14 @@ async def send_provider_test(channels: PersonalChannels, method: Method, recipie
     return tested
 
 
-async def template_names(channels: PersonalChannels, provider: Provider) -> list[str]:
+async def list_provider_template_names(channels: PersonalChannels, provider: Provider) -> list[str]:
     """Return the names of the templates to remove in order to disconnect a provider."""
     await channels.load()
-    if not (templates := provider_templates(channels.templates, provider)):
+    if not (templates := select_provider_templates(channels.templates, provider)):
         raise BadChannel(NOT_CONNECTED[METHODS[provider][0]])
     return [each.name for each in templates.values()]
 
 
-def _unused_name(method: Method, templates: Mapping[str, Template]) -> str:
+def _unused_name(method: Method, templates: Mapping[str, ChannelTemplate]) -> str:
     names = (_TEMPLATE_NAMES[method] + (f" {number}" if number > 1 else "") for number in count(1))
     return next(each for each in names if each not in templates)

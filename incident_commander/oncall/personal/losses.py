@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from typing import Literal
 
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 
-from ..channels.addresses import Method, address_in
-from ..routes.routing_file import Person, RoutingFile
-from .stored import Address, Device, Stored
-from .templates import senders_of
+from ..channels.addresses import Method, parse_contact_address
+from ..routes.routing_file import NotifiedPerson, RoutingFile
+from .stored import Device, PersonalAddress, PersonalValues
+from .templates import select_paging_templates
 
 AccountChange = Literal["invite", "revoke"]
 
@@ -23,7 +23,9 @@ class ChannelLoss:
     after: str = ""
 
 
-async def channel_loss(database: Database, routes: RoutingFile | None, name: str, change: AccountChange) -> ChannelLoss:
+async def predict_channel_loss(
+    database: Database, routes: RoutingFile | None, name: str, change: AccountChange
+) -> ChannelLoss:
     """Return the warnings for a change to the account `name`. Call this before making the change.
 
     An invitation gets a warning if it disables a push device. A revocation is meant to remove channels, so it gets one
@@ -33,10 +35,13 @@ async def channel_loss(database: Database, routes: RoutingFile | None, name: str
         account = await unit.accounts.get(name.strip())
         if account is None:
             return ChannelLoss()
-        stored = Stored(database, unit)
-        entries, connected = await stored.entries(account.name), senders_of((await stored.templates()).values())
+        stored = PersonalValues(database, unit)
+        entries, connected = (
+            await stored.entries(account.name),
+            select_paging_templates((await stored.templates()).values()),
+        )
     devices = [each.name for each in entries if isinstance(each, Device)]
-    has_address = any(isinstance(each, Address) for each in entries)
+    has_address = any(isinstance(each, PersonalAddress) for each in entries)
     dependants = _without_other_channel(routes, account.name, connected)
     if change == "invite" and devices:
         return _after_invitation(account.name, devices, "" if has_address else dependants)
@@ -49,11 +54,13 @@ def _without_other_channel(routes: RoutingFile | None, account: str, connected: 
     """Return the names of the people in the routes who are paged only on the account's personal channels."""
     people = routes.people if routes else {}
     linked = {name: each for name, each in people.items() if each.account.lower() == account.lower()}
-    return listed([name for name, each in linked.items() if not _has_working_channel(each, connected)])
+    return join_with_and([name for name, each in linked.items() if not _has_working_channel(each, connected)])
 
 
-def _has_working_channel(person: Person, connected: Collection[Method]) -> bool:
-    return any(address is None or address.method in connected for address in map(address_in, person.destinations))
+def _has_working_channel(person: NotifiedPerson, connected: Collection[Method]) -> bool:
+    return any(
+        address is None or address.method in connected for address in map(parse_contact_address, person.destinations)
+    )
 
 
 def _after_invitation(account: str, devices: list[str], unreachable: str) -> ChannelLoss:

@@ -12,8 +12,8 @@ from apprise.plugins.email import NotifyEmail
 from apprise.plugins.twilio import NotifyTwilio
 
 from ..channels import BadChannel
-from ..channels.addresses import Method, normalised_recipient
-from .templates import Template
+from ..channels.addresses import Method, normalise_recipient
+from .templates import ChannelTemplate
 
 Provider = Literal["twilio", "mail"]
 METHODS: Mapping[Provider, tuple[Method, ...]] = {"twilio": ("sms", "call"), "mail": ("email",)}
@@ -34,14 +34,14 @@ class TwilioSender:
     number: str = ""
 
     @classmethod
-    def of(cls, template: Template) -> Self:
+    def of(cls, template: ChannelTemplate) -> Self:
         """Return the account in a `twilio://` template."""
         plugin = Apprise.instantiate(template.example_url)
         if not isinstance(plugin, NotifyTwilio):
             return cls()
         return cls(plugin.account_sid, plugin.auth_token, plugin.source)
 
-    def completed_from(self, stored: Template | None) -> Self:
+    def completed_from(self, stored: ChannelTemplate | None) -> Self:
         """Return the account with the stored token, if none was entered and the account is the same."""
         old = self.of(stored) if stored else None
         return replace(self, token=old.token) if old and not self.token and old.sid == self.sid else self
@@ -52,7 +52,7 @@ class TwilioSender:
             raise BadChannel("the account SID must be AC followed by 32 characters; copy it from the Twilio Console")
         if not re.fullmatch(r"[0-9A-Za-z]{1,64}", self.token):
             raise BadChannel("enter the account's auth token, which consists of letters and digits")
-        url = f"twilio://{self.sid}:{self.token}@{normalised_recipient('sms', self.number)}/{{phone}}"
+        url = f"twilio://{self.sid}:{self.token}@{normalise_recipient('sms', self.number)}/{{phone}}"
         return {"sms": url, "call": f"{url}?method=call"}
 
 
@@ -68,7 +68,7 @@ class MailServer:
     sender: str = ""
 
     @classmethod
-    def of(cls, template: Template) -> Self:
+    def of(cls, template: ChannelTemplate) -> Self:
         """Return the server in a `mailto://` template."""
         plugin = Apprise.instantiate(template.example_url)
         if not isinstance(plugin, NotifyEmail):
@@ -78,7 +78,7 @@ class MailServer:
         settings = (plugin.smtp_host, plugin.port, plugin.secure_mode, plugin.user, plugin.password, sender)
         return cls(*(str(each or "") for each in settings))
 
-    def completed_from(self, stored: Template | None) -> Self:
+    def completed_from(self, stored: ChannelTemplate | None) -> Self:
         """Return the server with the stored password, if none was entered and it would be sent as it was before."""
         old = self.of(stored) if stored else None
         if old is None or self.password or replace(old, password="", sender=self.sender) != self:
@@ -93,7 +93,7 @@ class MailServer:
         scheme = "mailto" if self.encryption == "insecure" else "mailtos"
         name, address = parseaddr(self.sender)
         # Without `smtp`, Apprise replaces the settings for hosts that it knows, such as gmail.com.
-        options = {"smtp": self.host, "mode": self.encryption, "from": normalised_recipient("email", address)}
+        options = {"smtp": self.host, "mode": self.encryption, "from": normalise_recipient("email", address)}
         query = urlencode(options | ({"name": name} if name else {}), quote_via=quote)
         port = self.port or _DEFAULT_PORTS[self.encryption]
         return {"email": f"{scheme}://{login}{self.host}:{port}?{query}&to={{email}}"}

@@ -10,8 +10,8 @@ from functools import partial
 from typing import TypeVar
 from urllib.parse import urlsplit
 
-from incident_commander.core.access.accounts import record
-from incident_commander.core.access.identity import accounts_of
+from incident_commander.core.access.accounts import record_access_change
+from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.event import PAGER
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
@@ -24,18 +24,18 @@ from ..confirmed_sending import send_and_confirm
 from ..pager_testing import SUBJECT, Tested, count_test
 from ..phone_health import PhoneHealth
 from ..replies.sent_pages import SentPages
-from ..routes.directory import Account
+from ..routes.directory import PagingAccount
 from ..routes.routing import Routing
-from ..routes.unconnected import some_people
+from ..routes.unconnected import summarise_people
 from ..service import Notifications
 from ..template_failures import forget_failures, note_result
 from ..tested_addresses import LastTest, record_test
-from .stored import Address, Device, Entry, ExpiredDevice, Stored
-from .templates import Template, senders_of
+from .stored import Device, Entry, ExpiredDevice, PersonalAddress, PersonalValues
+from .templates import ChannelTemplate, select_paging_templates
 
-MOST_CHANNELS = 10
+MAX_PERSONAL_CHANNELS = 10
 """The limit on the personal channels of one account."""
-LONGEST_NAME = 40
+MAX_NAME_LENGTH = 40
 
 E = TypeVar("E", bound=Entry)
 log = logging.getLogger(__name__)
@@ -57,13 +57,13 @@ class PersonalChannels:
     ) -> None:
         self._removes_expired = removes_expired
         self._database, self._routing, self._settings = database, routing, settings
-        self._accounts = accounts_of(settings, database)
+        self._accounts = build_accounts(settings, database)
         self._loading = asyncio.Lock()
         self._version: object = ({}, None)
         self._entries: dict[str, tuple[Entry, ...]] = {}
         self._key: PushKey | None = None
         self._tested_at: dict[tuple[str, str], list[datetime]] = {}
-        self.templates: dict[str, Template] = {}
+        self.templates: dict[str, ChannelTemplate] = {}
         self.unreadable = False
         self.phone_health = PhoneHealth(database, routing)
 
@@ -71,22 +71,22 @@ class PersonalChannels:
         """Apply the changes that any worker has stored. Every worker calls this regularly."""
         async with self._loading:
             accounts = await self._read()
-            senders = senders_of(self.templates.values())
+            senders = select_paging_templates(self.templates.values())
             await self._routing.replace_accounts([self._for_paging(each) for each in accounts], senders)
 
     async def _read(self) -> Sequence[StoredAccount]:
         """Read the channels and templates if they have changed, and return the accounts."""
         async with self._database.read(urgent=True) as unit:
-            stored = Stored(self._database, unit)
+            stored = PersonalValues(self._database, unit)
             if (version := await stored.version()) != self._version:
                 loaded = await stored.all_entries(), await stored.templates(), await stored.key()
                 self._entries, self.templates, self._key = loaded
                 self._version, self.unreadable = version, stored.unreadable
             return await unit.accounts.all()
 
-    def _for_paging(self, account: StoredAccount) -> Account:
+    def _for_paging(self, account: StoredAccount) -> PagingAccount:
         entries = () if account.revoked else self.entries(account.name)
-        return Account(
+        return PagingAccount(
             account.name,
             self._accounts.rights_of(account),
             has_joined=bool(account.password_hash or account.subject),
@@ -97,11 +97,11 @@ class PersonalChannels:
 
     def _address(self, entry: Entry) -> tuple[str, ContactAddress] | None:
         """Return the channel's name and the address, if an entry is a phone number or an email address."""
-        if not isinstance(entry, Address) or (template := self.templates.get(entry.name)) is None:
+        if not isinstance(entry, PersonalAddress) or (template := self.templates.get(entry.name)) is None:
             return None
         return (template.channel_name, ContactAddress(template.method, entry.recipient)) if template.method else None
 
-    def entries(self, account: str) -> tuple[Device | Address, ...]:
+    def entries(self, account: str) -> tuple[Device | PersonalAddress, ...]:
         """Return an account's working devices and its addresses."""
         return _working(self._entries.get(account.lower(), ()))
 
@@ -130,7 +130,7 @@ class PersonalChannels:
         """Return the key with which browsers subscribe. The first call in an installation creates it."""
         if self._key is None:
             async with self._database.write() as unit:
-                stored = Stored(self._database, unit)
+                stored = PersonalValues(self._database, unit)
                 if (key := await stored.key()) is None:
                     await stored.put_key(key := PushKey.generate())
             self._key = key
@@ -157,7 +157,7 @@ class PersonalChannels:
             if replaces is not None:
                 await _remove(unit, stored, account, replaces, account, "replaced")
             taken = {each.name for each in _working(await stored.entries(account)) if each.id != device.id}
-            names = (device.name, *(f"{device.name} {number}" for number in range(2, MOST_CHANNELS + 2)))
+            names = (device.name, *(f"{device.name} {number}" for number in range(2, MAX_PERSONAL_CHANNELS + 2)))
             device = replace(device, name=next(each for each in names if each not in taken))
             await _add(unit, stored, account, device)
         return device.name
@@ -176,7 +176,7 @@ class PersonalChannels:
         """Set an account's number or address on a channel template."""
         async with self._change() as (unit, stored):
             template = _template(await stored.templates(), template_name)
-            address = Address(template.name, template.normalised(recipient))
+            address = PersonalAddress(template.name, template.normalised(recipient))
             template.channel(address.recipient)
             await _add(unit, stored, account, address)
 
@@ -199,7 +199,9 @@ class PersonalChannels:
         result = await self.send_confirmed(channel, Message(SUBJECT, body, "critical"))
         failure = result.failure
         async with self._database.write() as unit:
-            await record(unit, account, account, f"{_kind(entry)} tested", f"{entry.name}: {failure or 'accepted'}")
+            await record_access_change(
+                unit, account, account, f"{_kind(entry)} tested", f"{entry.name}: {failure or 'accepted'}"
+            )
             if tested := self._address(entry):
                 await record_test(self._database, unit, tested[1], LastTest.of_result(result, began_at))
                 await note_result(unit, channel, failure, began_at)
@@ -217,9 +219,9 @@ class PersonalChannels:
 
     async def put_template(self, name: str, url: str, by: str) -> None:
         """Add a channel template, or replace the URL of the one with this name."""
-        await self.put_templates([Template(_name(name), url.strip())], by)
+        await self.put_templates([ChannelTemplate(_name(name), url.strip())], by)
 
-    async def put_templates(self, added: Sequence[Template], by: str) -> None:
+    async def put_templates(self, added: Sequence[ChannelTemplate], by: str) -> None:
         """Add or replace several channel templates in one transaction."""
         for template in added:
             template.check()
@@ -228,7 +230,7 @@ class PersonalChannels:
             for template in added:
                 if (old := templates.get(template.name)) and old.asks_for != template.asks_for:
                     raise BadChannel(f"{old.name} has a different placeholder; keep it, or choose another name")
-                await record(unit, by, template.name, f"channel template {'changed' if old else 'added'}")
+                await record_access_change(unit, by, template.name, f"channel template {'changed' if old else 'added'}")
             await stored.put_templates(templates | {each.name: each for each in added})
             await forget_failures(unit, [each.name for each in added])
 
@@ -247,12 +249,14 @@ class PersonalChannels:
             for name in names:
                 await _remove_template(unit, stored, name, by, confirmed=confirmed)
             if lost:
-                raise LastChannel(f"{some_people(lost)} would have no channel left; confirm to remove the template")
+                raise LastChannel(
+                    f"{summarise_people(lost)} would have no channel left; confirm to remove the template"
+                )
 
     async def left_without_channel(self, removed: Collection[str]) -> list[str]:
         """Return the people and shared channels that could no longer be paged without these templates."""
         await self.load()
-        served = senders_of(each for name, each in self.templates.items() if name not in removed)
+        served = select_paging_templates(each for name, each in self.templates.items() if name not in removed)
         personal = [each.channel_name for name, each in self.templates.items() if name in removed]
         names = []
         for name, recipient in (self._routing.directory.named | self._routing.directory.unlisted).items():
@@ -262,9 +266,9 @@ class PersonalChannels:
         return names
 
     @asynccontextmanager
-    async def _change(self) -> AsyncIterator[tuple[Unit, Stored]]:
+    async def _change(self) -> AsyncIterator[tuple[Unit, PersonalValues]]:
         async with self._database.write() as unit:
-            yield unit, Stored(self._database, unit)
+            yield unit, PersonalValues(self._database, unit)
         await self.load()
 
     def _channels(self, account: str) -> list[Channel]:
@@ -276,8 +280,8 @@ class PersonalChannels:
                 log.error("account=<%s>, reason=<%s> | a personal channel cannot be used", account, error)
         return channels
 
-    def _channel(self, account: str, entry: Device | Address) -> Channel:
-        if isinstance(entry, Address):
+    def _channel(self, account: str, entry: Device | PersonalAddress) -> Channel:
+        if isinstance(entry, PersonalAddress):
             return _template(self.templates, entry.name).channel(entry.recipient)
         if self._key is None:
             raise BadChannel("the push key is missing; remove the device and add it again")
@@ -286,40 +290,40 @@ class PersonalChannels:
         return PushChannel(f"push ({entry.name})", entry.subscription, sender, partial(self.expire, account, entry))
 
 
-async def _add(unit: Unit, stored: Stored, account: str, entry: Entry) -> None:
+async def _add(unit: Unit, stored: PersonalValues, account: str, entry: Entry) -> None:
     if (owner := await unit.accounts.get(account)) is None or owner.revoked:
         raise BadChannel(f"{account} has no account, or their access was revoked")
     replaced = (entry.id, f"expired/{entry.name}")
     others = [each for each in await stored.entries(account) if each.id not in replaced]
-    if len(_working(others)) >= MOST_CHANNELS:
-        raise BadChannel(f"you have {MOST_CHANNELS} personal channels, which is the limit; remove one first")
+    if len(_working(others)) >= MAX_PERSONAL_CHANNELS:
+        raise BadChannel(f"you have {MAX_PERSONAL_CHANNELS} personal channels, which is the limit; remove one first")
     await stored.put_entries(account, (*others, entry))
-    await record(unit, account, account, f"{_kind(entry)} added", entry.name)
+    await record_access_change(unit, account, account, f"{_kind(entry)} added", entry.name)
 
 
-async def _remove(unit: Unit, stored: Stored, account: str, entry: Entry, by: str, how: str) -> None:
+async def _remove(unit: Unit, stored: PersonalValues, account: str, entry: Entry, by: str, how: str) -> None:
     await stored.put_entries(account, tuple(each for each in await stored.entries(account) if each.id != entry.id))
     owner = await unit.accounts.get(account)  # `account` may differ from the owner's name in letter case
-    await record(unit, by, owner.name if owner else account, f"{_kind(entry)} {how}", entry.name)
+    await record_access_change(unit, by, owner.name if owner else account, f"{_kind(entry)} {how}", entry.name)
 
 
-async def _remove_template(unit: Unit, stored: Stored, name: str, by: str, *, confirmed: bool) -> None:
+async def _remove_template(unit: Unit, stored: PersonalValues, name: str, by: str, *, confirmed: bool) -> None:
     templates = await stored.templates()
     del templates[_template(templates, name).name]
     for account, entries in (await stored.all_entries()).items():
-        for entry in (each for each in entries if isinstance(each, Address) and each.name == name):
+        for entry in (each for each in entries if isinstance(each, PersonalAddress) and each.name == name):
             if _working(entries) == (entry,) and not confirmed:
                 raise LastChannel(f"{name} is the last personal channel of {account}; confirm to remove it")
             await _remove(unit, stored, account, entry, by, "removed")
     await stored.put_templates(templates)
-    await record(unit, by, name, "channel template removed")
+    await record_access_change(unit, by, name, "channel template removed")
 
 
 def _kind(entry: Entry) -> str:
-    return "personal channel" if isinstance(entry, Address) else "push device"
+    return "personal channel" if isinstance(entry, PersonalAddress) else "push device"
 
 
-def _working(entries: Iterable[Entry]) -> tuple[Device | Address, ...]:
+def _working(entries: Iterable[Entry]) -> tuple[Device | PersonalAddress, ...]:
     return tuple(each for each in entries if not isinstance(each, ExpiredDevice))
 
 
@@ -329,14 +333,14 @@ def _entry(entries: Iterable[E], entry_id: str) -> E:
     return found
 
 
-def _template(templates: dict[str, Template], name: str) -> Template:
+def _template(templates: dict[str, ChannelTemplate], name: str) -> ChannelTemplate:
     if name not in templates:
-        raise BadChannel(f"there is no channel template {name[:LONGEST_NAME]!r}; an admin can add it")
+        raise BadChannel(f"there is no channel template {name[:MAX_NAME_LENGTH]!r}; an admin can add it")
     return templates[name]
 
 
 def _name(written: str) -> str:
     name = written.strip()
-    if not 1 <= len(name) <= LONGEST_NAME or not all(each.isalnum() or each in " ._-" for each in name):
-        raise BadChannel(f"a name must have 1 to {LONGEST_NAME} letters, digits, spaces, dots or hyphens")
+    if not 1 <= len(name) <= MAX_NAME_LENGTH or not all(each.isalnum() or each in " ._-" for each in name):
+        raise BadChannel(f"a name must have 1 to {MAX_NAME_LENGTH} letters, digits, spaces, dots or hyphens")
     return name

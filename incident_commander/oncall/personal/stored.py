@@ -10,10 +10,10 @@ from pydantic import TypeAdapter
 
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
-from incident_commander.core.store.repositories.personal_channels import encrypted_channels, put_encrypted_channels
+from incident_commander.core.store.repositories.personal_channels import load_encrypted_channels, put_encrypted_channels
 
 from ..channels.web_push import PushKey, Subscription
-from .templates import Template
+from .templates import ChannelTemplate
 
 log = logging.getLogger(__name__)
 
@@ -32,7 +32,7 @@ class Device:
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class PersonalAddress:
     """A person's number or address on the channel template that is called `name`."""
 
     name: str
@@ -63,12 +63,16 @@ class ExpiredDevice:
         return f"{self.name} no longer gets pages, because {self.reason}. Add the device again."
 
 
-Entry = Device | Address | ExpiredDevice
-_ENTRIES, _TEMPLATES, _KEY = TypeAdapter(tuple[Entry, ...]), TypeAdapter(tuple[Template, ...]), TypeAdapter(PushKey)
+Entry = Device | PersonalAddress | ExpiredDevice
+_ENTRIES, _TEMPLATES, _KEY = (
+    TypeAdapter(tuple[Entry, ...]),
+    TypeAdapter(tuple[ChannelTemplate, ...]),
+    TypeAdapter(PushKey),
+)
 _TEMPLATES_NAME, _KEY_NAME = "saved/channel templates", "saved/push key"
 
 
-class Stored:
+class PersonalValues:
     """The stored values within one transaction.
 
     Attributes:
@@ -81,11 +85,11 @@ class Stored:
 
     async def version(self) -> object:
         """Return a value that changes whenever a channel or a template changes."""
-        return await encrypted_channels(self._unit.values), await self._unit.values.get(_TEMPLATES_NAME)
+        return await load_encrypted_channels(self._unit.values), await self._unit.values.get(_TEMPLATES_NAME)
 
     async def entries(self, account: str) -> tuple[Entry, ...]:
         """Return an account's devices and addresses."""
-        encrypted = (await encrypted_channels(self._unit.values)).get(account.lower())
+        encrypted = (await load_encrypted_channels(self._unit.values)).get(account.lower())
         return self._decrypted(account, encrypted) if encrypted else ()
 
     async def all_entries(self) -> dict[str, tuple[Entry, ...]]:
@@ -93,7 +97,7 @@ class Stored:
         active = {each.name.lower() for each in await self._unit.accounts.all() if not each.revoked}
         return {
             account: self._decrypted(account, encrypted)
-            for account, encrypted in (await encrypted_channels(self._unit.values)).items()
+            for account, encrypted in (await load_encrypted_channels(self._unit.values)).items()
             if account in active
         }
 
@@ -102,13 +106,13 @@ class Stored:
         encrypted = self._values.encrypt(_ENTRIES.dump_json(entries)) if entries else None
         await put_encrypted_channels(self._unit.values, account, encrypted)
 
-    async def templates(self) -> dict[str, Template]:
+    async def templates(self) -> dict[str, ChannelTemplate]:
         """Return the channel templates by name."""
         with self._reading(_TEMPLATES_NAME):
             return {each.name: each for each in await self._values.get(_TEMPLATES_NAME, _TEMPLATES.validate_json) or ()}
         return {}
 
-    async def put_templates(self, templates: dict[str, Template]) -> None:
+    async def put_templates(self, templates: dict[str, ChannelTemplate]) -> None:
         await self._values.put(_TEMPLATES_NAME, _TEMPLATES.dump_json(tuple(templates.values())))
 
     async def key(self) -> PushKey | None:

@@ -10,8 +10,8 @@ from urllib.parse import quote
 from incident_commander.core.oncall.phone_numbers import PHONE_PATTERN
 
 from ..channels import BadChannel, Channel
-from ..channels.addresses import EMAIL_PATTERN, BadAddress, Method, normalised_recipient
-from ..channels.webhook_address import notification_url
+from ..channels.addresses import EMAIL_PATTERN, BadAddress, Method, normalise_recipient
+from ..channels.webhook_address import convert_webhook_address
 
 
 class _Recipient(NamedTuple):
@@ -29,13 +29,13 @@ _PLACEHOLDER = "|".join(map(re.escape, _RECIPIENTS))
 _IN_PATH = rf"(/[^?{{}}]*)?/({_PLACEHOLDER})(/[^?@{{}}]*)?(\?[^{{}}]*)?"
 _IN_QUERY = rf"(/[^?{{}}]*)?\?([^{{}}]*&)?to=({_PLACEHOLDER})(&[^{{}}]*)?"
 _TEMPLATE = re.compile(rf"[a-z0-9]+://[^/?{{}}]+({_IN_PATH}|{_IN_QUERY})")
-_LONGEST_URL = 2000
+_MAX_URL_LENGTH = 2000
 _CALL = re.compile(r"twilio://.*[?&]method=c", re.IGNORECASE)
 """Apprise accepts any abbreviation of `call`."""
 
 
 @dataclass(frozen=True, slots=True)
-class Template:
+class ChannelTemplate:
     """A named Apprise URL with one placeholder for the recipient."""
 
     name: str
@@ -66,7 +66,7 @@ class Template:
 
     def check(self) -> None:
         """Raise BadChannel unless Apprise supports the URL and the placeholder can only be a recipient."""
-        if len(self.url) > _LONGEST_URL or not _TEMPLATE.fullmatch(self.url):
+        if len(self.url) > _MAX_URL_LENGTH or not _TEMPLATE.fullmatch(self.url):
             raise BadChannel(
                 "the URL must contain exactly one of {phone}, {email} and {id}, either as a whole part of its path "
                 "or as the value of its parameter `to`"
@@ -81,7 +81,7 @@ class Template:
         """Return a recipient without the spaces and punctuation that people write in phone numbers."""
         with suppress(BadAddress):  # `channel` says what to enter
             if self.method:
-                return normalised_recipient(self.method, recipient)
+                return normalise_recipient(self.method, recipient)
         return recipient.strip()
 
     def channel(self, recipient: str) -> Channel:
@@ -94,7 +94,7 @@ class Template:
             channel.replace_mail_recipient(_RECIPIENTS[self._placeholder].example, recipient)
             return channel
         try:
-            channel = Channel(notification_url(self._url_for(recipient)))
+            channel = Channel(convert_webhook_address(self._url_for(recipient)))
         except ValueError:  # the error of a URL parser can quote the URL
             raise BadChannel(
                 f"Apprise does not accept the URL of {self.name}; compare it with https://appriseit.com/services/"
@@ -115,12 +115,12 @@ class Template:
         return next(each for each in _RECIPIENTS if each in self.url)
 
 
-def senders_of(templates: Iterable[Template]) -> dict[Method, Template]:
+def select_paging_templates(templates: Iterable[ChannelTemplate]) -> dict[Method, ChannelTemplate]:
     """Return the template through which the addresses in the routes are paged, for each method that has one.
 
     Twilio and mail servers are preferred to other services, and older templates to newer ones.
     """
-    senders: dict[Method, Template] = {}
+    senders: dict[Method, ChannelTemplate] = {}
     for template in sorted(templates, key=lambda each: not each.has_form):
         if template.method:
             senders.setdefault(template.method, template)

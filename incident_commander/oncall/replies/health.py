@@ -2,21 +2,21 @@
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
 from ..routes.routing import Routing
-from .urls import incoming_texts_url
+from .urls import build_incoming_texts_url
 
 NAME = "replies"
 _MAX_NAMES = 3
 
 
-def replies_row(settings: Settings, routing: Routing) -> HealthRow | None:
+def check_twilio_replies(settings: Settings, routing: Routing) -> HealthRow | None:
     """Return the row for `doctor`, or None if nobody is paged through Twilio."""
     lines = [(each.person, each.twilio) for each in routing.channels.values() if each.person and each.twilio]
     if not lines:
         return None
-    if not (url := incoming_texts_url(settings)):
+    if not (url := build_incoming_texts_url(settings)):
         detail = (
             "Replies, key presses and delivery reports are off, because Twilio cannot reach this server. "
             "Pages are still sent. Set IC_PUBLIC_URL or IC_BACKEND_URL to a public address."
@@ -24,7 +24,7 @@ def replies_row(settings: Settings, routing: Routing) -> HealthRow | None:
         return HealthRow(name=NAME, state="degraded", detail=detail)
     if people := sorted({person for person, line in lines if line.account is None}):
         detail = (
-            f"Replies, key presses and delivery reports are off for {some_of(people, _MAX_NAMES)}, because their "
+            f"Replies, key presses and delivery reports are off for {format_shortened_list(people, _MAX_NAMES)}, because their "
             "Twilio URL uses an API key. Use the account's auth token instead, because Twilio signs requests with it."
         )
         return HealthRow(name=NAME, state="degraded", detail=detail)

@@ -10,14 +10,14 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import NAMED_PREFIX, IncidentEscalations, NotifiedState
 from incident_commander.core.oncall.responders import ResponderRequest
 
-from ..decisions.due_pages import page
+from ..decisions.due_pages import compute_paging_plan
 from ..decisions.fallback import FALLBACK
-from ..decisions.history import Episode, History
+from ..decisions.history import FiringEpisode, PagingHistory
 from ..decisions.paging_plan import PagingPlan
 from ..decisions.responsibility import Acknowledgement
-from ..decisions.teams import Responder, Share, share_in
+from ..decisions.teams import Responder, Share, compute_responder_share
 from ..routes.routing import Routing
-from .outcomes import with_escalation
+from .outcomes import apply_escalation_request
 from .sent_pages import PagedIncident
 
 _CHANGED = "The incident has changed since that page, so your response had no effect."
@@ -40,7 +40,7 @@ class AnsweredIncident:
     paged: PagedIncident
     person: str
     incident: Incident
-    history: History
+    history: PagingHistory
     known: NotifiedState | None
     routing: Routing
     silences: Sequence[Silence]
@@ -73,7 +73,7 @@ class AnsweredIncident:
         keys = self._open_escalations(plan)
         if self.known is None or self.known.paged is None or not self.known.paged.escalations.keys() >= set(keys):
             raise NotApplied(_CHANGED)
-        known = self.known.updated({"paged": with_escalation(self.known.paged, keys, own)})
+        known = self.known.updated({"paged": apply_escalation_request(self.known.paged, keys, own)})
         after = self._plan(known)
         channels: set[str] = set()
         for key in keys:
@@ -97,7 +97,7 @@ class AnsweredIncident:
         earlier = {key: each for key, each in plan.paged.escalations.items() if each.started_at <= self.paged.at}
         # The alerts that trial mode holds back still belong to their own teams.
         as_paged = replace(self._plan(self.known, with_held=True), paged=IncidentEscalations(escalations=earlier))
-        share = share_in(as_paged, Responder.recognised(self.routing, self.person))
+        share = compute_responder_share(as_paged, Responder.recognised(self.routing, self.person))
         silences = tuple(each for each in self.silences if each.applies_to(self.incident))
         tentative = Acknowledgement(self.person, self.paged.seen, self.now, silences, share.scope)
         self.history.responsibility.acknowledge(tentative)
@@ -108,7 +108,7 @@ class AnsweredIncident:
 
     def _plan(self, known: NotifiedState | None, *, with_held: bool = False) -> PagingPlan:
         inputs = self.incident, self.history, known, self.routing, self.silences, self.now
-        return page(*inputs, in_trial_mode=self.in_trial_mode and not with_held)
+        return compute_paging_plan(*inputs, in_trial_mode=self.in_trial_mode and not with_held)
 
     def _open_escalations(self, plan: PagingPlan) -> list[str]:
         """Return the keys of the page's escalations that still wait for an answer. Raises NotApplied if none does."""
@@ -140,5 +140,5 @@ class AnsweredIncident:
         return not was_handed_over and not is_worse(routed.lead.condition.severity, self.paged.severity)
 
 
-def _unseen(plan: PagingPlan, routes: set[str]) -> set[Episode]:
+def _unseen(plan: PagingPlan, routes: set[str]) -> set[FiringEpisode]:
     return {each for key in routes & plan.routes.keys() for each in plan.routes[key].unseen}

@@ -33,14 +33,14 @@ _CLAUSE_END = re.compile('[\n\r.,!¡:;"“”„«»*#_~\u2013\u2014\u060c\u06d4
 _BRACKETED = re.compile(r"\(([^()]*)\)")
 
 
-class Reply(NamedTuple):
+class TypedReply(NamedTuple):
     """What a person has typed. `code` is empty unless there is exactly one, and `answer` is None if it is unclear."""
 
     code: str
     answer: Answer | None
 
 
-def read_reply(body: str, own_names: Iterable[str] = (), other_names: Iterable[str] = ()) -> Reply:
+def read_reply(body: str, own_names: Iterable[str] = (), other_names: Iterable[str] = ()) -> TypedReply:
     """Read a text message. Letter case, spaces, most punctuation and a quotation of the page are ignored.
 
     A code that the person has typed acknowledges, alone or with words of assent and a signature. A code that is only
@@ -60,7 +60,7 @@ def read_reply(body: str, own_names: Iterable[str] = (), other_names: Iterable[s
     unsigned = _SIGNED_LINE.sub(lambda line: "" if _is_signature(line, names, colleagues) else line[0], own.strip())
     words = code.sub(",", unsigned)
     answer = _find_answer(_split_clauses(words), names, has_typed_code=bool(typed))
-    return Reply(min(codes) if len(codes) == 1 else "", answer)
+    return TypedReply(min(codes) if len(codes) == 1 else "", answer)
 
 
 def read_subscription(body: str, opt_out_type: str = "") -> Subscription | None:

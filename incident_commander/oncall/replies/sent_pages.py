@@ -16,9 +16,9 @@ from incident_commander.core.oncall.notification import EscalationStep, Notifica
 from incident_commander.core.store import Database, Unit
 
 from ..channels import Channel, Message
-from ..channels.message import Prompt
+from ..channels.message import ReplyPrompt
 from ..links import VALID_FOR
-from .urls import KEYS_PATH, REPORTS_PATH, public_base
+from .urls import KEYS_PATH, REPORTS_PATH, find_public_api_url
 
 Answer = Literal["acknowledge", "escalate"]
 """All that a reply or a key press can do."""
@@ -94,7 +94,7 @@ class SentPages:
 
     def __init__(self, database: Database, api: str) -> None:
         self._database = database
-        self.base = public_base(api)
+        self.base = find_public_api_url(api)
 
     async def answerable(self, channel: Channel, message: Message, batch: Sequence[Notification]) -> Message:
         """Store the pages in a batch, and return their message with a prompt and a request for a delivery report."""
@@ -182,7 +182,7 @@ class SentPages:
         except SQLAlchemyError:
             log.exception("channel=<%s> | a page is sent without a code, which could not be stored", channel.name)
             return message
-        prompt = Prompt(code, named, len(subjects) - len(named), f"{self.base}{KEYS_PATH}/{key}")
+        prompt = ReplyPrompt(code, named, len(subjects) - len(named), f"{self.base}{KEYS_PATH}/{key}")
         return replace(
             message, prompt=prompt if channel.person else None, report_url=f"{self.base}{REPORTS_PATH}/{key}"
         )

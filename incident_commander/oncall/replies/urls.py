@@ -11,16 +11,16 @@ REPORTS_PATH = "/api/twilio/reports"
 _PRIVATE_SUFFIXES = (".localhost", ".local", ".localdomain", ".internal", ".lan", ".home.arpa")
 
 
-def incoming_texts_url(settings: Settings) -> str:
+def build_incoming_texts_url(settings: Settings) -> str:
     """Return the webhook URL to enter in Twilio for a number's incoming messages.
 
     The result is empty if the server has no public URL. Replies are then turned off.
     """
-    base = public_base(settings.backend_url or settings.public_url)
+    base = find_public_api_url(settings.backend_url or settings.public_url)
     return base and base + TEXTS_PATH
 
 
-def public_base(api: str) -> str:
+def find_public_api_url(api: str) -> str:
     """Return the URL of the API without a trailing slash, or an empty string if Twilio cannot call it.
 
     Twilio refuses to send a message whose callback URL has an invalid host name, such as one with an underscore.

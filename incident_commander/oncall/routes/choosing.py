@@ -16,7 +16,7 @@ from ..sent_fields import TEAM
 from .routing_file import Route
 
 
-def routes_for(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:
+def choose_routes(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:
     """Return the routes that an alert takes. A mute is returned only if nothing else is.
 
     If the alert's service was split or joined, the routes of the original service come first.

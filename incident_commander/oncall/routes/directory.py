@@ -12,14 +12,14 @@ from typing import Protocol
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.privacy.log_access import LogAccess
 
-from ..channels.addresses import ContactAddress, Method, address_in
-from ..channels.channel import BadChannel, Channel, channels_of
+from ..channels.addresses import ContactAddress, Method, parse_contact_address
+from ..channels.channel import BadChannel, Channel, create_channels
 from .routing_file import RoutingFile
 
 log = logging.getLogger(__name__)
 
 
-class Sender(Protocol):
+class PagingSender(Protocol):
     """A connected service that pages phone numbers or email addresses. Equal senders create the same channels."""
 
     def channel(self, recipient: str) -> Channel:
@@ -27,7 +27,7 @@ class Sender(Protocol):
         ...
 
 
-Senders = Mapping[Method, Sender]
+Senders = Mapping[Method, PagingSender]
 NO_SENDERS: Senders = MappingProxyType({})
 METHOD_NAMES: Mapping[Method, str] = {"sms": "SMS", "call": "call", "email": "email"}
 """The name of an address's channel. It must not contain the address, because it appears in the ledger."""
@@ -98,7 +98,7 @@ class Recipient:
 
 
 @dataclass(frozen=True, slots=True)
-class Account:
+class PagingAccount:
     """What paging needs to know about an account.
 
     Attributes:
@@ -117,7 +117,7 @@ class Account:
     addresses: Mapping[str, ContactAddress] = field(default_factory=dict, compare=False)
 
 
-_NO_ACCOUNT = Account("", Rights())
+_NO_ACCOUNT = PagingAccount("", Rights())
 _NO_CONTACTS = (((), timedelta()),)
 
 
@@ -128,7 +128,7 @@ class _Source:
     Attributes:
         contacts: The URLs and addresses of each contact, with its delay.
         senders: The services through which addresses are paged.
-        channel_state: See `Account`.
+        channel_state: See `PagingAccount`.
     """
 
     is_person: bool
@@ -163,7 +163,7 @@ class Directory:
     def __init__(
         self,
         file: RoutingFile | None = None,
-        accounts: Iterable[Account] = (),
+        accounts: Iterable[PagingAccount] = (),
         earlier: Iterable["Directory"] = (),
         senders: Senders = NO_SENDERS,
     ) -> None:
@@ -198,7 +198,7 @@ class Directory:
         """Return the person with one of these names, even if only their account has channels, or None."""
         return self.person(*names) or self.unlisted.get((self.account_of(*names) or _NO_ACCOUNT).name)
 
-    def account_of(self, *names: str) -> Account | None:
+    def account_of(self, *names: str) -> PagingAccount | None:
         """Return the account of the person with one of these names, or None if they have none."""
         if (person := self.person(*names)) is not None:
             listed = self._people[person.name]
@@ -217,7 +217,7 @@ class Directory:
         account = self.account_of(person) if person else None
         return account.rights.within("read") if account else None
 
-    def accounts(self) -> Iterable[Account]:
+    def accounts(self) -> Iterable[PagingAccount]:
         """Return all accounts. A revoked account has neither rights nor channels."""
         return self._accounts.values()
 
@@ -244,18 +244,20 @@ class Directory:
             if each.channel_state is not None and each.name not in self.named and self.person(each.name) is None
         }
 
-    def _add(self, name: str, source: _Source, account: Account, known: Sequence[Mapping[str, _Entry]]) -> Recipient:
+    def _add(
+        self, name: str, source: _Source, account: PagingAccount, known: Sequence[Mapping[str, _Entry]]
+    ) -> Recipient:
         unchanged = (entries[name] for entries in known if name in entries and entries[name].source == source)
         self._entries[name] = next(unchanged, None) or _create(name, source, account)
         return self._entries[name].recipient
 
 
-def first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
+def list_first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
     """Return the channels on which the recipients are notified first. These channels also receive updates."""
     return tuple(channel for each in recipients for channel in each.contacts[0].channels)
 
 
-def _create(name: str, source: _Source, account: Account) -> _Entry:
+def _create(name: str, source: _Source, account: PagingAccount) -> _Entry:
     """Create a recipient and its channels. The account's own channels join its first contact.
 
     A contact without a working channel is left out, and the next one takes its place and its delay.
@@ -279,9 +281,9 @@ def _create(name: str, source: _Source, account: Account) -> _Entry:
 
 def _channels(name: str, source: _Source) -> tuple[Iterator[Channel | None], list[PagedAddress]]:
     """Return the channel of each URL and address in order, and the addresses. An unconnected address has None."""
-    entries = [(each, address_in(each)) for written, _ in source.contacts for each in written]
+    entries = [(each, parse_contact_address(each)) for written, _ in source.contacts for each in written]
     urls = [each for each, address in entries if address is None]
-    of_urls = iter(channels_of(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
+    of_urls = iter(create_channels(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
     channels: list[Channel | None] = []
     addresses: list[PagedAddress] = []
     counts = Counter[Method]()

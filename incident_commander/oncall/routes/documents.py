@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from pydantic import BaseModel, ValidationError
 
-from incident_commander.core.files.toml import explained
+from incident_commander.core.files.toml import explain_validation_error
 from incident_commander.core.utilities.hours import WeeklyHours
 
 from ..schedules.model import Layer
@@ -25,31 +25,31 @@ _HEADING = (
 )
 
 
-def document_of(file: RoutingFile) -> Document:
+def build_routes_document(file: RoutingFile) -> Document:
     """Return routes as a document, without the keys that have their default value. It contains the secret URLs."""
-    return plain(file)
+    return serialise_routes_entry(file)
 
 
-def plain(entry: BaseModel) -> Document:
+def serialise_routes_entry(entry: BaseModel) -> Document:
     """Return a part of the routes, such as a schedule or a route, as it appears in their document."""
     return cast(Document, _plain(entry))
 
 
-def routes_of(document: object) -> RoutingFile:
+def parse_routes_document(document: object) -> RoutingFile:
     """Validate a document as a routes file is validated. Raises RoutingError, whose message contains no URL."""
     try:
         return RoutingFile.model_validate(document)
     except ValidationError as error:
-        location, said = explained(error, RoutingFile, document)
-        raise RoutingError(without_urls(": ".join(filter(None, (".".join(map(str, location)), said))))) from None
+        location, said = explain_validation_error(error, RoutingFile, document)
+        raise RoutingError(redact_urls(": ".join(filter(None, (".".join(map(str, location)), said))))) from None
 
 
-def without_urls(text: str) -> str:
+def redact_urls(text: str) -> str:
     """Return a text in which only the scheme of each URL remains."""
     return _URL.sub("…", text)
 
 
-def with_urls(document: Document, replace: Callable[[str, str], str]) -> Document:
+def replace_urls(document: Document, replace: Callable[[str, str], str]) -> Document:
     """Return a copy of a document in which each URL is replaced. Parts with the wrong form are left as they are.
 
     Args:
@@ -69,7 +69,7 @@ def with_urls(document: Document, replace: Callable[[str, str], str]) -> Documen
     return cast(Document, visit(document, (), 10))  # a valid document is less deeply nested
 
 
-def toml_of(document: Document) -> str:
+def format_routes_toml(document: Document) -> str:
     """Return a document whose URLs are placeholders as the text of a routes file."""
     return _HEADING + "".join(_table(document, ""))
 

@@ -3,7 +3,7 @@
 from incident_commander.core.oncall.phone_numbers import is_doubtful_number
 
 from .directory import Directory, Recipient
-from .unconnected import some_people
+from .unconnected import summarise_people
 
 
 def describe_doubtful_numbers(directory: Directory) -> str:
@@ -15,7 +15,7 @@ def describe_doubtful_numbers(directory: Directory) -> str:
     if len(names) == 1:
         problem = f"A phone number of {names[0]} does not look valid for its country. It is still paged."
         return f"{problem} Check its digits, and send a test page."
-    problem = f"Phone numbers of {some_people(names)} do not look valid for their countries. They are still paged."
+    problem = f"Phone numbers of {summarise_people(names)} do not look valid for their countries. They are still paged."
     return f"{problem} Check their digits, and send test pages."
 
 

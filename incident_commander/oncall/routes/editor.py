@@ -11,28 +11,36 @@ from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.files.toml import TomlError, parse_toml
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
-from incident_commander.web.setup.entries import NotSaved, channel_entry
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.web.setup.entries import NotSaved, validate_channel_entry
 
-from ..channels.addresses import BadAddress, address_in
-from ..decisions.rerouting import rerouting_warnings
+from ..channels.addresses import BadAddress, parse_contact_address
+from ..decisions.rerouting import list_rerouting_warnings
 from ..duty.changes import Unconfirmed as Unconfirmed
 from ..duty.changes import require_confirmation
-from ..duty.notices import keep_quiet
-from ..duty.outlook import snapshot
-from ..duty.shift_notices import shift_notices, store_shift_notices
-from ..duty.stored_overrides import MAX_OVERRIDES, stored_overrides
-from ..duty.threads import computed
+from ..duty.notices import suppress_import_notices
+from ..duty.outlook import copy_routing
+from ..duty.shift_notices import store_shift_notices, write_shift_notices
+from ..duty.stored_overrides import MAX_OVERRIDES, load_stored_overrides
+from ..duty.threads import compute_in_thread
 from ..importing.stored import Imported, Undo, read_imported, write_imported
 from ..service import Notifications
-from .documents import PLACEHOLDER, Document, document_of, routes_of, toml_of, with_urls, without_urls
-from .reloading import returned_routes_warning
-from .review import Preview as Preview
-from .review import Review, review
+from .documents import (
+    PLACEHOLDER,
+    Document,
+    build_routes_document,
+    format_routes_toml,
+    parse_routes_document,
+    redact_urls,
+    replace_urls,
+)
+from .reloading import check_returned_routes
+from .review import RoutesPreview as RoutesPreview
+from .review import RoutesReview, review_route_change
 from .routing_file import RoutingError, RoutingFile
-from .stored import StoredRoutes, Version, encrypted, read_routes, stored_revision, write_routes
+from .stored import RoutesVersion, StoredRoutes, encrypt_route_versions, read_routes, read_routes_revision, write_routes
 
-LONGEST_NAME = 64
+MAX_NAME_LENGTH = 64
 
 
 class Outdated(ValueError):
@@ -84,17 +92,17 @@ class RoutesEditor:
     async def current(self) -> Routes:
         """Return the routes in use."""
         stored = await self._stored()
-        return await computed(lambda: self._masked(stored))
+        return await compute_in_thread(lambda: self._masked(stored))
 
     async def export(self) -> str:
         """Return the routes in use as the text of a routes file."""
         if (document := (await self.current()).routes) is None:
             raise RoutingError("there are no routes to export")
-        return await computed(lambda: toml_of(document))
+        return await compute_in_thread(lambda: format_routes_toml(document))
 
     async def review(
         self, document: Document | None, labels: Mapping[str, str] | None = None, *, imported: Imported | None = None
-    ) -> Review:
+    ) -> RoutesReview:
         """Return the effect of replacing the routes. Without a document, show the routes in use.
 
         Args:
@@ -102,13 +110,15 @@ class RoutesEditor:
             imported: The imported overrides and heartbeats after the change, if it is an import.
         """
         stored = await self._stored()
-        after = await computed(lambda: self._file(stored) if document is None else self._checked(document, stored))
+        after = await compute_in_thread(
+            lambda: self._file(stored) if document is None else self._checked(document, stored)
+        )
         return await self._review(stored, after, labels, imported)
 
-    async def review_undo(self) -> Review:
+    async def review_undo(self) -> RoutesReview:
         """Return the effect of undoing the last change."""
         stored = await self._stored()
-        after, change = await computed(_undone(stored).routes), await self._import_undone(stored)
+        after, change = await compute_in_thread(_undone(stored).routes), await self._import_undone(stored)
         return await self._review(stored, after, imported=change.after if change else None)
 
     async def replace(
@@ -122,12 +132,15 @@ class RoutesEditor:
     ) -> Routes:
         """Replace the routes. A placeholder in the document keeps the stored URL."""
         stored = await self._editable(revision)
-        file = await computed(lambda: self._checked(document, stored))
-        effect = _accepted(await self._review(stored, file), confirm, confirmed)
+        file = await compute_in_thread(lambda: self._checked(document, stored))
+        effect = _require_confirmed_review(await self._review(stored, file), confirm, confirmed)
         if effect.changes:
-            versions = (*stored.versions, Version(await computed(lambda: document_of(file)), effect.changes))
+            versions = (
+                *stored.versions,
+                RoutesVersion(await compute_in_thread(lambda: build_routes_document(file)), effect.changes),
+            )
             await self._save(by, revision, versions, effect, {})
-        elif await returned_routes_warning(self.database):
+        elif await check_returned_routes(self.database):
             await self._save(by, revision, stored.versions, effect, {"changes": "the saved routes were confirmed"})
         return (await self.current()).updated({"warnings": (*effect.side_effects, *effect.new_pages)})
 
@@ -136,14 +149,16 @@ class RoutesEditor:
     ) -> None:
         """Replace the routes together with the imported overrides and heartbeats, which must still equal `before`."""
         stored = await self._editable(revision)
-        file = await computed(lambda: self._checked(document, stored))
-        effect = _accepted(await self._review(stored, file, imported=after), False, confirmed)
+        file = await compute_in_thread(lambda: self._checked(document, stored))
+        effect = _require_confirmed_review(await self._review(stored, file, imported=after), False, confirmed)
         if not effect.changes:
             return
         changes = f"imported from {after.last.tool}; {effect.changes}" if after.last else effect.changes
         undo = Undo(before=before, override_ids=frozenset(each.id for each in after.overrides))
-        version = Version(
-            await computed(lambda: document_of(file)), changes, undo.model_dump(mode="json", by_alias=True)
+        version = RoutesVersion(
+            await compute_in_thread(lambda: build_routes_document(file)),
+            changes,
+            undo.model_dump(mode="json", by_alias=True),
         )
         await self._save(
             by, revision, (*stored.versions, version), effect, {"changes": changes}, _ImportChange(before, after)
@@ -155,10 +170,15 @@ class RoutesEditor:
         """Revert the last change that has not been undone."""
         stored = await self._editable(revision)
         undone = _undone(stored)
-        after, change = await computed(undone.routes), await self._import_undone(stored)
+        after, change = await compute_in_thread(undone.routes), await self._import_undone(stored)
         effect = await self._review(stored, after, imported=change.after if change else None)
         await self._save(
-            by, revision, undone.versions, _accepted(effect, confirm, confirmed), {"is_undo": True}, change
+            by,
+            revision,
+            undone.versions,
+            _require_confirmed_review(effect, confirm, confirmed),
+            {"is_undo": True},
+            change,
         )
         return (await self.current()).updated({"warnings": (*effect.side_effects, *effect.new_pages)})
 
@@ -184,7 +204,7 @@ class RoutesEditor:
 
     def _masked(self, stored: StoredRoutes) -> Routes:
         document = self._document(stored)
-        masked = document and with_urls(document, self._shown)
+        masked = document and replace_urls(document, self._shown)
         if self.notifications.has_routes_file:
             return Routes(revision=stored.revision, source="file", routes=masked)
         undoable = stored.versions[-1].change if len(stored.versions) > 1 else ""
@@ -192,10 +212,12 @@ class RoutesEditor:
 
     def _document(self, stored: StoredRoutes) -> Document | None:
         file = self.notifications.routing.file
-        return document_of(file) if file and self.notifications.has_routes_file else stored.versions[-1].document
+        return (
+            build_routes_document(file) if file and self.notifications.has_routes_file else stored.versions[-1].document
+        )
 
     def _file(self, stored: StoredRoutes) -> RoutingFile | None:
-        return routes_of(document) if (document := self._document(stored)) else None
+        return parse_routes_document(document) if (document := self._document(stored)) else None
 
     def _shown(self, written: str, key: str) -> str:
         """Return a phone number or an email address as it is, because admins may see it, and a URL's placeholder."""
@@ -209,22 +231,22 @@ class RoutesEditor:
         """Return the routes of a document, with the stored URL for each placeholder."""
         stored_urls: dict[str, str] = {}
         for each in (self._document(stored), *(version.document for version in stored.versions)):
-            with_urls(each or {}, stored_urls.setdefault)
+            replace_urls(each or {}, stored_urls.setdefault)
         known = {self._placeholder(url): url for url in stored_urls}
 
         def url_of(written: str, key: str) -> str:
             if _is_address(written, key):
                 return written
             if written.startswith(PLACEHOLDER) and written not in known:
-                raise RoutingError(without_urls(f"{key}: no URL is stored for this placeholder; enter the URL"))
+                raise RoutingError(redact_urls(f"{key}: no URL is stored for this placeholder; enter the URL"))
             url = known.get(written, written)
             was_checked = stored_urls.get(url) == key and not self.notifications.has_routes_file
             return url if was_checked or key.startswith("schedules.") else _channel_url(url, key)
 
-        file = routes_of(with_urls(document, url_of))
+        file = parse_routes_document(replace_urls(document, url_of))
         for name in (*file.people, *file.channels, *file.schedules, *file.teams):
-            if not 1 <= len(name) <= LONGEST_NAME or not name.isprintable() or "://" in name:
-                raise RoutingError(f"a name must have 1 to {LONGEST_NAME} printable characters, and cannot be a URL")
+            if not 1 <= len(name) <= MAX_NAME_LENGTH or not name.isprintable() or "://" in name:
+                raise RoutingError(f"a name must have 1 to {MAX_NAME_LENGTH} printable characters, and cannot be a URL")
         return file
 
     async def _review(
@@ -233,88 +255,92 @@ class RoutesEditor:
         after: RoutingFile | None,
         labels: Mapping[str, str] | None = None,
         imported: Imported | None = None,
-    ) -> Review:
-        routing, now = snapshot(self.notifications.routing), self.database.now()
+    ) -> RoutesReview:
+        routing, now = copy_routing(self.notifications.routing), self.database.now()
         overrides, changes = None, []
         if imported is not None:
             async with self.database.read() as unit:
-                present, before = await stored_overrides(unit), await read_imported(unit, now)
+                present, before = await load_stored_overrides(unit), await read_imported(unit, now)
             if routing.on_call is not None:
                 routing.on_call.set_overrides(present)  # this worker may not have loaded the latest yet
             changes = imported.changes_since(before, now)
             overrides = imported.among(present, now) if changes else None
-        effect = await computed(lambda: review(self.database, routing, self._file(stored), after, labels, overrides))
+        effect = await compute_in_thread(
+            lambda: review_route_change(self.database, routing, self._file(stored), after, labels, overrides)
+        )
         described = "; ".join(filter(None, (effect.changes, *changes)))
-        new_pages = await rerouting_warnings(self.database, routing, effect.draft) if described else ()
+        new_pages = await list_rerouting_warnings(self.database, routing, effect.draft) if described else ()
         return replace(effect, changes=described, new_pages=new_pages)
 
     async def _save(
         self,
         by: str,
         revision: int,
-        versions: Sequence[Version],
-        effect: Review,
+        versions: Sequence[RoutesVersion],
+        effect: RoutesReview,
         details: JsonObject,
         imported: _ImportChange | None = None,
     ) -> None:
         # A team that sets up on-call, or moves its routes here from a file, has no earlier shifts to be told about.
         shifts = effect.shifts if self.notifications.routing.file and imported is None else ()
-        notices = await computed(lambda: shift_notices(f"{by} changed the on-call setup.", shifts, self.database.now()))
-        sealed = await computed(lambda: encrypted(self.database, versions))
+        notices = await compute_in_thread(
+            lambda: write_shift_notices(f"{by} changed the on-call setup.", shifts, self.database.now())
+        )
+        sealed = await compute_in_thread(lambda: encrypt_route_versions(self.database, versions))
         async with self.database.write() as unit:
-            if await stored_revision(unit) != revision:
+            if await read_routes_revision(unit) != revision:
                 raise Outdated
             if imported is not None:
                 await _write_import(unit, imported, self.database.now())
-                await keep_quiet(unit, self._changed_schedules(versions[-1], effect), self.database.now())
+                await suppress_import_notices(unit, self._changed_schedules(versions[-1], effect), self.database.now())
             await write_routes(unit, revision + 1, sealed)
             await store_shift_notices(unit, notices)
             payload: JsonObject = {"changes": effect.changes, **details, "revision": revision + 1}
-            await append(unit, INSTALLATION, "routes.changed", by, payload)
+            await record_manual_change(unit, INSTALLATION, "routes.changed", by, payload)
         await self.notifications.load_saved_routes()
 
-    def _changed_schedules(self, version: Version, effect: Review) -> set[str]:
+    def _changed_schedules(self, version: RoutesVersion, effect: RoutesReview) -> set[str]:
         """Return the schedules with changed shifts, and the new ones, whose calendars may not have been read yet."""
         present = file.schedules if (file := self.notifications.routing.file) else {}
         added = (name for name in (version.document or {}).get("schedules", ()) if name not in present)
         return {*added, *(each.schedule for each in effect.shifts)}
 
 
-def imported(text: str) -> Document:
+def parse_routes_toml(text: str) -> Document:
     """Return the document in the text of a routes file. Raises RoutingError if the text is not TOML."""
     try:
         return parse_toml(text.removeprefix("\ufeff"))
     except TomlError as error:
-        raise RoutingError(without_urls(f"the text is not TOML: {error}")) from None
+        raise RoutingError(redact_urls(f"the text is not TOML: {error}")) from None
 
 
 async def _write_import(unit: Unit, change: _ImportChange, now: datetime) -> None:
     if (await read_imported(unit, now)).changes_since(change.before, now):
         raise Outdated
-    if sum(each.ends_at > now for each in change.after.among(await stored_overrides(unit), now)) > MAX_OVERRIDES:
+    if sum(each.ends_at > now for each in change.after.among(await load_stored_overrides(unit), now)) > MAX_OVERRIDES:
         raise RoutingError(f"this would exceed the limit of {MAX_OVERRIDES:,} overrides; remove some first")
     await write_imported(unit, change.after, now)
 
 
 def _is_address(written: str, key: str) -> bool:
     try:
-        return not key.startswith("schedules.") and address_in(written) is not None
+        return not key.startswith("schedules.") and parse_contact_address(written) is not None
     except BadAddress as error:
         raise RoutingError(f"for {_owner(key)}, {error}") from None
 
 
 def _owner(key: str) -> str:
-    return without_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then")
+    return redact_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then")
 
 
 def _channel_url(url: str, key: str) -> str:
     try:
-        return channel_entry(url, "", ()).url
+        return validate_channel_entry(url, "", ()).url
     except NotSaved as error:
         raise RoutingError(f"the channel URL for {_owner(key)} was rejected. {error}") from None
 
 
-def _accepted(effect: Review, confirm: bool, confirmed: Collection[str] | None) -> Review:
+def _require_confirmed_review(effect: RoutesReview, confirm: bool, confirmed: Collection[str] | None) -> RoutesReview:
     if confirmed is None and effect.risks and not confirm:
         raise Unconfirmed(*effect.risks)
     require_confirmation((*effect.risks, *effect.side_effects), confirmed)

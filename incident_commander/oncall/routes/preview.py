@@ -11,7 +11,7 @@ from pydantic import Field
 from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.base import JsonObject, Value
-from incident_commander.core.texts.wording import duration
+from incident_commander.core.texts.wording import format_duration
 
 from ..matching import RouteCriteria
 from .routing import Routing
@@ -21,7 +21,7 @@ MAX_CONDITIONS_CHARACTERS = 80
 """How much of a route's conditions a warning quotes, if the route has no name."""
 
 
-class EscalationStep(Value):
+class EscalationStepPreview(Value):
     """One step of a route.
 
     Attributes:
@@ -35,7 +35,7 @@ class EscalationStep(Value):
     after_minutes: float
 
 
-class Escalation(Value):
+class EscalationPreview(Value):
     """A route and its steps.
 
     Attributes:
@@ -46,12 +46,14 @@ class Escalation(Value):
     number: int
     name: str = Field(default="", exclude_if=lambda name: not name)
     conditions: str
-    steps: tuple[EscalationStep, ...]
+    steps: tuple[EscalationStepPreview, ...]
     rounds: int | None
     waits: bool = Field(default=False, exclude_if=lambda waits: not waits)
 
 
-def escalations(routing: Routing, now: datetime, numbers: Container[int] | None = None) -> tuple[Escalation, ...]:
+def preview_escalations(
+    routing: Routing, now: datetime, numbers: Container[int] | None = None
+) -> tuple[EscalationPreview, ...]:
     """Return each route, or those with these numbers, with the people whom it would page now."""
     routes = enumerate(routing.file.routes if routing.file else (), 1)
     return tuple(
@@ -59,7 +61,7 @@ def escalations(routing: Routing, now: datetime, numbers: Container[int] | None 
     )
 
 
-def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -> tuple[Escalation, ...]:
+def preview_alert_routes(routing: Routing, labels: Mapping[str, str], now: datetime) -> tuple[EscalationPreview, ...]:
     """Return the routes that an alert with these labels takes, if any. Silences are not considered.
 
     The alert is critical unless a label says otherwise. Raises RoutingError if the labels are invalid.
@@ -76,7 +78,7 @@ def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -
     return tuple(_escalation(routing, numbers[id(route)], route, now, criteria.severity) for route in taken)
 
 
-def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
+def list_routing_risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
     """Return a sentence for each way in which a change newly leaves critical alerts or a person without a page."""
     if after.file is None:
         return ("No routes would be left, so nobody would be paged for critical alerts.",)
@@ -89,7 +91,7 @@ def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
     return tuple(found)
 
 
-def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
+def describe_delays_and_mutes(before: Routing, after: Routing, now: datetime) -> list[str]:
     """Return a sentence for each route that newly mutes high-severity alerts, or newly delays urgent pages."""
     silent = _newly(before, after, "high", lambda routing, route: _is_silent(routing, route, now))
     unreported = [(number, route) for number, route in silent if not _takes(route, "critical")]  # see `risks`
@@ -97,7 +99,7 @@ def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
     for severity in sorted(URGENT):
         found += (
             f"{_title(number, route)} would delay the first page of urgent alerts by "
-            f"{duration(60 * _first_delay(route))}, because its first step is empty."
+            f"{format_duration(60 * _first_delay(route))}, because its first step is empty."
             for number, route in _newly(before, after, severity, lambda _, route: _first_delay(route))
         )
     return list(dict.fromkeys(found))
@@ -181,16 +183,18 @@ def _title(number: int, route: Route) -> str:
 
 def _escalation(
     routing: Routing, number: int, route: Route, now: datetime, severity: Severity = "critical"
-) -> Escalation:
+) -> EscalationPreview:
     chain, waited = routing.chain(route, now, severity), _first_delay(route)
     steps = []
     listed = (route.notify, *((name,) for name in route.then))
     for names, step, wait in zip(listed, chain.steps, route.wait_minutes, strict=True):
         if names:
-            steps.append(EscalationStep(names=names, paged=tuple(each.name for each in step), after_minutes=waited))
+            steps.append(
+                EscalationStepPreview(names=names, paged=tuple(each.name for each in step), after_minutes=waited)
+            )
         waited += wait if step else 0
     waits = route.mutes and route.hours is not None
-    return Escalation(
+    return EscalationPreview(
         number=number,
         name=route.name,
         conditions=route.conditions,

@@ -10,13 +10,13 @@ from pathlib import Path
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.event import INSTALLATION, PAGER
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.texts.messages import format_shortened_list
 
 from ..channels import BadChannel
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile, load_routing
-from .stored import read_routes, stored_revision
+from .stored import read_routes, read_routes_revision
 
 LOOK_EVERY_SECONDS = 1.0
 RETURNED = (
@@ -26,7 +26,7 @@ RETURNED = (
 _RECORDED = "routes"
 _RETURNED_AT = "routes returned"
 """The revision of the saved routes that came back into use when the routes file was unset."""
-_MOST_NAMED = 20
+_MAX_NAMES = 20
 
 log = logging.getLogger(__name__)
 
@@ -85,7 +85,7 @@ class Reloader:
             return
         async with self._following:
             async with self._database.read(urgent=True) as unit:
-                if await stored_revision(unit) == self._revision:
+                if await read_routes_revision(unit) == self._revision:
                     return
                 stored = await read_routes(self._database, unit)
             self._routing.is_saved = True
@@ -94,7 +94,7 @@ class Reloader:
                     await self._routing.replace(file)
                 else:
                     self._routing.switch_to(file)
-                self.problem = await returned_routes_warning(self._database) if file else ""
+                self.problem = await check_returned_routes(self._database) if file else ""
                 if self.problem:
                     log.warning("revision=<%s> | %s", stored.revision, self.problem)
             except (RoutingError, BadChannel) as error:
@@ -121,7 +121,7 @@ class Reloader:
 
     async def _record(self) -> None:
         problem = self.problem if self._path else ""
-        entries = await asyncio.to_thread(_entries, self._database, _configured(self._routing))
+        entries = await asyncio.to_thread(_entries, self._database, _get_configured_routes(self._routing))
         now = _Recorded(entries=entries, problem=problem)
         async with self._database.write() as unit:
             before = _Recorded.model_validate(await unit.values.get(_RECORDED) or {})
@@ -132,12 +132,12 @@ class Reloader:
                 return
             if now.entries != before.entries or not now.problem:
                 changes: JsonObject = {"changes": _changes(before.entries, now.entries)}
-                await append(unit, INSTALLATION, "routes.loaded", PAGER, changes)
+                await record_manual_change(unit, INSTALLATION, "routes.loaded", PAGER, changes)
             if now.problem:
-                await append(unit, INSTALLATION, "routes.refused", PAGER, {"reason": now.problem})
+                await record_manual_change(unit, INSTALLATION, "routes.refused", PAGER, {"reason": now.problem})
 
 
-async def returned_routes_warning(database: Database) -> str:
+async def check_returned_routes(database: Database) -> str:
     """Return a warning if the saved routes have not been saved again since a routes file was in use.
 
     Call this only if saved routes are in use.
@@ -145,14 +145,14 @@ async def returned_routes_warning(database: Database) -> str:
     async with database.read(urgent=True) as unit:
         was_file_in_use = bool((await unit.values.get(_RECORDED) or {}).get("entries"))
         returned_at = (await unit.values.get(_RETURNED_AT) or {}).get("revision")
-        return RETURNED if was_file_in_use or returned_at == await stored_revision(unit) else ""
+        return RETURNED if was_file_in_use or returned_at == await read_routes_revision(unit) else ""
 
 
-async def difference_from_leader(database: Database, routing: Routing) -> str:
+async def compare_routes_with_leader(database: Database, routing: Routing) -> str:
     """Describe how these routes differ from those that the leader recorded. Return an empty string if they do not."""
     async with database.read() as unit:
         recorded = await unit.values.get(_RECORDED)
-    own = await asyncio.to_thread(_entries, database, _configured(routing))
+    own = await asyncio.to_thread(_entries, database, _get_configured_routes(routing))
     if recorded is None or (leaders := _Recorded.model_validate(recorded).entries) == own:
         return ""
     return (
@@ -161,18 +161,18 @@ async def difference_from_leader(database: Database, routing: Routing) -> str:
     )
 
 
-def changes_between(database: Database, before: RoutingFile | None, after: RoutingFile | None) -> str:
+def describe_route_changes(database: Database, before: RoutingFile | None, after: RoutingFile | None) -> str:
     """Describe how two versions of the routes differ, without secrets. Return an empty string if they do not."""
     old, new = _named_entries(database, before), _named_entries(database, after)
     was, now = ([each for name, each in entries.items() if name.startswith("route ")] for entries in (old, new))
     for first, second, size in SequenceMatcher(None, was, now).get_matching_blocks():
         for offset in range(1, size + 1):  # a route that only got another number has not changed
             del old[f"route {first + offset}"], new[f"route {second + offset}"]
-    old = _renumbered(old, _named_routes(before, old), _named_routes(after, new))
+    old = _renumber_routes(old, _named_routes(before, old), _named_routes(after, new))
     return "" if old == new else _changes(old, new)
 
 
-def _configured(routing: Routing) -> RoutingFile | None:
+def _get_configured_routes(routing: Routing) -> RoutingFile | None:
     """Return the routes of a configured file. Saved routes are the same for all workers, and have their own events."""
     return None if routing.is_saved else routing.file
 
@@ -205,7 +205,7 @@ def _named_routes(file: RoutingFile | None, entries: Mapping[str, str]) -> dict[
     return {name: key for name, key in keyed if name and key in entries}
 
 
-def _renumbered(old: Mapping[str, str], before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, str]:
+def _renumber_routes(old: Mapping[str, str], before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, str]:
     """Give each named route its new number, so that it counts as changed instead of as removed and added."""
     moves = {key: after[name] for name, key in before.items() if after.get(name, key) != key}
     staying = {key: digest for key, digest in old.items() if key not in moves}
@@ -221,5 +221,5 @@ def _changes(before: Mapping[str, str], now: Mapping[str, str]) -> str:
         "changed": [name for name in now if before.get(name, now[name]) != now[name]],
         "removed": [name for name in before if name not in now],
     }
-    told = "; ".join(f"{what}: {some_of(names, _MOST_NAMED)}" for what, names in groups.items() if names)
+    told = "; ".join(f"{what}: {format_shortened_list(names, _MAX_NAMES)}" for what, names in groups.items() if names)
     return told or "it is valid again, with the same routes as before"

@@ -5,15 +5,15 @@ from dataclasses import replace
 from datetime import datetime
 
 from incident_commander.core.alert import FORMER_SERVICE, Alert
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 
 from ..matching import RouteCriteria
 from .routing import Routing
 
-MOST_SERVICES = 10
+MAX_SERVICES = 10
 
 
-def renamed_services(routing: Routing, alerts: Iterable[Alert], now: datetime) -> list[str]:
+def check_renamed_services(routing: Routing, alerts: Iterable[Alert], now: datetime) -> list[str]:
     """Return a warning for each service of these alerts whose urgent alerts take two routes because of its names."""
     if routing.file is None:
         return []
@@ -26,7 +26,7 @@ def renamed_services(routing: Routing, alerts: Iterable[Alert], now: datetime) -
             before = f"was called {former!r}" if former else "had no name"
             warnings.append(
                 f"The service {present!r} {before} in an earlier version, so its critical and high alerts take the "
-                f"routes {listed([numbers[id(each)] for each in routes])}. To page only the first, give it both names."
+                f"routes {join_with_and([numbers[id(each)] for each in routes])}. To page only the first, give it both names."
             )
-    more = len(warnings) - MOST_SERVICES
-    return [*warnings[:MOST_SERVICES], f"The same applies to {more} more."] if more > 0 else warnings
+    more = len(warnings) - MAX_SERVICES
+    return [*warnings[:MAX_SERVICES], f"The same applies to {more} more."] if more > 0 else warnings

@@ -11,19 +11,25 @@ from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database
 
 from ..channels import BadChannel
-from ..duty.backups import missing_backups
-from ..duty.changes import Comparison, ShiftChange
-from .preview import Escalation, escalation_for, escalations, late_or_muted, risks
-from .reloading import changes_between
+from ..duty.backups import describe_missing_backups
+from ..duty.changes import ShiftChange, ShiftComparison
+from .preview import (
+    EscalationPreview,
+    describe_delays_and_mutes,
+    list_routing_risks,
+    preview_alert_routes,
+    preview_escalations,
+)
+from .reloading import describe_route_changes
 from .routing import Routing
 from .routing_file import RoutingError, RoutingFile
-from .unconnected import some_people, unconnected_warning
+from .unconnected import check_unconnected_addresses, summarise_people
 
 MAX_LISTED = 200
 """How many changed shifts a preview lists, and how many effects on shifts and backups."""
 
 
-class Preview(Value):
+class RoutesPreview(Value):
     """The effect of a change.
 
     Attributes:
@@ -34,14 +40,14 @@ class Preview(Value):
     """
 
     changes: str
-    escalations: tuple[Escalation, ...]
+    escalations: tuple[EscalationPreview, ...]
     risks: tuple[str, ...]
     warnings: tuple[str, ...]
     shifts: tuple[ShiftChange, ...] = Field(default=(), exclude_if=lambda shifts: not shifts)
 
 
 @dataclass(frozen=True, slots=True)
-class Review:
+class RoutesReview:
     """Everything that is known about a change before it is saved.
 
     Attributes:
@@ -55,8 +61,8 @@ class Review:
     """
 
     changes: str
-    escalations: tuple[Escalation, ...]
-    changed_escalations: tuple[Escalation, ...]
+    escalations: tuple[EscalationPreview, ...]
+    changed_escalations: tuple[EscalationPreview, ...]
     risks: tuple[str, ...]
     side_effects: tuple[str, ...]
     mistakes: tuple[str, ...]
@@ -74,9 +80,9 @@ class Review:
         """The `changes` as sentences, such as `Added: person ana.`"""
         return tuple(f"{each[0].upper()}{each[1:]}." for each in self.changes.split("; ") if each)
 
-    def preview(self) -> Preview:
+    def preview(self) -> RoutesPreview:
         """Return the review as the API shows it."""
-        return Preview(
+        return RoutesPreview(
             changes=self.changes,
             escalations=self.escalations,
             risks=self.risks,
@@ -85,14 +91,14 @@ class Review:
         )
 
 
-def review(
+def review_route_change(
     database: Database,
     routing: Routing,
     before: RoutingFile | None,
     after: RoutingFile | None,
     labels: Mapping[str, str] | None = None,
     overrides: Sequence[Override] | None = None,
-) -> Review:
+) -> RoutesReview:
     """Return the effect of replacing the routes. Raises RoutingError if a channel or the labels are invalid.
 
     Args:
@@ -107,19 +113,21 @@ def review(
         raise RoutingError(str(error)) from None
     if overrides is not None and draft.on_call is not None:
         draft.on_call.set_overrides(overrides)
-    comparison, is_changed = Comparison.of(routing, draft, now), after != before or overrides is not None
-    side_effects = [*comparison.warnings(), *late_or_muted(routing, draft, now)] if is_changed else []
+    comparison, is_changed = ShiftComparison.of(routing, draft, now), after != before or overrides is not None
+    side_effects = [*comparison.warnings(), *describe_delays_and_mutes(routing, draft, now)] if is_changed else []
     mistakes = list(_mistakes(draft, now))
     if after:  # for the other schedules, only a change is reported
-        mistakes += missing_backups(comparison.after, after.schedules.keys() - comparison.before.on_call.schedules)
-    shown = escalations(draft, now) if labels is None else escalation_for(draft, labels, now)
-    present = {(each.name, each.conditions, each.steps) for each in escalations(routing, now)}
-    return Review(
-        changes=changes_between(database, before, after),
+        mistakes += describe_missing_backups(
+            comparison.after, after.schedules.keys() - comparison.before.on_call.schedules
+        )
+    shown = preview_escalations(draft, now) if labels is None else preview_alert_routes(draft, labels, now)
+    present = {(each.name, each.conditions, each.steps) for each in preview_escalations(routing, now)}
+    return RoutesReview(
+        changes=describe_route_changes(database, before, after),
         escalations=shown,
         changed_escalations=tuple(each for each in shown if (each.name, each.conditions, each.steps) not in present),
-        risks=risks(routing, draft, now) if is_changed else (),
-        side_effects=_shortened(side_effects),
+        risks=list_routing_risks(routing, draft, now) if is_changed else (),
+        side_effects=_shorten_effect_list(side_effects),
         mistakes=tuple(mistakes),
         shifts=comparison.shifts if is_changed else (),
         draft=draft,
@@ -134,13 +142,13 @@ def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
         is_known = draft.on_call.is_known(name)
         problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
         yield from (f"Schedule {name}: {each}" for each in problems)
-    yield from filter(None, [unconnected_warning(draft.directory)])
+    yield from filter(None, [check_unconnected_addresses(draft.directory)])
     names = [name for name, each in draft.named.items() if not each.is_reachable and not each.unconnected]
     if names:
         problem = "has no channel and is skipped" if len(names) == 1 else "have no channel and are skipped"
-        yield f"{some_people(names)} {problem}."
+        yield f"{summarise_people(names)} {problem}."
 
 
-def _shortened(sentences: Sequence[str]) -> tuple[str, ...]:
+def _shorten_effect_list(sentences: Sequence[str]) -> tuple[str, ...]:
     more = len(sentences) - MAX_LISTED
     return (*sentences[:MAX_LISTED], f"{more:,} more such effects are not listed.") if more > 0 else tuple(sentences)

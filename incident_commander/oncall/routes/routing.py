@@ -11,17 +11,17 @@ from incident_commander.core.alert import URGENT, Severity
 from ..channels.channel import Channel
 from ..duty.roster import WEEK, OnCall
 from ..matching import RouteCriteria as RouteCriteria
-from .choosing import routes_for
-from .directory import NO_SENDERS, Account, Directory, Senders
+from .choosing import choose_routes
+from .directory import NO_SENDERS, Directory, PagingAccount, Senders
 from .directory import Contact as Contact
 from .directory import Recipient as Recipient
-from .directory import first_channels as first_channels
+from .directory import list_first_channels as list_first_channels
 from .routing_file import Route, RoutingFile
-from .unconnected import MAX_NAMED, some_people
+from .unconnected import MAX_NAMED, summarise_people
 
 NOBODY = Route(notify=())
 """The route that every alert takes if there is no routes file. It notifies nobody."""
-LONGEST_WAIT_FOR_SHIFT = timedelta(days=7)
+MAX_WAIT_FOR_SHIFT = timedelta(days=7)
 """The longest time for which a warning waits for the next shift. A longer gap is handled like an unplanned one."""
 
 
@@ -95,7 +95,7 @@ class Routing:
         self.file: RoutingFile | None = None
         self.channels: Mapping[str, Channel] = self._always
         self.directory = Directory()
-        self._accounts: tuple[Account, ...] = ()
+        self._accounts: tuple[PagingAccount, ...] = ()
         self._senders = NO_SENDERS
         self._prepared = Directory()
         self._revision = 0
@@ -143,7 +143,7 @@ class Routing:
         self.always, self.channels = tuple(self._always), self._always | self.directory.channels
         self._revision += 1
 
-    async def replace_accounts(self, accounts: Sequence[Account], senders: Senders = NO_SENDERS) -> None:
+    async def replace_accounts(self, accounts: Sequence[PagingAccount], senders: Senders = NO_SENDERS) -> None:
         """Replace the accounts, with their rights and their own channels, and the services that page addresses."""
         if tuple(accounts) == self._accounts and senders == self._senders:
             return
@@ -154,7 +154,7 @@ class Routing:
 
     def routes_for(self, criteria: RouteCriteria, now: datetime) -> tuple[Route, ...]:
         """Return the routes that an alert takes at the given time. There is at least one, and usually no other."""
-        return routes_for(self.file.routes, criteria, now) if self.file else (NOBODY,)
+        return choose_routes(self.file.routes, criteria, now) if self.file else (NOBODY,)
 
     def route_for(self, criteria: RouteCriteria, now: datetime) -> Route:
         """Return the first route that an alert takes at the given time."""
@@ -232,7 +232,7 @@ class Routing:
     def recipients(self, criteria: RouteCriteria, now: datetime) -> Recipients:
         """Return the initial channels and the escalation channels for an alert at the given time."""
         chain = self.chain(self.route_for(criteria, now), now)
-        first, *then = (first_channels(step) for step in chain.steps)
+        first, *then = (list_first_channels(step) for step in chain.steps)
         waits = (chain.wait, *(wait for step, wait in zip(then, chain.waits[1:], strict=True) if step))
         return Recipients((*first, *self.always), tuple(step for step in then if step), chain.wait, waits[:-1])
 
@@ -250,7 +250,7 @@ class Routing:
         if on_call is None or name not in on_call.schedules or on_call.schedules[name].warn_of_gaps:
             return None
         end = None if on_call.people_of(name, now) else on_call.next_change(name, now)
-        return end if end is not None and end - now <= LONGEST_WAIT_FOR_SHIFT else None
+        return end if end is not None and end - now <= MAX_WAIT_FOR_SHIFT else None
 
     def _rounds(self, route: Route) -> int | None:
         repeat = route.repeat
@@ -284,7 +284,7 @@ class Routing:
                 needed.update(turn.people[0] for turn in on_call.compute_direct_turns(name, now, now + WEEK))
         names = [name for name in names if name in needed]
         if len(names) > MAX_NAMED:
-            return (f"{some_people(names)} have no channel and cannot be paged. Add one for each of them.",)
+            return (f"{summarise_people(names)} have no channel and cannot be paged. Add one for each of them.",)
         return tuple(f"{name} has no channel and cannot be paged. Add one for them." for name in names)
 
     def names_of(self, name: str, now: datetime) -> Sequence[str]:

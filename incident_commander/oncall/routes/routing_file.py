@@ -14,25 +14,25 @@ from pydantic_core import PydanticCustomError
 
 from incident_commander.core.alert import SEVERITIES, Severity
 from incident_commander.core.base import Value
-from incident_commander.core.files.toml import TomlFile, explained
-from incident_commander.core.files.toml_text import line_of, nearest
+from incident_commander.core.files.toml import TomlFile, explain_validation_error
+from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 from incident_commander.core.oncall.matchers import Matchers
 from incident_commander.core.utilities.hours import HoursList
 
-from ..channels.addresses import normalised_entry
+from ..channels.addresses import normalise_notify_entry
 from ..importable import Importable
 from ..matching import (
     ENVIRONMENTS,
     SERVICES,
     Matcher,
     RouteCriteria,
+    find_matcher_mistakes,
     is_about_services,
-    label_matchers,
-    mistakes,
+    parse_alert_matchers,
 )
-from ..schedules.mistakes import check_people, layer_line
+from ..schedules.mistakes import check_people, find_layer_line
 from ..schedules.model import Schedule as Schedule
-from .shadowing import shadowed_routes
+from .shadowing import check_shadowed_routes
 
 MIN_WAIT_MINUTES = 1
 DEFAULT_WAIT_MINUTES = 10
@@ -44,7 +44,7 @@ class RoutingError(ValueError):
     """The routes file is invalid. The message gives the file, line and key, and says what to do."""
 
 
-def _listed(value: object) -> object:
+def _wrap_single_string(value: object) -> object:
     return (value,) if isinstance(value, str) else value
 
 
@@ -54,7 +54,9 @@ def _repeats(value: object) -> object:
     return value
 
 
-Destinations = Annotated[tuple[Annotated[str, AfterValidator(normalised_entry)], ...], BeforeValidator(_listed)]
+Destinations = Annotated[
+    tuple[Annotated[str, AfterValidator(normalise_notify_entry)], ...], BeforeValidator(_wrap_single_string)
+]
 """Apprise URLs, phone numbers and email addresses."""
 
 
@@ -70,7 +72,7 @@ def _waits(value: object) -> object:
 
 
 Urls = Annotated[Destinations, Field(min_length=1)]
-Names = Annotated[tuple[str, ...], BeforeValidator(_listed)]
+Names = Annotated[tuple[str, ...], BeforeValidator(_wrap_single_string)]
 
 
 class LaterContact(Value):
@@ -85,7 +87,7 @@ class LaterContact(Value):
         return timedelta(minutes=self.after_minutes)
 
 
-class Person(Importable):
+class NotifiedPerson(Importable):
     """A person who is notified.
 
     Attributes:
@@ -143,7 +145,7 @@ class Route(Importable):
     name: str = Field(default="", max_length=MAX_ROUTE_NAME_CHARACTERS, exclude_if=lambda name: not name)
     services: Names | None = None
     environments: Names | None = None
-    severities: Annotated[tuple[Severity, ...] | None, BeforeValidator(_listed)] = None
+    severities: Annotated[tuple[Severity, ...] | None, BeforeValidator(_wrap_single_string)] = None
     labels: dict[str, Annotated[Names, Field(min_length=1)]] = {}
     matchers: Matchers = ()
     hours: HoursList | None = None
@@ -193,13 +195,17 @@ class Route(Importable):
                 if patterns is not None
             ),
             *(Matcher(label, patterns, mutes=self.mutes) for label, patterns in self.labels.items()),
-            *label_matchers(self.matchers, mutes=self.mutes),
+            *parse_alert_matchers(self.matchers, mutes=self.mutes),
         )
 
     @property
     def warnings(self) -> list[str]:
         """A message for each condition that probably does not do what its author meant."""
-        found = [each for one in self.alert_matchers for each in mistakes(one, "replace it with matchers = '{}'")]
+        found = [
+            each
+            for one in self.alert_matchers
+            for each in find_matcher_mistakes(one, "replace it with matchers = '{}'")
+        ]
         negated = next((each.label for each in self.alert_matchers if each.negated), None)
         if negated and self.mutes and all(each.matches(RouteCriteria("critical")) for each in self.alert_matchers):
             found.append(
@@ -260,7 +266,7 @@ class Route(Importable):
 class RoutingFile(Value):
     """The contents of the routes file. `choosing.py` finds the routes that an alert takes."""
 
-    people: dict[str, Person] = {}
+    people: dict[str, NotifiedPerson] = {}
     channels: dict[str, Urls] = {}
     schedules: dict[str, Schedule] = {}
     teams: dict[str, Team] = Field(default={}, exclude_if=lambda teams: not teams)
@@ -295,16 +301,16 @@ class RoutingFile(Value):
         patterns = (
             f"In route {route.numbered(number)}, {each}." for number, route in routes for each in route.warnings
         )
-        return (*patterns, *shadowed_routes(self.routes))
+        return (*patterns, *check_shadowed_routes(self.routes))
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
         known = Counter((*self.people, *self.channels, *self.schedules, *self.teams))
-        if (twice := _repeated(known)) is not None:
+        if (twice := _find_repeated_name(known)) is not None:
             raise _bad_name(
                 twice, f"{twice!r} is used twice; give each person, team, channel and schedule its own name"
             )
-        if shared := _repeated(Counter(each.account for each in self.people.values() if each.account)):
+        if shared := _find_repeated_name(Counter(each.account for each in self.people.values() if each.account)):
             raise _bad_name(shared, f"{shared!r} is the account of two people; link each account to one person")
         check_people(self.schedules, self.people)
         _check_teams(self.teams, known)
@@ -312,7 +318,8 @@ class RoutingFile(Value):
             for name in (*route.notify, *route.then):
                 if name not in known:
                     raise _bad_name(
-                        name, f"a route notifies {name!r}, which is not in this file{nearest(name, tuple(known))}"
+                        name,
+                        f"a route notifies {name!r}, which is not in this file{suggest_similar_word(name, tuple(known))}",
                     )
         if not self.routes[-1].is_for_all:
             raise ValueError(
@@ -332,15 +339,17 @@ def load_routing(path: Path) -> RoutingFile:
     try:
         return RoutingFile.model_validate(file.content)
     except ValidationError as error:
-        location, said = explained(error, RoutingFile, file.content)
-        line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, error)
+        location, said = explain_validation_error(error, RoutingFile, file.content)
+        line = (
+            find_layer_line(file.text, location) or find_toml_line(file.text, location) or _line_with(file.text, error)
+        )
         raise file.mistake(location, said, line) from None
 
 
 def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:
     for title, team in teams.items():
         if (name := next((each for each in team.members if each not in known), None)) is not None:
-            hint = nearest(name, [each for each in known if each != title])
+            hint = suggest_similar_word(name, [each for each in known if each != title])
             raise _bad_name(name, f"the team {title!r} has the member {name!r}, which is not in this file{hint}")
     try:
         TopologicalSorter({title: team.members for title, team in teams.items()}).prepare()
@@ -349,7 +358,7 @@ def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:
         raise _bad_name(title, f"the team {title!r} contains itself; remove it from its members' teams") from None
 
 
-def _repeated(names: Counter[str]) -> str | None:
+def _find_repeated_name(names: Counter[str]) -> str | None:
     return next((name for name, count in names.items() if count > 1), None)
 
 

@@ -5,7 +5,7 @@ from collections.abc import Hashable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING
 
-from ..matching import Matcher, meaning_of
+from ..matching import Matcher, normalise_matcher
 
 if TYPE_CHECKING:
     from .routing_file import Route
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 _WILDCARDS = frozenset("*?[")
 
 
-def shadowed_routes(routes: Sequence["Route"]) -> Iterator[str]:
+def check_shadowed_routes(routes: Sequence["Route"]) -> Iterator[str]:
     """Yield a warning for each route whose alerts all match an earlier route."""
     first_with: dict[Hashable, int] = {}
     by_key: defaultdict[Hashable, list[int]] = defaultdict(list)  # so that few pairs of routes are compared
@@ -45,7 +45,7 @@ def _key(route: "Route") -> Hashable:
 
 
 def _meaning(route: "Route") -> Hashable:
-    matchers = frozenset(map(meaning_of, route.alert_matchers))
+    matchers = frozenset(map(normalise_matcher, route.alert_matchers))
     return matchers, frozenset(route.severities or ()), _hours(route), route.mutes
 
 

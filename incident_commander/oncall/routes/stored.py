@@ -10,10 +10,10 @@ from pydantic import TypeAdapter
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
 
-from .documents import Document, routes_of
+from .documents import Document, parse_routes_document
 from .routing_file import RoutingError, RoutingFile
 
-MOST_VERSIONS = 21
+MAX_VERSIONS = 21
 """The current version, and one for each of the 20 changes that can be undone."""
 UNREADABLE = "The saved on-call routes cannot be decrypted. Restore the installation's key, or enter the routes again."
 
@@ -21,7 +21,7 @@ SAVED_ROUTES = "saved/routes"
 
 
 @dataclass(frozen=True, slots=True)
-class Version:
+class RoutesVersion:
     """The routes after one change.
 
     Attributes:
@@ -44,7 +44,7 @@ class StoredRoutes:
     """
 
     revision: int = 0
-    versions: tuple[Version, ...] = (Version(),)
+    versions: tuple[RoutesVersion, ...] = (RoutesVersion(),)
     is_unreadable: bool = False
 
     def routes(self) -> RoutingFile | None:
@@ -52,7 +52,7 @@ class StoredRoutes:
         if self.is_unreadable:
             raise RoutingError(UNREADABLE)
         document = self.versions[-1].document
-        return None if document is None else routes_of(document)
+        return None if document is None else parse_routes_document(document)
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,10 +63,10 @@ class EncryptedRoutes:
     can_undo: bool
 
 
-_VERSION = TypeAdapter(Version)
+_VERSION = TypeAdapter(RoutesVersion)
 
 
-async def stored_revision(unit: Unit) -> int:
+async def read_routes_revision(unit: Unit) -> int:
     """Return the revision of the saved routes, without reading the routes."""
     revision = (await unit.values.get(f"{SAVED_ROUTES} revision") or {}).get("revision")
     return revision if isinstance(revision, int) else 0
@@ -80,7 +80,7 @@ async def can_undo(database: Database, unit: Unit) -> bool:
 
 async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
     """Return the saved routes. They are decrypted in a thread, because those of a large team have megabytes."""
-    revision, stored = await stored_revision(unit), await unit.values.get(SAVED_ROUTES)
+    revision, stored = await read_routes_revision(unit), await unit.values.get(SAVED_ROUTES)
     if stored is None:
         return StoredRoutes(revision)
     try:
@@ -89,12 +89,12 @@ async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
         )
     except Unreadable:
         return StoredRoutes(revision, is_unreadable=True)
-    return StoredRoutes(revision, versions or (Version(),))
+    return StoredRoutes(revision, versions or (RoutesVersion(),))
 
 
-def encrypted(database: Database, versions: Sequence[Version]) -> EncryptedRoutes:
+def encrypt_route_versions(database: Database, versions: Sequence[RoutesVersion]) -> EncryptedRoutes:
     """Prepare versions for `write_routes`, and drop the oldest ones."""
-    written = b"[%b]" % b",".join(_written(each) for each in versions[-MOST_VERSIONS:])
+    written = b"[%b]" % b",".join(_written(each) for each in versions[-MAX_VERSIONS:])
     return EncryptedRoutes(database.cipher.encrypt(written).decode("ascii"), can_undo=len(versions) > 1)
 
 
@@ -104,10 +104,10 @@ async def write_routes(unit: Unit, revision: int, routes: EncryptedRoutes) -> No
     await unit.values.put(f"{SAVED_ROUTES} revision", {"revision": revision, "can_undo": routes.can_undo})
 
 
-def _written(version: Version) -> bytes:
+def _written(version: RoutesVersion) -> bytes:
     return _VERSION.dump_json(version, exclude=None if version.import_undo else {"import_undo"})
 
 
-def _parse(written: bytes) -> tuple[Version, ...]:
+def _parse(written: bytes) -> tuple[RoutesVersion, ...]:
     # Other threads cannot run during one call of a native parser. The hook lets them run after each object.
     return tuple(_VERSION.validate_python(each) for each in json.loads(written, object_hook=lambda each: each))

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 
 from ..channels.addresses import Method
 from .directory import Directory, Recipient
@@ -17,28 +17,28 @@ MAX_NAMED = 3
 _MESSAGES: Mapping[Method, str] = {"sms": "texts", "call": "calls", "email": "emails"}
 
 
-def unconnected_warning(directory: Directory) -> str:
+def check_unconnected_addresses(directory: Directory) -> str:
     """Return one warning about all skipped addresses, which contains none of them. It is empty if there are none."""
     affected = [each for each in directory.named.values() if each.unconnected]
     if not affected:
         return ""
-    sentences = [_skipped(affected, reason) for reason in dict.fromkeys(NOT_CONNECTED.values())]
+    sentences = [_describe_skipped_messages(affected, reason) for reason in dict.fromkeys(NOT_CONNECTED.values())]
     if lost := [each.name for each in affected if not each.is_reachable]:
-        sentences.append(f"{some_people(lost)} cannot be paged at all.")
+        sentences.append(f"{summarise_people(lost)} cannot be paged at all.")
     return " ".join((*filter(None, sentences), ADVICE))
 
 
-def some_people(names: Sequence[str]) -> str:
+def summarise_people(names: Sequence[str]) -> str:
     """Return a few names, such as `ana and ben`, or `ana, ben, cleo and 997 others`."""
     others = len(names) - MAX_NAMED
-    return listed(names) if others <= 1 else f"{', '.join(names[:MAX_NAMED])} and {others:,} others"
+    return join_with_and(names) if others <= 1 else f"{', '.join(names[:MAX_NAMED])} and {others:,} others"
 
 
-def _skipped(affected: Sequence[Recipient], reason: str) -> str:
+def _describe_skipped_messages(affected: Sequence[Recipient], reason: str) -> str:
     used = {method for each in affected for method in each.unconnected}
     methods = [method for method, own in NOT_CONNECTED.items() if own == reason and method in used]
     if not methods:
         return ""
     names = [each.name for each in affected if each.unconnected.intersection(methods)]
-    messages = listed([_MESSAGES[each] for each in methods])
-    return f"{messages.capitalize()} to {some_people(names)} are skipped, because {reason}."
+    messages = join_with_and([_MESSAGES[each] for each in methods])
+    return f"{messages.capitalize()} to {summarise_people(names)} are skipped, because {reason}."

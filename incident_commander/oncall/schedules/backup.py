@@ -5,11 +5,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from .model import Schedule
-from .turns import Cover, Turn, segments
+from .turns import OnCallCover, Turn, split_at_period_bounds
 
 
 @dataclass(frozen=True, slots=True)
-class Absence:
+class CoveredPeriod:
     """A period, `start <= t < end`, in which an override covers for people."""
 
     start: datetime
@@ -18,9 +18,9 @@ class Absence:
     override: str
 
 
-def backup_covers(
-    rotation: Schedule, covers: Sequence[Cover], turns: Sequence[Turn], absences: Sequence[Absence]
-) -> Iterator[Cover]:
+def compute_backup_covers(
+    rotation: Schedule, covers: Sequence[OnCallCover], turns: Sequence[Turn], absences: Sequence[CoveredPeriod]
+) -> Iterator[OnCallCover]:
     """Yield the shifts of a rotation's backup. There is none while everybody else in the rotation is away.
 
     Args:
@@ -29,15 +29,15 @@ def backup_covers(
     """
     if not turns:
         return
-    periods: list[Cover | Turn | Absence] = [*covers, *turns, *absences]
-    for start, end, active in segments(periods, turns[0].start, turns[-1].end):
-        busy = {person for each in active if not isinstance(each, Cover) for person in each.people}
-        layers = [each for each in active if isinstance(each, Cover)]
+    periods: list[OnCallCover | Turn | CoveredPeriod] = [*covers, *turns, *absences]
+    for start, end, active in split_at_period_bounds(periods, turns[0].start, turns[-1].end):
+        busy = {person for each in active if not isinstance(each, OnCallCover) for person in each.people}
+        layers = [each for each in active if isinstance(each, OnCallCover)]
         if people := _next_available(rotation, layers, busy):
-            yield Cover(start, end, people)
+            yield OnCallCover(start, end, people)
 
 
-def while_not_on_call(override: Cover, turns: Sequence[Turn]) -> Iterator[Cover]:
+def clip_backup_override(override: OnCallCover, turns: Sequence[Turn]) -> Iterator[OnCallCover]:
     """Yield the parts of an override of the backup in which its person is not on call for the rotation."""
     for turn in turns:
         start, end = max(override.start, turn.start), min(override.end, turn.end)
@@ -45,7 +45,7 @@ def while_not_on_call(override: Cover, turns: Sequence[Turn]) -> Iterator[Cover]
             yield replace(override, start=start, end=end)
 
 
-def _next_available(rotation: Schedule, active: Sequence[Cover], busy: Collection[str]) -> tuple[str, ...]:
+def _next_available(rotation: Schedule, active: Sequence[OnCallCover], busy: Collection[str]) -> tuple[str, ...]:
     """Return the people of the first turn that is not busy, from the highest layer that has one."""
     for cover in sorted(active, key=lambda each: each.rank, reverse=True):
         order = rotation.layers[cover.layer].people

@@ -8,7 +8,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from incident_commander.core.base import Value
-from incident_commander.core.store.upkeep.private_files import written_whole
+from incident_commander.core.store.upkeep.private_files import open_atomic_file
 
 from .model import Schedule
 from .shifts import CalendarShifts, Shift
@@ -26,7 +26,7 @@ class _Copy(Value):
 _STORED: TypeAdapter[_Copy | tuple[Shift, ...]] = TypeAdapter(_Copy | tuple[Shift, ...])
 
 
-def source_of(schedule: Schedule) -> str:
+def hash_schedule_source(schedule: Schedule) -> str:
     """Return a hash that identifies where a schedule is read from."""
     return hashlib.sha256(f"{schedule.ical} {schedule.ical_overrides} {schedule.pagerduty}".encode()).hexdigest()
 
@@ -38,7 +38,7 @@ def load_copy(folder: Path, name: str, schedule: Schedule) -> CalendarShifts | N
     except (OSError, ValidationError):
         return None
     if isinstance(stored, _Copy):
-        return stored.reading if stored.source == source_of(schedule) else None
+        return stored.reading if stored.source == hash_schedule_source(schedule) else None
     # Earlier versions stored only the shifts. They belong to the address that the schedule has at the upgrade.
     reading = CalendarShifts(shifts=stored)
     store_copy(folder, name, schedule, reading)
@@ -48,8 +48,8 @@ def load_copy(folder: Path, name: str, schedule: Schedule) -> CalendarShifts | N
 def store_copy(folder: Path, name: str, schedule: Schedule, reading: CalendarShifts) -> None:
     """Replace the stored copy. Errors are logged but not raised, because the copy is needed only after a restart."""
     try:
-        with written_whole(_path(folder, name)) as file:
-            file.write(_Copy(source=source_of(schedule), reading=reading).model_dump_json().encode())
+        with open_atomic_file(_path(folder, name)) as file:
+            file.write(_Copy(source=hash_schedule_source(schedule), reading=reading).model_dump_json().encode())
     except OSError as error:
         log.warning("schedule=<%s>, error=<%s> | copy of the on-call schedule could not be stored", name, error)
 

@@ -7,11 +7,11 @@ from datetime import date, datetime, timedelta
 import icalendar
 import recurring_ical_events
 
-from .ical_text import Block, CalendarText, Line
+from .ical_text import CalendarComponent, CalendarProperty, CalendarText
 from .ical_zones import Zones
 from .shifts import AHEAD, BEHIND, Attendee, CalendarShifts, CalendarUnreadable, Shift
 
-MOST_SHIFTS = 20_000
+MAX_SHIFTS = 20_000
 
 _USED = frozenset((
     "UID", "SUMMARY", "DTSTART", "DTEND", "DURATION", "RRULE", "RDATE", "EXDATE", "RECURRENCE-ID", "STATUS",
@@ -31,7 +31,7 @@ class _BadEvent(Exception):
     """A calendar event cannot be used. The message gives the reason."""
 
 
-def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> CalendarShifts:
+def read_calendar_shifts(calendar: CalendarText, time_zone: str | None, now: datetime) -> CalendarShifts:
     """Return a calendar's shifts from one day before `now` until `now + AHEAD`.
 
     Raises:
@@ -51,33 +51,33 @@ def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> C
         try:
             found = _shifts(usable, zones, start, end, by_priority)
         except _BadEvent as error:
-            skipped.append(_skipped(series[0], error))
+            skipped.append(_describe_skipped_event(series[0], error))
             continue
         shifts += (shift for shift in found if shift.end > start and shift.start < end)
         guesses += (zones.resolved(event)[1] for event in usable if found)
-        if len(shifts) > MOST_SHIFTS:
-            raise CalendarUnreadable(f"the calendar has more than {MOST_SHIFTS:,} shifts in {AHEAD.days} days")
+        if len(shifts) > MAX_SHIFTS:
+            raise CalendarUnreadable(f"the calendar has more than {MAX_SHIFTS:,} shifts in {AHEAD.days} days")
     if skipped and len(skipped) >= len(calendar.events):
         raise CalendarUnreadable(f"the calendar has no shift that can be read. {skipped[0].removesuffix('.')}")
     problems = tuple(dict.fromkeys(filter(None, (*guesses, *skipped))))
     return CalendarShifts(shifts=tuple(sorted(shifts, key=lambda shift: shift.start)), problems=problems)
 
 
-def _series(events: Sequence[Block]) -> Iterator[list[Block]]:
+def _series(events: Sequence[CalendarComponent]) -> Iterator[list[CalendarComponent]]:
     """Yield the latest version of each event, together with the changes to its individual occurrences."""
-    by_id: dict[str, list[Block]] = {}
+    by_id: dict[str, list[CalendarComponent]] = {}
     for number, event in enumerate(events):
         by_id.setdefault(event.value("UID") or f"\n{number}", []).append(event)
     for group in by_id.values():
         changes = _latest([event for event in group if event.line("RECURRENCE-ID")])
         # Some exports give several shifts the same UID. They are versions of one shift only if SEQUENCE says so.
         mains = _latest([event for event in group if not event.line("RECURRENCE-ID")])
-        yield from ([main, *(_completed(change, main) for change in changes)] for main in mains)
+        yield from ([main, *(_complete_occurrence(change, main) for change in changes)] for main in mains)
         yield from ([change] for change in changes if not mains)
 
 
-def _latest(events: Sequence[Block]) -> list[Block]:
-    def version(event: Block) -> int:
+def _latest(events: Sequence[CalendarComponent]) -> list[CalendarComponent]:
+    def version(event: CalendarComponent) -> int:
         return int(written) if re.fullmatch(r"[0-9]{1,18}", written := event.value("SEQUENCE")) else 0
 
     highest: dict[str, int] = {}
@@ -87,17 +87,17 @@ def _latest(events: Sequence[Block]) -> list[Block]:
     return [event for event in events if version(event) == highest[event.value("RECURRENCE-ID")]]
 
 
-def _completed(change: Block, main: Block) -> Block:
+def _complete_occurrence(change: CalendarComponent, main: CalendarComponent) -> CalendarComponent:
     """Return a changed occurrence with its missing title and start time filled in."""
     lines = list(change.lines)
     if not change.line("SUMMARY"):
         lines += (line for line in main.lines if line.name == "SUMMARY" and not change.line("ATTENDEE"))
     if not change.line("DTSTART"):
         lines += (line._replace(name="DTSTART") for line in change.lines if line.name == "RECURRENCE-ID")
-    return Block(lines)
+    return CalendarComponent(lines)
 
 
-def _is_cancelled(event: Block) -> bool:
+def _is_cancelled(event: CalendarComponent) -> bool:
     return _cancels(event.value("STATUS"), event.value("SUMMARY"))
 
 
@@ -105,7 +105,7 @@ def _cancels(status: str, title: str) -> bool:
     return status.upper() in ("CANCELLED", "CANCELED") or _CANCELLED.match(title) is not None
 
 
-def _is_outside(series: Sequence[Block], start: datetime, end: datetime) -> bool:
+def _is_outside(series: Sequence[CalendarComponent], start: datetime, end: datetime) -> bool:
     """Return whether this is a one-off event far outside a time range.
 
     Skipping such events saves seconds of parsing in a calendar that spans years.
@@ -117,21 +117,21 @@ def _is_outside(series: Sequence[Block], start: datetime, end: datetime) -> bool
     return max(first, last) < f"{start - _MARGIN:%Y%m%d}" or min(first, last) > f"{end + _MARGIN:%Y%m%d}"
 
 
-def _is_usable(event: Block, zones: Zones, skipped: list[str]) -> bool:
+def _is_usable(event: CalendarComponent, zones: Zones, skipped: list[str]) -> bool:
     try:
-        _parsed(event, zones)
+        _parse_event(event, zones)
     except _BadEvent as error:
-        skipped.append(_skipped(event, error))
+        skipped.append(_describe_skipped_event(event, error))
         return False
     return True
 
 
-def _skipped(event: Block, error: _BadEvent) -> str:
+def _describe_skipped_event(event: CalendarComponent, error: _BadEvent) -> str:
     title = event.value("SUMMARY").replace("\\", "")[:80] or "without a title"
     return f"The event {title!r} is skipped because {error}; correct it in the calendar."
 
 
-def _parsed(event: Block, zones: Zones) -> icalendar.Event:
+def _parse_event(event: CalendarComponent, zones: Zones) -> icalendar.Event:
     if not event.value("DTSTART"):
         raise _BadEvent("it has no start date")
     if _ENDLESS.search(event.value("RRULE")):
@@ -142,9 +142,9 @@ def _parsed(event: Block, zones: Zones) -> icalendar.Event:
     whole_day = "T" not in event.value("DTSTART")
     if whole_day and event.value("DTEND") == event.value("DTSTART"):
         lines = [line for line in lines if line.name != "DTEND"]
-    lines = [Line("UID", "", "shift"), *(line for line in lines if line.name != "UID")]
+    lines = [CalendarProperty("UID", "", "shift"), *(line for line in lines if line.name != "UID")]
     try:
-        parsed = icalendar.Event.from_ical(Block(lines).text("VEVENT"))
+        parsed = icalendar.Event.from_ical(CalendarComponent(lines).text("VEVENT"))
         assert isinstance(parsed, icalendar.Event)
         invalid = next((name for name, _ in parsed.errors if name not in (None, "PRIORITY", "ORGANIZER")), None)
         if invalid:
@@ -157,12 +157,14 @@ def _parsed(event: Block, zones: Zones) -> icalendar.Event:
     return parsed
 
 
-def _shifts(series: Sequence[Block], zones: Zones, start: datetime, end: datetime, by_priority: bool) -> list[Shift]:
+def _shifts(
+    series: Sequence[CalendarComponent], zones: Zones, start: datetime, end: datetime, by_priority: bool
+) -> list[Shift]:
     calendar = icalendar.Calendar()
     if zones.stated:
         calendar.add("X-WR-TIMEZONE", zones.stated)
     for event in series:
-        calendar.add_component(_parsed(event, zones))
+        calendar.add_component(_parse_event(event, zones))
     try:
         return [
             _shift(each, zones, by_priority)

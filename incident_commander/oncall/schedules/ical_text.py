@@ -11,7 +11,7 @@ _FOLD = r"\r?\n[ \t]"
 _PROPERTY = re.compile(r'([A-Za-z0-9-]+)((?:;(?:[^":]|"[^"]*")*+)?):(.*)', re.DOTALL)
 
 
-class Line(NamedTuple):
+class CalendarProperty(NamedTuple):
     """One iCalendar property. `parameters` is empty or begins with a semicolon."""
 
     name: str
@@ -23,12 +23,12 @@ class Line(NamedTuple):
 
 
 @dataclass(slots=True)
-class Block:
+class CalendarComponent:
     """The properties of one component, in order."""
 
-    lines: list[Line] = field(default_factory=list)
+    lines: list[CalendarProperty] = field(default_factory=list)
 
-    def line(self, name: str) -> Line | None:
+    def line(self, name: str) -> CalendarProperty | None:
         """Return the first property with the given name, or None."""
         return next((line for line in self.lines if line.name == name), None)
 
@@ -46,9 +46,9 @@ class Block:
 class CalendarText:
     """A calendar's own properties, its events without their alarms, and its time zones by id."""
 
-    head: Block = field(default_factory=Block)
-    events: list[Block] = field(default_factory=list)
-    zones: dict[str, Block] = field(default_factory=dict)
+    head: CalendarComponent = field(default_factory=CalendarComponent)
+    events: list[CalendarComponent] = field(default_factory=list)
+    zones: dict[str, CalendarComponent] = field(default_factory=dict)
 
 
 def split_calendar(raw: bytes, charset: str | None, host: str) -> CalendarText:
@@ -57,7 +57,7 @@ def split_calendar(raw: bytes, charset: str | None, host: str) -> CalendarText:
     Raises:
         CalendarUnreadable: The data is not a calendar, or the calendar is incomplete.
     """
-    text = _decoded(raw, charset).lstrip("\ufeff \t\r\n")
+    text = _decode_calendar(raw, charset).lstrip("\ufeff \t\r\n")
     if text.startswith("<"):
         raise CalendarUnreadable(
             f"{host} answered with a web page, such as a sign-in page, instead of a calendar; "
@@ -69,13 +69,13 @@ def split_calendar(raw: bytes, charset: str | None, host: str) -> CalendarText:
         raise CalendarUnreadable(f"the calendar of {host} is cut off: it does not end with END:VCALENDAR")
     calendar = CalendarText()
     block, inside, in_alarm = calendar.head, "", False
-    zones: list[Block] = []
+    zones: list[CalendarComponent] = []
     for found in filter(None, map(_PROPERTY.fullmatch, re.split(r"[\r\n]+", text))):
-        line = Line(found[1].upper(), found[2], found[3].strip())
+        line = CalendarProperty(found[1].upper(), found[2], found[3].strip())
         component = line.value.upper() if line.name in ("BEGIN", "END") else ""
         if component in ("VEVENT", "VTIMEZONE"):
             inside, in_alarm = component if line.name == "BEGIN" else "", False
-            block = Block() if inside else calendar.head
+            block = CalendarComponent() if inside else calendar.head
             if inside:
                 (calendar.events if inside == "VEVENT" else zones).append(block)
         elif component and inside != "VTIMEZONE":
@@ -86,7 +86,7 @@ def split_calendar(raw: bytes, charset: str | None, host: str) -> CalendarText:
     return calendar
 
 
-def _decoded(raw: bytes, charset: str | None) -> str:
+def _decode_calendar(raw: bytes, charset: str | None) -> str:
     """Decode a calendar and join its folded lines."""
     if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return re.sub(_FOLD, "", raw.decode("utf-16", "replace"))

@@ -10,7 +10,7 @@ import icalendar
 from icalendar.timezone import tzp
 from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
-from .ical_text import Block, CalendarText, Line
+from .ical_text import CalendarComponent, CalendarProperty, CalendarText
 
 _TIMES = frozenset(("DTSTART", "DTEND", "EXDATE", "RDATE", "RECURRENCE-ID"))
 _TZID = re.compile(r';TZID=("[^"]*"|[^;]*)', re.IGNORECASE)
@@ -37,12 +37,12 @@ class Zones:
         only = self._id(next(iter(self._defined))) if len(self._defined) == 1 else None
         self._default = configured or self._id(self._written) or only
 
-    def resolved(self, event: Block) -> tuple[Block, str]:
+    def resolved(self, event: CalendarComponent) -> tuple[CalendarComponent, str]:
         """Return the event with time zones that icalendar recognizes, and a warning if a zone had to be guessed."""
         start = event.line("DTSTART")
         own = (self._id(_zone_in(start)) if start else None) or self._default or "UTC"
         lines = [self._in_zone(line, own) if line.name in _TIMES else line for line in event.lines]
-        return Block(lines), self._guess(start) if start and not self._configured else ""
+        return CalendarComponent(lines), self._guess(start) if start and not self._configured else ""
 
     def moment(self, when: date | datetime) -> datetime:
         """Convert a time to UTC. A date is treated as the start of that day."""
@@ -50,13 +50,13 @@ class Zones:
         zone: tzinfo = local.tzinfo or tzp.timezone(self._default or "UTC") or UTC
         return local.replace(tzinfo=zone).astimezone(UTC)
 
-    def _in_zone(self, line: Line, own: str) -> Line:
+    def _in_zone(self, line: CalendarProperty, own: str) -> CalendarProperty:
         others = _TZID.sub("", line.parameters)
         if "T" not in line.value or line.value.endswith("Z"):
             return line._replace(parameters=others)
         return line._replace(parameters=f"{others};TZID={self._id(_zone_in(line)) or own}")
 
-    def _guess(self, start: Line) -> str:
+    def _guess(self, start: CalendarProperty) -> str:
         named = _zone_in(start)
         if start.value.endswith("Z") or self._id(named) or (self._default and not named):
             return ""
@@ -67,11 +67,13 @@ class Zones:
 
     def _id(self, name: str) -> str | None:
         if name not in self._ids:
-            self._ids[name] = _standard(name) or (_registered(self._defined[name]) if name in self._defined else None)
+            self._ids[name] = _standard(name) or (
+                _register_time_zone(self._defined[name]) if name in self._defined else None
+            )
         return self._ids[name]
 
 
-def _zone_in(line: Line) -> str:
+def _zone_in(line: CalendarProperty) -> str:
     found = _TZID.search(line.parameters)
     return found[1].replace("\\", "").strip('" ') if found else ""
 
@@ -94,16 +96,16 @@ def _known() -> dict[str, str]:
     return windows | {name.lower(): name for name in available_timezones() - {"localtime"}}
 
 
-def _registered(zone: Block) -> str | None:
+def _register_time_zone(zone: CalendarComponent) -> str | None:
     """Register a calendar's custom time zone with icalendar. Return its ID, or None if the definition is invalid.
 
     The ID is derived from the definition, because icalendar keeps one zone per ID for the whole process, and Outlook
     uses the same name, "Customized Time Zone", for different zones.
     """
-    rules = Block([line for line in zone.lines if line.name != "TZID" and not line.name.startswith("X-")])
+    rules = CalendarComponent([line for line in zone.lines if line.name != "TZID" and not line.name.startswith("X-")])
     name = f"zone-{hashlib.sha256(rules.text('VTIMEZONE').encode()).hexdigest()[:16]}"
     try:
-        text = Block([Line("TZID", "", name), *rules.lines]).text("VTIMEZONE")
+        text = CalendarComponent([CalendarProperty("TZID", "", name), *rules.lines]).text("VTIMEZONE")
         icalendar.Calendar.from_ical(f"BEGIN:VCALENDAR\r\n{text}END:VCALENDAR\r\n")
     except (ValueError, KeyError, IndexError, AttributeError, TypeError, AssertionError):
         return None

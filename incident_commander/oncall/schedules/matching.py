@@ -4,17 +4,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from .names import Named, Names
+from .names import ShiftNameMatcher, ShiftPeople
 from .shifts import Shift
-from .turns import Cover
+from .turns import OnCallCover
 
 
 @dataclass(frozen=True, slots=True)
 class Matched:
     """The result of matching shifts to people: the matched periods, and the shifts with unknown names."""
 
-    covers: tuple[Cover, ...]
-    unmatched: tuple[tuple[Shift, Named], ...]
+    covers: tuple[OnCallCover, ...]
+    unmatched: tuple[tuple[Shift, ShiftPeople], ...]
 
     def problems(self, now: datetime) -> tuple[str, ...]:
         """Return a message for each unknown name in a current or future shift.
@@ -41,12 +41,12 @@ class Matched:
         return reached >= shift.end
 
 
-def matched(shifts: Sequence[Shift], people: Mapping[str, Sequence[str]], schedule: str) -> Matched:
+def match_shifts_to_people(shifts: Sequence[Shift], people: Mapping[str, Sequence[str]], schedule: str) -> Matched:
     """Match shifts to people.
 
     `people` maps each person to their aliases. A shift that matches nobody does not override any other shift.
     """
-    names = Names(people, schedule, shifts)
+    names = ShiftNameMatcher(people, schedule, shifts)
     found = [(shift, names.of(shift)) for shift in sorted(shifts, key=lambda shift: shift.start)]
     return Matched(
         tuple(_cover(shift, named) for shift, named in found if named.people),
@@ -54,8 +54,8 @@ def matched(shifts: Sequence[Shift], people: Mapping[str, Sequence[str]], schedu
     )
 
 
-def _cover(shift: Shift, named: Named) -> Cover:
-    return Cover(shift.start, shift.end, named.people, _rank(shift), replaces=named.replaced)
+def _cover(shift: Shift, named: ShiftPeople) -> OnCallCover:
+    return OnCallCover(shift.start, shift.end, named.people, _rank(shift), replaces=named.replaced)
 
 
 def _rank(shift: Shift) -> tuple[int, int]:

@@ -8,15 +8,15 @@ from functools import lru_cache
 from pydantic import ValidationError
 from pydantic_core import InitErrorDetails, PydanticCustomError
 
-from incident_commander.core.files.toml_text import line_of, nearest
+from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 
 from .model import Layer, Schedule
-from .rotation import MAX_CACHED_SCHEDULES, outside_hours, rotation_covers
-from .turns import turns_of
-from .wording import people_text
+from .rotation import MAX_CACHED_SCHEDULES, compute_rotation_covers, find_people_outside_hours
+from .turns import compute_turns
+from .wording import format_people
 
 Location = Sequence[int | str]
-_LONGEST_CYCLE = timedelta(days=5 * 366)
+_MAX_CYCLE_DURATION = timedelta(days=5 * 366)
 """A layer with a longer cycle is not checked for people without shifts, because the check would be slow."""
 
 
@@ -31,14 +31,14 @@ def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> 
             _check_rotation(name, schedule.backup_of, schedules)
         for number, layer in enumerate(schedule.layers):
             for person in (person for person in layer.everybody if person not in people):
-                hint = nearest(person, tuple(people)) if people else f"; add a table [people.{person}]"
+                hint = suggest_similar_word(person, tuple(people)) if people else f"; add a table [people.{person}]"
                 raise _mistake(f"{person!r} is not under [people]{hint}", name, "layers", number, "people")
 
 
 def _check_rotation(backup: str, name: str, schedules: Mapping[str, Schedule]) -> None:
     if name not in schedules or not schedules[name].layers:
         rotations = [key for key, each in schedules.items() if each.layers]
-        hint = nearest(name, rotations) if rotations else "; add one first"
+        hint = suggest_similar_word(name, rotations) if rotations else "; add one first"
         raise _mistake(f"{name!r} is not a schedule with 'layers'{hint}", backup, "backup_of")
 
 
@@ -49,7 +49,7 @@ def _mistake(text: str, *location: int | str) -> ValidationError:
 
 
 @lru_cache(maxsize=MAX_CACHED_SCHEDULES)
-def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
+def check_people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
     """Return a message for each layer that lists people who will never be on call for the schedule.
 
     A layer that ends before everybody can have had a turn is not checked.
@@ -57,7 +57,7 @@ def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
     checked = {
         number: layer
         for number, layer in enumerate(schedule.layers, 1)
-        if layer.cycle <= min(_LONGEST_CYCLE, (layer.last_day or date.max) - max(layer.first_day, today))
+        if layer.cycle <= min(_MAX_CYCLE_DURATION, (layer.last_day or date.max) - max(layer.first_day, today))
     }
     missing = {person for layer in checked.values() for person in layer.everybody}
     # The pattern repeats until a layer begins or ends, so one cycle after each such day shows every shift.
@@ -65,27 +65,27 @@ def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
         if missing:
             start = datetime.combine(day, time(), UTC)
             end = start + max(layer.cycle for layer in checked.values())
-            turns = turns_of(rotation_covers(schedule, start, end), start, end, tuple(missing))
+            turns = compute_turns(compute_rotation_covers(schedule, start, end), start, end, tuple(missing))
             missing -= {person for turn in turns for person in turn.people}
     return tuple(
-        f"Layer {number} never puts {people_text(people)} on call, because {_why_no_shifts(schedule, layer, people)}."
+        f"Layer {number} never puts {format_people(people)} on call, because {_why_no_shifts(schedule, layer, people)}."
         for number, layer in checked.items()
         if (people := [person for person in layer.everybody if person in missing])
     )
 
 
 def _why_no_shifts(schedule: Schedule, layer: Layer, people: Sequence[str]) -> str:
-    if layer.count_days != "covered" and outside_hours(schedule, layer).intersection(people):
+    if layer.count_days != "covered" and find_people_outside_hours(schedule, layer).intersection(people):
         return "all of their turns are outside its hours. Set count_days = 'covered' in that layer"
     return "later layers take priority during all of their turns. Change the order of the layers, or their 'hours'"
 
 
-def layer_line(text: str, location: Location) -> int | None:
+def find_layer_line(text: str, location: Location) -> int | None:
     """Return the line number of a location in a `[[schedules.NAME.layers]]` table, or None if it is elsewhere."""
     if not _in_layer(location):
         return None
     header = rf"""(?m)^[ \t]*\[\[\s*schedules\s*\.\s*["']?{re.escape(str(location[1]))}["']?\s*\.\s*layers\s*]]"""
-    return line_of(re.sub(header, "[[layers]]", text), location[2:]) if re.search(header, text) else None
+    return find_toml_line(re.sub(header, "[[layers]]", text), location[2:]) if re.search(header, text) else None
 
 
 def _in_layer(location: Location) -> bool:

@@ -14,8 +14,8 @@ from incident_commander.core.utilities.hours import HoursList
 
 from ..importable import Importable
 
-MOST_LAYERS = 100
-LONGEST_TURN = timedelta(days=366)
+MAX_LAYERS = 100
+MAX_TURN_DURATION = timedelta(days=366)
 ROTATION_UNITS = {"weekly": timedelta(weeks=1), "daily": timedelta(days=1), "hourly": timedelta(hours=1)}
 _HOURS_IN_WEEK = 7 * 24
 _NEWER_LAYER_DEFAULTS = (("joins_previous", False), ("active_from", None), ("active_until", None))
@@ -155,9 +155,9 @@ class Layer(Value):
             raise ValueError(f"'end' ({self.end}) is not after 'start' ({self.start}); correct it or leave it out")
         if self.active_from and self.active_until and self.active_until <= self.active_from:
             raise ValueError("'active_until' is not after 'active_from'; correct it or leave it out")
-        if self.every > LONGEST_TURN // ROTATION_UNITS[self.rotation]:
+        if self.every > MAX_TURN_DURATION // ROTATION_UNITS[self.rotation]:
             days = self.every * (ROTATION_UNITS[self.rotation] // ROTATION_UNITS["hourly"]) // 24
-            raise ValueError(f"a turn would last {days} days; lower 'every' to {LONGEST_TURN.days} days")
+            raise ValueError(f"a turn would last {days} days; lower 'every' to {MAX_TURN_DURATION.days} days")
         return self
 
 
@@ -174,7 +174,7 @@ class Schedule(Importable):
         warn_of_gaps: Whether to warn of gaps. Set it to false if the schedule is meant to cover only some hours.
     """
 
-    layers: tuple[Layer, ...] = Field(default=(), max_length=MOST_LAYERS)
+    layers: tuple[Layer, ...] = Field(default=(), max_length=MAX_LAYERS)
     ical: Address = ""
     ical_overrides: Address = ""
     pagerduty: str = Field(default="", pattern=r"^[A-Z0-9]*$")

@@ -26,7 +26,7 @@ _EXPORTS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Named:
+class ShiftPeople:
     """The people that a shift refers to.
 
     Attributes:
@@ -53,7 +53,7 @@ class _Mention:
         return self.written.isalpha()
 
 
-class Names:
+class ShiftNameMatcher:
     """Matches the shifts of one schedule with people.
 
     Args:
@@ -75,9 +75,9 @@ class Names:
         self._name = re.compile(rf"(?<![\w-])(?<!\w[.@])(?:{longest_first})(?![\w@]|[.-]\w|\+\S*@)", re.IGNORECASE)
         titles = {_plain(title) for shift in shifts for title in shift.names}
         self._ordinary = _ORDINARY | set(re.findall(r"[^\W_]+", schedule.lower())) | self._shared_words(titles)
-        self._found: dict[tuple[tuple[str, ...], tuple[Attendee, ...]], Named] = {}
+        self._found: dict[tuple[tuple[str, ...], tuple[Attendee, ...]], ShiftPeople] = {}
 
-    def of(self, shift: Shift) -> Named:
+    def of(self, shift: Shift) -> ShiftPeople:
         """Return the people named in a shift's title, or the shift's attendees if the title names nobody.
 
         People who declined the shift or were replaced are left out.
@@ -87,7 +87,7 @@ class Names:
             self._found[key] = self._named(shift)
         return self._found[key]
 
-    def _named(self, shift: Shift) -> Named:
+    def _named(self, shift: Shift) -> ShiftPeople:
         titles = [self._person_part(title) for title in shift.names]
         mentions = [mention for title in titles for mention in self._mentions(_plain(title))]
         invited = {attendee: self._attendee(attendee) for attendee in shift.attendees}
@@ -108,11 +108,11 @@ class Names:
         for candidates in (titled, required):
             if people := tuple(dict.fromkeys(person for person in candidates if person not in out)):
                 has_namesake = any({*mention.people}.isdisjoint((*people, *out)) for mention in mentions)
-                return Named(people, title if has_namesake else "", certain=has_namesake, replaced=replaced)
+                return ShiftPeople(people, title if has_namesake else "", certain=has_namesake, replaced=replaced)
         if out and not strangers and all(person in out for mention in mentions for person in mention.people):
-            return Named()
+            return ShiftPeople()
         who = ", ".join(each.name or each.address for each in strangers[:3] if not exported)
-        return Named((), f"{title} ({who})" if title and who else title or who, exported or bool(mentions))
+        return ShiftPeople((), f"{title} ({who})" if title and who else title or who, exported or bool(mentions))
 
     def _person_part(self, title: str) -> str:
         """Remove the schedule name that PagerDuty and Opsgenie add to a title."""

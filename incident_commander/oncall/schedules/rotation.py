@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo
 from incident_commander.core.utilities.hours import WeeklyHours
 
 from .model import Layer, Schedule
-from .turns import Cover
+from .turns import OnCallCover
 
 _DAY = timedelta(days=1)
 _NEVER = datetime.max.replace(tzinfo=UTC)
@@ -20,14 +20,14 @@ _Shift = tuple[datetime, datetime, int]
 """The start and the end of a shift, and how many turns its layer has had before it."""
 
 
-def rotation_covers(schedule: Schedule, start: datetime, end: datetime) -> Iterator[Cover]:
+def compute_rotation_covers(schedule: Schedule, start: datetime, end: datetime) -> Iterator[OnCallCover]:
     """Yield the shifts that overlap a time range, from all layers. Layers that apply together share a rank."""
     level = 0
     for number, (layer, days) in enumerate(zip(schedule.layers, _counted_days(schedule), strict=True)):
         level = level if layer.joins_previous else number
         for begin, until, turn in _shifts(layer, _zone(schedule, layer), days, start, end):
             if people := _people(layer, turn):
-                yield Cover(begin, until, people, (0, level), turn=turn, layer=number)
+                yield OnCallCover(begin, until, people, (0, level), turn=turn, layer=number)
 
 
 def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> datetime:
@@ -76,7 +76,7 @@ def _turn_start(layer: Layer, days: tuple[int, ...], turn: int) -> datetime:
     return first + timedelta(weeks=weeks, days=days[index] if turn else 0)
 
 
-def outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
+def find_people_outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
     """Return the people whose turns are all outside the layer's hours if every day is counted."""
     if layer.hours is None or layer.rotation != "daily" or layer.turn_days >= 7:
         return set()
@@ -89,7 +89,7 @@ def outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
 @lru_cache(maxsize=MAX_CACHED_SCHEDULES)
 def _counted_days(schedule: Schedule) -> tuple[tuple[int, ...], ...]:
     """Return the days of the week that each layer counts, as the number of days after the weekday of its `start`."""
-    idle = [(layer, outside_hours(schedule, layer)) for layer in schedule.layers]
+    idle = [(layer, find_people_outside_hours(schedule, layer)) for layer in schedule.layers]
     working = {person for layer, people in idle for person in layer.everybody if person not in people}
     return tuple(
         _covered_days(layer, _zone(schedule, layer))

@@ -9,8 +9,8 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.oncall import absence as domain
 
-from .backup import Absence
-from .turns import Cover, Turn, segments
+from .backup import CoveredPeriod
+from .turns import OnCallCover, Turn, split_at_period_bounds
 
 _RANK = (3, 0)
 """Above every override. All stand-ins share one rank, so their order does not matter."""
@@ -47,7 +47,7 @@ class StandIns:
                 by_absent.setdefault(absence.person, []).append(stand_in)
         return cls(by_absent)
 
-    def for_shifts(self, shifts: Iterable[Cover], start: datetime, end: datetime) -> list[StandIn]:
+    def for_shifts(self, shifts: Iterable[OnCallCover], start: datetime, end: datetime) -> list[StandIn]:
         """Return the stand-ins of the people who have these shifts, and the stand-ins of those stand-ins."""
         return self.for_people((person for each in shifts for person in each.people), start, end)
 
@@ -79,9 +79,9 @@ class StandIns:
         return found - {person}
 
 
-def stand_in_covers(
-    schedule: str, stand_ins: Sequence[StandIn], overrides: Sequence[Cover], rotation: Sequence[Turn]
-) -> Iterator[Cover]:
+def compute_stand_in_covers(
+    schedule: str, stand_ins: Sequence[StandIn], overrides: Sequence[OnCallCover], rotation: Sequence[Turn]
+) -> Iterator[OnCallCover]:
     """Yield the overrides that give the shifts of absent people to their stand-ins.
 
     Args:
@@ -91,7 +91,7 @@ def stand_in_covers(
     for start, end, active, on_call in _parts(stand_ins, rotation):
         for absent, absence in {each.absent: each.absence for each in active}.items():
             if chain := _chain(absent, schedule, active, on_call):
-                yield Cover(start, end, (chain[-1],), _RANK, absence, frozenset([absent]))
+                yield OnCallCover(start, end, (chain[-1],), _RANK, absence, frozenset([absent]))
                 yield from (
                     replace(each, start=max(start, each.start), end=min(end, each.end), replaces=frozenset([absent]))
                     for each in overrides
@@ -99,15 +99,15 @@ def stand_in_covers(
                 )
 
 
-def skipped_as_backup(
+def find_backup_absences(
     backup: str, rotation: str, stand_ins: Sequence[StandIn], turns: Sequence[Turn]
-) -> Iterator[Absence]:
+) -> Iterator[CoveredPeriod]:
     """Yield the periods in which a backup skips people, because they have cover but no stand-in can be the backup."""
     for start, end, active, on_call in _parts(stand_ins, turns):
         covered = {each.absent: each.absence for each in active if each.schedule in (None, backup, rotation)}
         for absent, absence in covered.items():
             if (absent, *_chain(absent, backup, active, on_call))[-1] in covered:
-                yield Absence(start, end, frozenset([absent]), absence)
+                yield CoveredPeriod(start, end, frozenset([absent]), absence)
 
 
 def _parts(
@@ -118,7 +118,7 @@ def _parts(
         return
     periods: list[StandIn | Turn] = [*stand_ins, *turns]
     first, last = min(each.start for each in stand_ins), max(each.end for each in stand_ins)
-    for start, end, active in segments(periods, first, last):
+    for start, end, active in split_at_period_bounds(periods, first, last):
         on_call = {person for each in active if isinstance(each, Turn) for person in each.people}
         yield start, end, [each for each in active if isinstance(each, StandIn)], on_call
 

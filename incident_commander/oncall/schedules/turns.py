@@ -8,7 +8,7 @@ from typing import Protocol, TypeVar
 
 
 @dataclass(frozen=True, slots=True)
-class Cover:
+class OnCallCover:
     """A period, `start <= t < end`, in which a shift or an override puts people on call.
 
     Attributes:
@@ -56,8 +56,8 @@ class _Period(Protocol):
 P = TypeVar("P", bound=_Period)
 
 
-def turns_of(
-    covers: Iterable[Cover], start: datetime, end: datetime, order: Sequence[str] | Mapping[str, int]
+def compute_turns(
+    covers: Iterable[OnCallCover], start: datetime, end: datetime, order: Sequence[str] | Mapping[str, int]
 ) -> tuple[Turn, ...]:
     """Divide a time range into consecutive turns. Adjacent turns with the same people are merged.
 
@@ -66,7 +66,7 @@ def turns_of(
     """
     places = order if isinstance(order, Mapping) else {person: place for place, person in enumerate(order)}
     turns: list[Turn] = []
-    for begin, until, active in segments(covers, start, end):
+    for begin, until, active in split_at_period_bounds(covers, start, end):
         named, overridden = _on_call(active)
         people = tuple(sorted((person for person in named if person in places), key=places.__getitem__))
         overrides = frozenset(filter(None, named.values()))
@@ -77,13 +77,15 @@ def turns_of(
     return tuple(turns)
 
 
-def turns_within(turns: Iterable[Turn], start: datetime, end: datetime) -> tuple[Turn, ...]:
+def clip_turns(turns: Iterable[Turn], start: datetime, end: datetime) -> tuple[Turn, ...]:
     """Return the parts of the turns that are within a time range."""
     overlapping = (turn for turn in turns if turn.start < end and turn.end > start)
     return tuple(replace(turn, start=max(turn.start, start), end=min(turn.end, end)) for turn in overlapping)
 
 
-def segments(periods: Iterable[P], start: datetime, end: datetime) -> Iterator[tuple[datetime, datetime, list[P]]]:
+def split_at_period_bounds(
+    periods: Iterable[P], start: datetime, end: datetime
+) -> Iterator[tuple[datetime, datetime, list[P]]]:
     """Cut a time range wherever a period begins or ends, and yield each part with the periods that contain it."""
     waiting = sorted((each for each in periods if each.start < end and each.end > start), key=lambda each: each.start)
     edges = sorted({start, end, *(at for each in waiting for at in (each.start, each.end) if start < at < end)})
@@ -96,7 +98,7 @@ def segments(periods: Iterable[P], start: datetime, end: datetime) -> Iterator[t
         yield begin, until, active
 
 
-def _on_call(covers: Iterable[Cover]) -> tuple[dict[str, str], bool]:
+def _on_call(covers: Iterable[OnCallCover]) -> tuple[dict[str, str], bool]:
     """Return who is on call while all of these covers overlap, and whether an override applies.
 
     Each person is mapped to the ID of the override that put them on call, if any.
@@ -113,5 +115,5 @@ def _on_call(covers: Iterable[Cover]) -> tuple[dict[str, str], bool]:
     return people, overridden
 
 
-def _replaces(cover: Cover, people: Iterable[str]) -> bool:
+def _replaces(cover: OnCallCover, people: Iterable[str]) -> bool:
     return not cover.replaces.isdisjoint(people)

@@ -10,32 +10,32 @@ NOBODY = "(nobody)"
 """How an empty turn of a layer is shown and typed."""
 
 
-def turns_text(turns: Iterable[Sequence[str]]) -> str:
+def format_turns(turns: Iterable[Sequence[str]]) -> str:
     """Format the turns of a layer as `ana, ben + cleo, (nobody)`."""
     return ", ".join(" + ".join(turn) or NOBODY for turn in turns)
 
 
-def people_text(people: Sequence[str]) -> str:
+def format_people(people: Sequence[str]) -> str:
     """Format a list of people as `ana`, `ana and ben`, `ana, ben and cleo`, or `nobody`."""
     return f"{', '.join(people[:-1])} and {people[-1]}" if len(people) > 1 else "".join(people) or "nobody"
 
 
-def time_text(moment: datetime, zone: ZoneInfo) -> str:
+def format_schedule_time(moment: datetime, zone: ZoneInfo) -> str:
     """Format a time as `Mon 5 Jan 09:00 CET`."""
     local = moment.astimezone(zone)
     return f"{local:%a} {local.day} {local:%b %H:%M %Z}"
 
 
-def period_text(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
+def format_schedule_period(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
     """Format a period as `from now until Mon 5 Jan 09:00 CET`, or as `starting now` if it has no known end."""
-    begins = "now" if start <= now else time_text(start, zone)
-    return f"from {begins} until {time_text(end, zone)}" if end else f"starting {begins}"
+    begins = "now" if start <= now else format_schedule_time(start, zone)
+    return f"from {begins} until {format_schedule_time(end, zone)}" if end else f"starting {begins}"
 
 
-def gaps_text(gaps: Sequence[Turn], zone: ZoneInfo, now: datetime, until: datetime) -> str:
+def describe_schedule_gaps(gaps: Sequence[Turn], zone: ZoneInfo, now: datetime, until: datetime) -> str:
     """Return a sentence that describes the first gap between `now` and `until` and counts the other gaps."""
     first, others = gaps[0], len(gaps) - 1
-    start = "now" if first.start <= now else time_text(first.start, zone)
-    end = "for the rest of the coming week" if first.end >= until else f"until {time_text(first.end, zone)}"
+    start = "now" if first.start <= now else format_schedule_time(first.start, zone)
+    end = "for the rest of the coming week" if first.end >= until else f"until {format_schedule_time(first.end, zone)}"
     more = f", and in {others} more {'gap' if others == 1 else 'gaps'} in the coming week" if others else ""
     return f"Nobody is on call from {start} {end}{more}."

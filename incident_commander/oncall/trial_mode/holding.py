@@ -6,17 +6,17 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.oncall.notification import IncidentEscalations, Notification, NotifiedState
 from incident_commander.core.store import Unit
 
-from ..decisions.addressing import Envelope, recent_record, written
+from ..decisions.addressing import Envelope, load_recent_record, write_notifications
 from ..decisions.dispatch import Dispatch
-from ..decisions.history import History
+from ..decisions.history import PagingHistory
 from ..decisions.readers import split_by_log_access
-from ..decisions.updates import ENDED, current_state
+from ..decisions.updates import ENDED, build_notified_state
 from ..routes.routing import Routing
 from .rehearsal import Rehearsal
 
 
 async def add_rehearsal(
-    unit: Unit, found: Dispatch, rehearsal: Rehearsal, history: History, routing: Routing, ops: str, now: datetime
+    unit: Unit, found: Dispatch, rehearsal: Rehearsal, history: PagingHistory, routing: Routing, ops: str, now: datetime
 ) -> None:
     """Add a rehearsal to a dispatch that was prepared for trial mode, and let the dispatch's own messages through.
 
@@ -30,7 +30,7 @@ async def add_rehearsal(
     has_holder = any(not each.unseen for each in rehearsal.plan.routes.values()) or bool(rehearsal.plan.holder)
     if found.paging.is_quiet and (found.incident.ended_at or has_holder):
         found.notifications += await _resolutions(unit, found, history, routing, ops, now)
-        found.known = _settled(found, rehearsal, history)
+        found.known = _settle_notified_state(found, rehearsal, history)
     elif has_holder and found.known is not None:
         found.known = _aware_of_held_alerts(found.known, found, rehearsal, history)
     if found.known is not None and found.paging.is_quiet:
@@ -38,10 +38,10 @@ async def add_rehearsal(
     found.notifications = [each.updated({"despite_trial_mode": True}) for each in found.notifications]
 
 
-def _settled(found: Dispatch, rehearsal: Rehearsal, history: History) -> NotifiedState | None:
+def _settle_notified_state(found: Dispatch, rehearsal: Rehearsal, history: PagingHistory) -> NotifiedState | None:
     """Return a state in which an ended or acknowledged incident is no news, so that resuming pages nobody about it."""
     known = found.known
-    current = current_state(known, found.incident, history, rehearsal.plan.active)
+    current = build_notified_state(known, found.incident, history, rehearsal.plan.active)
     if known is None and (current.phase == "over" or current.severity == "low"):
         return None
     facts = {name: getattr(current, name) for name in ("phase", "severity", "services", "cause", "cause_key")}
@@ -51,22 +51,22 @@ def _settled(found: Dispatch, rehearsal: Rehearsal, history: History) -> Notifie
 
 
 def _aware_of_held_alerts(
-    known: NotifiedState, found: Dispatch, rehearsal: Rehearsal, history: History
+    known: NotifiedState, found: Dispatch, rehearsal: Rehearsal, history: PagingHistory
 ) -> NotifiedState:
     """Return a state in which the acknowledged real alerts of an incident that pages despite trial mode are no news."""
-    severity = current_state(known, found.incident, history, rehearsal.plan.active).severity
+    severity = build_notified_state(known, found.incident, history, rehearsal.plan.active).severity
     paged = known.paged and known.paged.updated({"sequence": history.sequence})
     return known.updated({"paged": paged, "severity": min(severity, known.severity, key=SEVERITIES.index)})
 
 
 async def _resolutions(
-    unit: Unit, found: Dispatch, history: History, routing: Routing, ops: str, now: datetime
+    unit: Unit, found: Dispatch, history: PagingHistory, routing: Routing, ops: str, now: datetime
 ) -> list[Notification]:
     """Resolve an ended incident in the paging services that it was sent to earlier, which would otherwise page on.
 
     The responders whom a person added are notified too.
     """
-    before, phase = found.before, current_state(found.before, found.incident, history, ()).phase
+    before, phase = found.before, build_notified_state(found.before, found.incident, history, ()).phase
     if before is None or before.phase in ENDED or phase not in ENDED:
         return []
     asked = {name for each in (before.paged.of_responders.values() if before.paged else ()) for name in each.channels}
@@ -75,5 +75,5 @@ async def _resolutions(
     if not names:
         return []
     envelope = Envelope("fixed" if phase == "fixed" else "over", before.severity, False, {name: [] for name in names})
-    groups = split_by_log_access([envelope], await recent_record(unit, found.incident), routing)
-    return [message for shown, group in groups for message in await written(unit, shown, group, ops, now)]
+    groups = split_by_log_access([envelope], await load_recent_record(unit, found.incident), routing)
+    return [message for shown, group in groups for message in await write_notifications(unit, shown, group, ops, now)]

@@ -8,7 +8,7 @@ from incident_commander.core.oncall.notification import Notification
 from incident_commander.core.store import Unit
 
 from ..channels import Channel
-from ..delivery.publishing import publish
+from ..delivery.publishing import record_published_update
 
 
 def is_held(message: Notification, channel: Channel | None) -> bool:
@@ -17,7 +17,7 @@ def is_held(message: Notification, channel: Channel | None) -> bool:
     return not (message.despite_trial_mode or message.acknowledging or resolves)
 
 
-async def withdraw_held(unit: Unit, channels: Mapping[str, Channel], now: datetime) -> set[IncidentId]:
+async def withdraw_held_messages(unit: Unit, channels: Mapping[str, Channel], now: datetime) -> set[IncidentId]:
     """Remove the held messages from the outbox, and return the incidents whose escalations have ended as a result."""
     changed: set[IncidentId] = set()
     for number, message in (await unit.outbox.waiting()).items():
@@ -26,7 +26,7 @@ async def withdraw_held(unit: Unit, channels: Mapping[str, Channel], now: dateti
             continue
         left = tuple(each for each in message.deliveries if each not in held)
         if message.taken and not left:
-            publish(unit, message, now)
+            record_published_update(unit, message, now)
         await unit.outbox.update(number, message.updated({"deliveries": left}))
         if routes := {step.route for each in held for step in each.pages}:
             await _end_escalations(unit, message.incident_id, routes)

@@ -16,9 +16,9 @@ from incident_commander.core.oncall.notification import IncidentEscalations, Not
 from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage
 from incident_commander.core.store import Unit
 
-from ..decisions.due_pages import page
+from ..decisions.due_pages import compute_paging_plan
 from ..decisions.fallback import FALLBACK
-from ..decisions.history import History
+from ..decisions.history import PagingHistory
 from ..decisions.paging_plan import DuePage, PagingPlan
 from ..routes.routing import Routing
 
@@ -64,11 +64,11 @@ class Rehearsal:
             )
 
 
-async def rehearse(
+async def rehearse_escalations(
     unit: Unit,
     trial: TrialMode,
     incident: Incident,
-    history: History,
+    history: PagingHistory,
     known: NotifiedState | None,
     routing: Routing,
     silences: Sequence[Silence],
@@ -83,12 +83,12 @@ async def rehearse(
 
     def plan_after(paged: IncidentEscalations) -> PagingPlan:
         state = NotifiedState(phase="investigating", severity=incident.severity, paged=paged)
-        return page(incident, history, state, routing, silences, now)
+        return compute_paging_plan(incident, history, state, routing, silences, now)
 
     plan, withheld = plan_after(before), list[WithheldPage]()
     if plan.due:
         withheld += _withheld(plan, routing)
-        plan = plan_after(_delivered(plan.paged, now))
+        plan = plan_after(_mark_pages_delivered(plan.paged, now))
     # A recurrence starts at the first step.
     paged = plan.paged if incident.ended_at is None else IncidentEscalations(sequence=plan.paged.sequence)
     return Rehearsal(plan, withheld, None if paged == before else _Progress(started_at=trial.started_at, paged=paged))
@@ -117,7 +117,7 @@ def _withheld(plan: PagingPlan, routing: Routing) -> list[WithheldPage]:
     ]
 
 
-def _delivered(paged: IncidentEscalations, now: datetime) -> IncidentEscalations:
+def _mark_pages_delivered(paged: IncidentEscalations, now: datetime) -> IncidentEscalations:
     escalations = {
         key: each.updated(
             {"pages": tuple(one.updated({"delivered_at": one.delivered_at or now}) for one in each.pages)}

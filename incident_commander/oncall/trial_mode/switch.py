@@ -9,12 +9,16 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 
 from incident_commander.core.event import INSTALLATION, PAGER, EventKind, NewEvent
-from incident_commander.core.oncall.trial_mode import MAX_DAYS, MAX_DURATION, TrialMode, moment_text
+from incident_commander.core.oncall.trial_mode import MAX_DAYS, MAX_DURATION, TrialMode, format_utc_date_and_time
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode, last_trial_mode, put_trial_mode
+from incident_commander.core.store.repositories.trial_mode import (
+    load_active_trial_mode,
+    load_last_trial_mode,
+    put_trial_mode,
+)
 
-from ..decisions.fallback import admins, on_call
-from ..delivery.publishing import of_installation
+from ..decisions.fallback import list_admin_recipients, list_on_call_recipients
+from ..delivery.publishing import build_installation_notice
 from ..routes.directory import Recipient
 from ..service import Notifications
 
@@ -49,7 +53,7 @@ class TrialModeSwitch:
     async def active(self) -> TrialMode | None:
         """Return trial mode if it is on, and None otherwise."""
         async with self._database.read() as unit:
-            return await active_trial_mode(unit, self._database.now())
+            return await load_active_trial_mode(unit, self._database.now())
 
     async def turn_on(self, until: datetime | timedelta, by: str, reason: str = "") -> TrialMode:
         """Start trial mode, or change its end if it is already on. Without a new reason, it keeps the old one.
@@ -61,7 +65,7 @@ class TrialModeSwitch:
             BadEnd: The end has passed, or trial mode would last longer than `MAX_DAYS`.
         """
         async with self._database.write(urgent=True) as unit:
-            now, last = self._database.now(), await last_trial_mode(unit)
+            now, last = self._database.now(), await load_last_trial_mode(unit)
             ends_at = now + until if isinstance(until, timedelta) else until
             latest_end = _latest_end(last, ends_at, now)
             running = last if last is not None and last.is_on(now) else None
@@ -85,7 +89,7 @@ class TrialModeSwitch:
         """End trial mode now. Do nothing if it is off."""
         async with self._database.write(urgent=True) as unit:
             now = self._database.now()
-            if (trial := await active_trial_mode(unit, now)) is None:
+            if (trial := await load_active_trial_mode(unit, now)) is None:
                 return
             ended = trial.updated({"ends_at": now, "by": by, "reason": reason, "is_over": True})
             await _record(unit, "trial_mode.ended", ended, now)
@@ -95,10 +99,10 @@ class TrialModeSwitch:
     async def send_notices(self) -> None:
         """Remind the admins of the end, or announce that it has come. Only the leader runs this."""
         async with self._database.read() as unit:
-            if not _needs_notice(await last_trial_mode(unit), self._database.now()):
+            if not _needs_notice(await load_last_trial_mode(unit), self._database.now()):
                 return
         async with self._database.write() as unit:
-            now, trial = self._database.now(), await last_trial_mode(unit)
+            now, trial = self._database.now(), await load_last_trial_mode(unit)
             if trial is None or not _needs_notice(trial, now):
                 return
             if trial.is_on(now):
@@ -112,7 +116,7 @@ class TrialModeSwitch:
     async def _remind(self, unit: Unit, trial: TrialMode, now: datetime) -> None:
         """Remind the admins. If none of them has a channel, remind everybody who was notified of the start."""
         await put_trial_mode(unit, trial.updated({"is_reminded": True}))
-        channels = self._channels_of(admins(self._notifications.routing)) or self._everybody(now)
+        channels = self._channels_of(list_admin_recipients(self._notifications.routing)) or self._everybody(now)
         body = f"Trial mode ends on {trial.end_text}, and paging resumes automatically. {_AT_THE_END}"
         await self._tell(unit, channels, f"Paging resumes on {trial.end_text}", body)
 
@@ -124,7 +128,9 @@ class TrialModeSwitch:
         routing = self._notifications.routing
         routes = routing.file.routes if routing.file else ()
         steps = (each for route in routes for step in routing.chain(route, now).steps for each in step)
-        return self._channels_of((*on_call(routing, now), *steps, *admins(routing)), routing.always)
+        return self._channels_of(
+            (*list_on_call_recipients(routing, now), *steps, *list_admin_recipients(routing)), routing.always
+        )
 
     def _channels_of(self, recipients: Iterable[Recipient], shared: Iterable[str] = ()) -> list[str]:
         """Return each recipient's first channels, except for paging services, where a message opens an incident."""
@@ -135,7 +141,7 @@ class TrialModeSwitch:
     async def _tell(self, unit: Unit, channels: list[str], subject: str, body: str) -> None:
         if channels:
             text = f"{body}\n{self._notifications.page}/on-call"
-            notice = of_installation(subject, text, "medium", channels, self._database.now())
+            notice = build_installation_notice(subject, text, "medium", channels, self._database.now())
             await unit.outbox.add(notice.updated({"is_trial_notice": True}))
 
 
@@ -149,10 +155,12 @@ def _latest_end(last: TrialMode | None, ends_at: datetime, now: datetime) -> dat
         if latest <= now:
             raise BadEnd(
                 f"trial mode has reached its limit of {MAX_DAYS} days, and can be started again on "
-                f"{moment_text(last.ends_at + MIN_PAUSE)}"
+                f"{format_utc_date_and_time(last.ends_at + MIN_PAUSE)}"
             )
     if ends_at > latest:
-        raise BadEnd(f"trial mode lasts at most {MAX_DAYS} days in total, so it must end by {moment_text(latest)}")
+        raise BadEnd(
+            f"trial mode lasts at most {MAX_DAYS} days in total, so it must end by {format_utc_date_and_time(latest)}"
+        )
     return latest
 
 

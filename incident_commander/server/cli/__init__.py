@@ -89,7 +89,7 @@ def main() -> None:
     completing = any(name.endswith("_COMPLETE") for name in os.environ)  # the shell asks for completions
     summaries_only = not completing and _COMMANDS.keys().isdisjoint(sys.argv[1:])
     try:
-        command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
+        build_command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
     except SystemExit:
         raise
     except tuple(_mistakes()) as error:
@@ -98,7 +98,7 @@ def main() -> None:
         raise SystemExit(2) from error
 
 
-def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = False) -> typer.Typer:
+def build_command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = False) -> typer.Typer:
     """Build the Typer application. Only the given commands are imported, because the server's libraries load slowly.
 
     With `summaries_only`, no command is imported, and the application can only list them.

@@ -11,21 +11,27 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings, read_settings
-from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
-from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store import (
+    Database,
+    DatabaseUnusable,
+    LedgerKeyUnusable,
+    LedgerReport,
+    describe_database_url,
+)
+from incident_commander.core.store.upkeep.outage import summarise_database_error
 
-from ..operating.backup import BackupRefused, back_up, release_of, restore_from
-from .exits import fail
-from .installed import on_database, open_database
+from ..operating.backup import BackupRefused, read_backup_release, restore_from, write_backup
+from .exits import exit_with_message
+from .installed import open_database, run_on_database
 from .ledger import show_report
 
 
 def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]) -> None:
     """Write the database, the key files and the archive to one file. Workers may keep running."""
     settings = read_settings()
-    on_database("no backup was made", Database.require_own_key, accept_newer_data=True)
-    with _reported("no backup was made"):
-        made = back_up(settings, file)
+    run_on_database("no backup was made", Database.require_own_key, accept_newer_data=True)
+    with _exit_on_backup_error("no backup was made"):
+        made = write_backup(settings, file)
     typer.echo(f"wrote {sum(made.rows.values())} rows of {len(made.rows)} tables to {file}")
     typer.echo("Restoring it needs the same IC_SECRET_KEY." if settings.secret_key else "It contains the private keys.")
     typer.echo(_origin(RELEASE))
@@ -43,14 +49,14 @@ def restore(
     if into is not None:
         apart = {"data_dir": into.expanduser(), "database_url": "", "workflow_database_url": "", "archive_dir": None}
         settings = settings.model_copy(update=apart)
-    with _reported("the backup was not restored"):
+    with _exit_on_backup_error("the backup was not restored"):
         made, loaded = restore_from(settings, file)
-    where = shown_url(settings.resolved_database_url())
+    where = describe_database_url(settings.resolved_database_url())
     typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC to {where}")
-    typer.echo(_origin(release_of(file)))
+    typer.echo(_origin(read_backup_release(file)))
     if foreign := sorted(made.rows.keys() - loaded.rows.keys()):
         typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
-    with _reported("the restored ledger cannot be checked"):
+    with _exit_on_backup_error("the restored ledger cannot be checked"):
         report = asyncio.run(_verify(settings))
     show_report(report)
 
@@ -67,8 +73,8 @@ async def _verify(settings: Settings) -> LedgerReport:
 
 
 @contextlib.contextmanager
-def _reported(what: str) -> Iterator[None]:
+def _exit_on_backup_error(what: str) -> Iterator[None]:
     try:
         yield
     except (BackupRefused, DatabaseUnusable, LedgerKeyUnusable, OSError, SQLAlchemyError) as error:
-        fail(f"{what}: {brief(error)}")
+        exit_with_message(f"{what}: {summarise_database_error(error)}")

@@ -10,13 +10,13 @@ import typer
 
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.settings import read_settings
-from incident_commander.web.ui.hosting.cache import cache_folder
+from incident_commander.web.ui.hosting.cache import get_cache_folder
 
 from ..deploy import DeployFailed
-from ..deploy.cost import estimate
+from ..deploy.cost import estimate_stage_cost
 from ..deploy.stages import StageError, load_stage
-from ..deploy.synthesis import Blueprint, synthesise
-from .exits import fail
+from ..deploy.synthesis import Blueprint, synthesise_templates
+from .exits import exit_with_message
 
 
 def deploy(
@@ -37,24 +37,28 @@ def deploy(
     from incident_commander.core.aws.sdk import Aws, AwsError
 
     from ..deploy import steps
-    from ..deploy.availability import differences
-    from .checks.permissions import lookup_statements, statements_for
+    from ..deploy.availability import list_region_limitations
+    from .checks.permissions import build_identity_statements, list_lookup_statements
 
-    cache = cache_folder(read_settings())
+    cache = get_cache_folder(read_settings())
     try:
         chosen = load_stage(file, stage)
         settings = chosen.task_settings(file.parent)
-        for difference in differences(chosen, settings):
+        for difference in list_region_limitations(chosen, settings):
             typer.echo(difference)
-        needed = statements_for(settings, Where(region=chosen.region, account=chosen.account))
+        needed = build_identity_statements(settings, Where(region=chosen.region, account=chosen.account))
         if chosen.model_lookups:
-            needed += lookup_statements(needed)
+            needed += list_lookup_statements(needed)
         with tempfile.TemporaryDirectory() as temporary:
-            templates = synthesise(Blueprint(stage=chosen, permissions=needed), output or Path(temporary), cache)
+            templates = synthesise_templates(
+                Blueprint(stage=chosen, permissions=needed), output or Path(temporary), cache
+            )
         with contextlib.closing(Aws(chosen.region)) as aws:
-            asyncio.run(steps.plan(aws, chosen, templates, typer.echo, remove_redis=remove_redis))
-            typer.echo("\n".join(["", *estimate(chosen), ""]))
+            asyncio.run(steps.plan_deployment(aws, chosen, templates, typer.echo, remove_redis=remove_redis))
+            typer.echo("\n".join(["", *estimate_stage_cost(chosen), ""]))
             if not plan:
-                asyncio.run(steps.apply(aws, chosen, templates, cache, typer.echo, remove_redis=remove_redis))
+                asyncio.run(
+                    steps.apply_deployment(aws, chosen, templates, cache, typer.echo, remove_redis=remove_redis)
+                )
     except (StageError, DeployFailed, AwsError) as error:
-        fail(str(error), 2 if isinstance(error, StageError) else 1)
+        exit_with_message(str(error), 2 if isinstance(error, StageError) else 1)

@@ -10,9 +10,9 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import Settings, read_settings
 
-from ..operating.saved_settings import with_saved_model
-from .checks.ai import model_test_row
-from .checks.report import examine
+from ..operating.saved_settings import apply_saved_model
+from .checks.ai import run_model_test
+from .checks.report import run_doctor_checks
 from .options import AsJson
 
 
@@ -88,9 +88,9 @@ def doctor(
 
         passed = print_coverage(settings, as_json=json)
     elif aws:
-        passed = _check_aws(with_saved_model(settings), record, report, as_json=json)
+        passed = _check_aws(apply_saved_model(settings), record, report, as_json=json)
     else:
-        rows = (model_test_row(settings),) if test_model else examine(settings, deliver=deliver)
+        rows = (run_model_test(settings),) if test_model else run_doctor_checks(settings, deliver=deliver)
         passed = _print_rows(settings, rows, as_json=json)
     raise typer.Exit(0 if passed else 1)
 

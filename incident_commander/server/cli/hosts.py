@@ -9,16 +9,16 @@ import typer
 
 from incident_commander.core.settings import read_settings
 from incident_commander.platforms.hosts.client.hosts_file import load_hosts_file
-from incident_commander.platforms.hosts.client.ssm_documents import documents_template
+from incident_commander.platforms.hosts.client.ssm_documents import build_ssm_documents_template
 from incident_commander.platforms.hosts.install import (
     MAX_EC2_USER_DATA_BYTES,
-    ansible_playbook,
-    cloud_config,
-    probe_source,
-    shell_script,
+    build_ansible_playbook,
+    build_cloud_config,
+    build_install_script,
+    read_probe_source,
 )
 
-from .exits import fail
+from .exits import exit_with_message
 
 app = typer.Typer(no_args_is_help=True)
 
@@ -45,13 +45,15 @@ def install(
 ) -> None:
     """Print what installs the probe on a host. The command itself contacts no host and changes nothing."""
     if probe_url and output_format in (Format.SSM, Format.PROBE):
-        fail(f"--probe-url has no effect with --format {output_format}; leave it out")
+        exit_with_message(f"--probe-url has no effect with --format {output_format}; leave it out")
     if probe_url and not re.fullmatch(r"https?://[!-~]+", probe_url):
-        fail(f"--probe-url {probe_url!r} is not an HTTP or HTTPS URL; give the address of the uploaded probe")
+        exit_with_message(
+            f"--probe-url {probe_url!r} is not an HTTP or HTTPS URL; give the address of the uploaded probe"
+        )
     if output_format is Format.SSM:
-        typer.echo(json.dumps(documents_template(), indent=2))
+        typer.echo(json.dumps(build_ssm_documents_template(), indent=2))
     elif output_format is Format.PROBE:
-        typer.echo(probe_source(), nl=False)
+        typer.echo(read_probe_source(), nl=False)
     else:
         typer.echo(_installer(output_format, probe_url), nl=False)
 
@@ -59,13 +61,15 @@ def install(
 def _installer(output_format: Format, probe_url: str) -> str:
     path = read_settings().hosts_file
     if path is None:
-        fail("the installation needs the keys or the tags in your hosts file; set IC_HOSTS_FILE (docs/how-to/hosts.md)")
-    script = shell_script(load_hosts_file(path).ssh, probe_url)
+        exit_with_message(
+            "the installation needs the keys or the tags in your hosts file; set IC_HOSTS_FILE (docs/how-to/hosts.md)"
+        )
+    script = build_install_script(load_hosts_file(path).ssh, probe_url)
     if output_format is Format.SHELL:
         return script
     if output_format is Format.ANSIBLE:
-        return ansible_playbook(script)
-    user_data = cloud_config(script)
+        return build_ansible_playbook(script)
+    user_data = build_cloud_config(script)
     if (size := len(user_data.encode())) > MAX_EC2_USER_DATA_BYTES:
         warning = (
             f"This user data has {size:,} bytes, and EC2 accepts {MAX_EC2_USER_DATA_BYTES:,}. To make it fit, upload "

@@ -7,30 +7,30 @@ from typing import Annotated, NoReturn
 
 import typer
 
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.health import SETUP_PATH
-from incident_commander.core.settings import Settings, read_settings, variable_of
-from incident_commander.core.store import Database, migrate
+from incident_commander.core.settings import Settings, get_setting_variable, read_settings
+from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.store.migrations import has_schema
-from incident_commander.core.store.upkeep.private_files import written_whole
-from incident_commander.core.store.url import shown_url
+from incident_commander.core.store.upkeep.private_files import open_atomic_file
+from incident_commander.core.store.url import describe_database_url
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.setup.changes import Changes
-from incident_commander.web.setup.checks import Discovery, discover
-from incident_commander.web.setup.corrections import Claim, unconfirmed
+from incident_commander.web.setup.changes import SettingsEditor
+from incident_commander.web.setup.checks import SourceDiscovery, discover_services
+from incident_commander.web.setup.corrections import TopologyClaim, list_unconfirmed_claims
 from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.origins import origin_of
+from incident_commander.web.setup.origins import describe_setting_origin
 from incident_commander.web.setup.saved import load_saved
-from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
-from incident_commander.web.setup.starter_files import StarterFile, starter_files, starter_policy
-from incident_commander.web.views.setup.coverage import CONFIRMING, graph_lines
+from incident_commander.web.setup.snippets import NOTIFICATION_EXAMPLES, build_alertmanager_snippet
+from incident_commander.web.setup.starter_files import StarterFile, build_starter_files, build_starter_policy
+from incident_commander.web.views.setup.coverage import CONFIRMING, format_call_graph_lines
 
-from ..connections import routing_of, sources_of
+from ..connections import create_routing, create_telemetry_sources
 from ..operating.data_folder import prepare_data_folder
-from ..operating.saved_settings import saved_settings
+from ..operating.saved_settings import read_saved_settings
 from .init_model import ModelStep
-from .installed import on_database, person
+from .installed import resolve_person_name, run_on_database
 
 _FROM_FILE = "Write @FILE to read it from a file."
 SEARCH_SECONDS = 120.0
@@ -74,7 +74,10 @@ def init(
     has_model_options = form is not None or model_text is not None
     settings, asks = read_settings(), not (no_input or url or notify_urls or has_model_options)
     is_new = _open_installation(settings)
-    steps, model_step = _Steps(settings, person(by), test), ModelStep(settings, person(by), test)
+    steps, model_step = (
+        _Steps(settings, resolve_person_name(by), test),
+        ModelStep(settings, resolve_person_name(by), test),
+    )
     if asks:
         steps.ask_for_prometheus()
         model_step.ask()
@@ -104,13 +107,13 @@ def _write_starter_files(
 ) -> tuple[list[StarterFile], bool]:
     """Search for services, and return the files that were written and whether a failure left no service to list."""
     found = steps.discover()
-    if lines := graph_lines(found.coverage):
+    if lines := format_call_graph_lines(found.coverage):
         typer.echo("\n".join(("", *lines, "")))
-    if asks and (inferred := unconfirmed(found.coverage)):
+    if asks and (inferred := list_unconfirmed_claims(found.coverage)):
         steps.ask_to_confirm(inferred)
     services = sorted({*found.services, *filter(None, map(str.strip, added))})
     is_unreadable = found.has_failures and not services
-    files = _policy_only() if is_unreadable else starter_files(services, found.coverage.topology)
+    files = _policy_only() if is_unreadable else build_starter_files(services, found.coverage.topology)
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
     return written, is_unreadable
 
@@ -131,7 +134,7 @@ def _policy_only() -> tuple[StarterFile, ...]:
         "and run this command again, or name your services with --service.",
         err=True,
     )
-    return (starter_policy(),)
+    return (build_starter_policy(),)
 
 
 def _open_installation(settings: Settings) -> bool:
@@ -139,7 +142,9 @@ def _open_installation(settings: Settings) -> bool:
     url = settings.resolved_database_url()
     is_new = not has_schema(url)
     place = (
-        f"the database {shown_url(url)}" if settings.database_url else f"the data folder {settings.data_dir.resolve()}"
+        f"the database {describe_database_url(url)}"
+        if settings.database_url
+        else f"the data folder {settings.data_dir.resolve()}"
     )
     if is_new:
         typer.echo(f"There is no installation in {place}, so a new one is created there.")
@@ -147,7 +152,7 @@ def _open_installation(settings: Settings) -> bool:
     else:
         typer.echo(f"Settings are saved in {place}.")
     prepare_data_folder(settings)
-    migrate(url)
+    upgrade_schema(url)
     return is_new
 
 
@@ -159,13 +164,13 @@ class _Steps:
 
     def __init__(self, settings: Settings, by: str, test: bool) -> None:
         self._settings, self._by, self._test = settings, by, test
-        self._taken = tuple(routing_of(settings, saved_settings(settings)).named)
+        self._taken = tuple(create_routing(settings, read_saved_settings(settings)).named)
 
     def ask_for_prometheus(self) -> None:
         if self._settings.prometheus_url:
-            typer.echo(f"Prometheus is set by {origin_of('prometheus_url')}.")
+            typer.echo(f"Prometheus is set by {describe_setting_origin('prometheus_url')}.")
             return
-        if saved := saved_settings(self._settings).prometheus:
+        if saved := read_saved_settings(self._settings).prometheus:
             typer.echo(f"Prometheus is connected at {saved.url}.")
         while url := _ask("Prometheus URL, such as http://prometheus:9090 (Enter to skip)"):
             user = _ask("User (Enter for none)")
@@ -175,32 +180,32 @@ class _Steps:
 
     def ask_for_channels(self) -> None:
         if self._settings.notify_urls:
-            typer.echo(f"Notification channels are set by {origin_of('notify_urls')}.")
+            typer.echo(f"Notification channels are set by {describe_setting_origin('notify_urls')}.")
             return
         typer.echo("\nA notification URL looks like one of these:")
         for name, example in NOTIFICATION_EXAMPLES.items():
             typer.echo(f"  {name:8} {example}")
-        if saved := saved_settings(self._settings).channels:
+        if saved := read_saved_settings(self._settings).channels:
             typer.echo(f"These channels are saved: {', '.join(each.name for each in saved)}.")
         while url := _ask("Notification URL, hidden as you type (Enter to continue)", hidden=True):
             self.add_channel(url)
 
     def connect(self, url: str, token: str = "", user: str = "", password: str = "") -> bool:
-        async def change(changes: Changes) -> str:
+        async def change(changes: SettingsEditor) -> str:
             await changes.connect_prometheus(self._by, url, token, user, password, test=self._test)
             return "Prometheus answered and is saved." if self._test else "Prometheus is saved without a test."
 
         return self._apply(change)
 
     def add_channel(self, url: str) -> bool:
-        async def change(changes: Changes) -> str:
+        async def change(changes: SettingsEditor) -> str:
             name = (await changes.add_channel(self._by, url, taken=self._taken, test=self._test)).name
             return f"{name} accepted a test notification and is saved." if self._test else f"{name} is saved."
 
         return self._apply(change)
 
-    def ask_to_confirm(self, inferred: Sequence[Claim]) -> None:
-        async def change(changes: Changes) -> str:
+    def ask_to_confirm(self, inferred: Sequence[TopologyClaim]) -> None:
+        async def change(changes: SettingsEditor) -> str:
             await changes.state(self._by, inferred)
             return "The services are confirmed. You can undo this on the Setup page."
 
@@ -209,25 +214,29 @@ class _Steps:
         else:
             typer.echo("Nothing was confirmed. Correct topology.toml, in which each inferred line has its reason.")
 
-    def discover(self) -> Discovery:
-        async def search(database: Database) -> Discovery:
-            sources = sources_of(self._settings, NoTelemetry(), None, await load_saved(database, self._settings))
+    def discover(self) -> SourceDiscovery:
+        async def search(database: Database) -> SourceDiscovery:
+            sources = create_telemetry_sources(
+                self._settings, NoTelemetry(), None, await load_saved(database, self._settings)
+            )
             try:
-                return await discover(sources, SEARCH_SECONDS)
+                return await discover_services(sources, SEARCH_SECONDS)
             finally:
                 await sources.close()
 
         typer.echo("Searching for services...")
-        found = on_database("the services cannot be discovered", search)
+        found = run_on_database("the services cannot be discovered", search)
         for row in found.rows:
             line = row.detail if row.name in row.detail else f"{row.name}: {row.detail}"
             typer.echo(_printable(line), err=row.state != "ok")
         typer.echo(_printable(found.summary))
         return found
 
-    def _apply(self, change: Callable[[Changes], Awaitable[str]]) -> bool:
+    def _apply(self, change: Callable[[SettingsEditor], Awaitable[str]]) -> bool:
         try:
-            typer.echo(on_database("nothing was saved", lambda database: change(Changes(database, self._settings))))
+            typer.echo(
+                run_on_database("nothing was saved", lambda database: change(SettingsEditor(database, self._settings)))
+            )
         except NotSaved as error:
             typer.echo(str(error), err=True)
             return False
@@ -241,7 +250,11 @@ def _ask(question: str, *, hidden: bool = False) -> str:
 def _value(written: str) -> str:
     """Return an option's value or, if it has the form `@FILE`, the content of that file."""
     try:
-        return plain_text(Path(written[1:]).expanduser().read_bytes()).strip() if written.startswith("@") else written
+        return (
+            decode_and_clean_text(Path(written[1:]).expanduser().read_bytes()).strip()
+            if written.startswith("@")
+            else written
+        )
     except (OSError, UnicodeError) as error:
         raise typer.BadParameter(f"the file after @ cannot be read: {type(error).__name__}") from None
 
@@ -256,7 +269,7 @@ def _write(path: Path, text: str, *, overwrite: bool, asks: bool) -> bool:
         typer.echo(f"{path} exists and was not changed. Use --overwrite to replace it.")
         return False
     try:
-        with written_whole(path) as file:
+        with open_atomic_file(path) as file:
             file.write(text.encode("utf-8", "replace"))
     except OSError as error:
         raise typer.BadParameter(f"{path} cannot be written: {error.strerror}", param_hint="--folder") from error
@@ -276,12 +289,12 @@ def _print_next_steps(settings: Settings, folder: Path, written: Sequence[Starte
         typer.echo("To use the files, review them, add these lines to .env and restart the server:\n")
         for each in written:
             path = json.dumps(str((folder / each.name).resolve()), ensure_ascii=False)
-            typer.echo(f"{variable_of(each.setting)}={path}")
+            typer.echo(f"{get_setting_variable(each.setting)}={path}")
     if not settings.is_given("anonymous"):
         typer.echo("\nTo require a sign-in, add this line to .env and restart the server:\n\nIC_ANONYMOUS=none")
     origin = settings.backend_url.rstrip("/") or settings.resolved_public_url()
     typer.echo("\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager:\n")
-    typer.echo(alertmanager_config(origin, with_secret=bool(settings.alert_secrets)))
+    typer.echo(build_alertmanager_snippet(origin, with_secret=bool(settings.alert_secrets)))
     typer.echo(f"\nThe status of each step is at {settings.resolved_public_url()}{SETUP_PATH}.")
 
 

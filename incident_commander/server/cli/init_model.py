@@ -7,16 +7,16 @@ import typer
 
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.llm.endpoints.endpoint import missing_package
+from incident_commander.llm.endpoints.endpoint import describe_missing_package
 from incident_commander.web.setup import model_terms as terms
-from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.origins import origin_of
+from incident_commander.web.setup.origins import describe_setting_origin
 from incident_commander.web.setup.saved import Provider
 
-from ..operating.saved_settings import saved_settings, with_saved_model
-from .installed import is_interactive, on_database
+from ..operating.saved_settings import apply_saved_model, read_saved_settings
+from .installed import is_interactive, run_on_database
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,19 +32,19 @@ class ModelStep:
         if not is_interactive():
             return  # A script that pipes its answers does not expect this question. It can use the options.
         if self.settings.is_given("ai"):
-            typer.echo(f"The language model is set by {origin_of('ai')}.")
+            typer.echo(f"The language model is set by {describe_setting_origin('ai')}.")
             return
         typer.echo(f"\nA language model can investigate your incidents. {terms.WHAT_IS_SENT}")
-        typer.echo(terms.usage_text(self.settings))
+        typer.echo(terms.describe_token_needs(self.settings))
         for name, title in terms.PROVIDERS.items():
             typer.echo(f"  {name:10} {title}")
-        if saved := saved_settings(self.settings).model:
+        if saved := read_saved_settings(self.settings).model:
             typer.echo(f"A model is connected: {saved.name}.")
         while answer := _ask("Provider of the model (Enter to skip)").lower():
             provider = next((name for name in terms.PROVIDERS if name == answer), None)
             if provider is None:
                 typer.echo(f"Enter one of these: {', '.join(terms.PROVIDERS)}.", err=True)
-            elif problem := missing_package(provider):
+            elif problem := describe_missing_package(provider):
                 typer.echo(problem, err=True)
             elif self._connect(self._ask_for(provider), self._ask_about_text()):
                 return
@@ -56,8 +56,8 @@ class ModelStep:
         if not self._connect(form, text_in_messages):
             return False
         typer.echo(f"\n{terms.WHAT_IS_SENT}")
-        typer.echo(terms.usage_text(self.settings))
-        typer.echo(terms.connected_price_text(with_saved_model(self.settings)))
+        typer.echo(terms.describe_token_needs(self.settings))
+        typer.echo(terms.describe_connected_price(apply_saved_model(self.settings)))
         return True
 
     def _connect(self, form: ModelForm, text_in_messages: bool | None) -> bool:
@@ -67,7 +67,7 @@ class ModelStep:
             typer.echo(f"  {progress}")
 
         async def change(database: Database) -> str:
-            changes = Changes(database, self.settings)
+            changes = SettingsEditor(database, self.settings)
             checked = await changes.connect_model(self.by, form, text_in_messages, report if self.test else None)
             return f"The model is saved. {checked.detail}" if checked else "The model is saved without a test."
 
@@ -79,13 +79,13 @@ class ModelStep:
         """Save whether messages may contain the model's text, and return whether it was saved."""
 
         async def change(database: Database) -> str:
-            await Changes(database, self.settings).choose_message_text(self.by, text_in_messages)
-            return terms.text_choice(text_in_messages)
+            await SettingsEditor(database, self.settings).choose_message_text(self.by, text_in_messages)
+            return terms.describe_model_text_choice(text_in_messages)
 
         return _print_result(change)
 
     def _ask_for(self, provider: Provider) -> ModelForm:
-        typer.echo(terms.default_price_text(provider, self.settings))
+        typer.echo(terms.describe_default_price(provider, self.settings))
         if provider == "aws":
             return ModelForm(provider, region=_ask("AWS region", self.settings.ai_region or terms.DEFAULT_REGION))
         if provider == "anthropic":
@@ -103,7 +103,7 @@ class ModelStep:
 
 def _print_result(change: Callable[[Database], Awaitable[str]]) -> bool:
     try:
-        typer.echo(on_database("nothing was saved", change))
+        typer.echo(run_on_database("nothing was saved", change))
     except NotSaved as error:
         typer.echo(str(error), err=True)
         return False

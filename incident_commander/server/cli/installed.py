@@ -10,12 +10,12 @@ import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
-from incident_commander.core.access import BadReason, reason_of
+from incident_commander.core.access import BadReason, validate_reason
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 
-from ..operating.keys import database_of
-from .exits import exit_on, fail
+from ..operating.keys import build_database
+from .exits import exit_on_error, exit_with_message
 
 T = TypeVar("T")
 
@@ -25,7 +25,7 @@ def is_interactive() -> bool:
     return sys.stdin.isatty() and sys.stderr.isatty()
 
 
-def on_database(what: str, work: Callable[[Database], Awaitable[T]], *, accept_newer_data: bool = False) -> T:
+def run_on_database(what: str, work: Callable[[Database], Awaitable[T]], *, accept_newer_data: bool = False) -> T:
     """Open the configured database and call `work` with it. If there is no database, print an error and exit with 2.
 
     Args:
@@ -34,13 +34,15 @@ def on_database(what: str, work: Callable[[Database], Awaitable[T]], *, accept_n
     """
     settings = read_settings()
     if not has_database(settings):
-        fail(f"{what}: there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")
+        exit_with_message(
+            f"{what}: there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`"
+        )
 
     async def opened() -> T:
         async with open_database(settings, accept_newer_data=accept_newer_data) as database:
             return await work(database)
 
-    with exit_on(SchemaMissing, DatabaseUnusable, LedgerKeyUnusable, what=what):
+    with exit_on_error(SchemaMissing, DatabaseUnusable, LedgerKeyUnusable, what=what):
         return asyncio.run(opened())
 
 
@@ -52,7 +54,7 @@ def has_database(settings: Settings) -> bool:
 @contextlib.asynccontextmanager
 async def open_database(settings: Settings, *, accept_newer_data: bool = False) -> AsyncIterator[Database]:
     """Open the configured database until the block ends. Raises the errors of `Database.open`."""
-    database = database_of(settings)
+    database = build_database(settings)
     await database.open(accept_newer_data=accept_newer_data)
     try:
         yield database
@@ -60,19 +62,19 @@ async def open_database(settings: Settings, *, accept_newer_data: bool = False) 
         await database.close()
 
 
-def person(by: str) -> str:
+def resolve_person_name(by: str) -> str:
     """Return the name to record in the ledger: the given name, or else the user who runs the command."""
     if by.strip():
         return by.strip()
     try:
         return f"{getpass.getuser()} at this machine"
     except (KeyError, OSError):
-        fail("this user has no name to record; give one with --by")
+        exit_with_message("this user has no name to record; give one with --by")
 
 
-def why(reason: str) -> str:
+def require_reason(reason: str) -> str:
     """Return the reason to record in the ledger. If it is missing or invalid, print an error and exit with 2."""
     try:
-        return reason_of(reason)
+        return validate_reason(reason)
     except BadReason as error:
-        fail(f"{error}; give it with --reason")
+        exit_with_message(f"{error}; give it with --reason")

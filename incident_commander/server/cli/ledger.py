@@ -6,11 +6,11 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.settings import read_settings
-from incident_commander.core.store import Database, LedgerBroken, LedgerReport, shown_url
+from incident_commander.core.store import Database, LedgerBroken, LedgerReport, describe_database_url
 
 from ..operating import retention
-from .exits import exit_on, fail
-from .installed import on_database
+from .exits import exit_on_error, exit_with_message
+from .installed import run_on_database
 from .options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
@@ -27,11 +27,11 @@ def verify(
     ] = False,
 ) -> None:
     """Check that no event was changed, removed or inserted. On failure, print the first bad event and exit with 1."""
-    report = on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
+    report = run_on_database("the ledger cannot be checked", lambda database: _verify(database, archive))
     if mirror and report.valid:
-        report = on_database("the mirror cannot be checked", partial(_verify_mirror, report))
+        report = run_on_database("the mirror cannot be checked", partial(_verify_mirror, report))
     if report.valid and (url := read_settings().database_url):
-        typer.echo(f"checked {shown_url(url)}, the database of IC_DATABASE_URL", err=True)
+        typer.echo(f"checked {describe_database_url(url)}, the database of IC_DATABASE_URL", err=True)
     show_report(report, as_json=json)
 
 
@@ -58,9 +58,11 @@ def archive(
     age = settings.retention_days if days is None else days
     if age is None:
         raise typer.BadParameter("give --days, or set IC_RETENTION_DAYS", param_hint="--days")
-    before = retention.cutoff(age)
-    with exit_on(LedgerBroken, OSError, what="archiving stopped", code=1):
-        files = on_database("nothing was archived", lambda database: retention.archive(settings, database, before))
+    before = retention.compute_cutoff(age)
+    with exit_on_error(LedgerBroken, OSError, what="archiving stopped", code=1):
+        files = run_on_database(
+            "nothing was archived", lambda database: retention.archive_incidents(settings, database, before)
+        )
     incidents = sum(len(each.incidents) for each in files)
     typer.echo(f"archived {incidents} incident(s) in {len(files)} file(s) in {settings.resolved_archive_dir()}")
 
@@ -69,7 +71,9 @@ async def _verify(database: Database, with_archive: bool) -> LedgerReport:
     async with database.read() as unit:
         report = await unit.ledger.verify()
         recorded = await unit.ledger.archives() if with_archive and report.valid else ()
-    if recorded and (problems := list(retention.archive_problems(recorded, read_settings().resolved_archive_dir()))):
+    if recorded and (
+        problems := list(retention.find_archive_problems(recorded, read_settings().resolved_archive_dir()))
+    ):
         return LedgerReport(valid=False, events=report.events, reason="; ".join(problems))
     return report
 
@@ -77,18 +81,18 @@ async def _verify(database: Database, with_archive: bool) -> LedgerReport:
 async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerReport:
     from incident_commander.core.aws.sdk import Aws, AwsError
 
-    from ..operating.mirror import Mirror, MirrorDiffers
+    from ..operating.mirror import LedgerMirror, MirrorDiffers
 
     settings = read_settings()
     if not settings.ledger_mirror_table:
         raise typer.BadParameter("set IC_LEDGER_MIRROR_TABLE", param_hint="--mirror")
     aws = Aws()
     try:
-        last = await Mirror(aws, database, settings.ledger_mirror_table, settings.ledger_mirror_series).verify()
+        last = await LedgerMirror(aws, database, settings.ledger_mirror_table, settings.ledger_mirror_series).verify()
     except MirrorDiffers as error:
         return LedgerReport(valid=False, events=report.events, first_bad=error.sequence, reason=str(error))
     except AwsError as error:
-        fail(f"the mirror cannot be checked: {error}")
+        exit_with_message(f"the mirror cannot be checked: {error}")
     finally:
         aws.close()
     if report.events and not last:

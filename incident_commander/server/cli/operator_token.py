@@ -2,12 +2,12 @@
 
 import typer
 
-from incident_commander.core.access import SetToken, token_source
+from incident_commander.core.access import SetToken, find_token_source
 from incident_commander.core.access.token import KeptToken
 from incident_commander.core.settings import read_settings
 
-from .exits import fail
-from .up import first_shown
+from .exits import exit_with_message
+from .up import format_new_token_message
 
 
 def operator_token(
@@ -15,15 +15,15 @@ def operator_token(
 ) -> None:
     """Show whether an operator token exists, or create a new one with --new."""
     settings = read_settings()
-    token = token_source(settings.operator_token, settings.keys_dir)
+    token = find_token_source(settings.operator_token, settings.keys_dir)
     if isinstance(token, SetToken):
         typer.echo("the operator token is set by IC_OPERATOR_TOKEN", err=new)
         if new:
-            fail("change IC_OPERATOR_TOKEN and restart, or unset it to have a token generated")
+            exit_with_message("change IC_OPERATOR_TOKEN and restart, or unset it to have a token generated")
         return
     kept = KeptToken(settings.keys_dir)
     if new:
-        typer.echo(first_shown(kept.make()))
+        typer.echo(format_new_token_message(kept.make()))
     elif (made_at := kept.made_at()) is None:
         typer.echo("there is no operator token yet; the first `up`, or --new, creates one and shows it")
     else:

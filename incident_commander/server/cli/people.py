@@ -6,17 +6,17 @@ from typing import Annotated, TypeVar
 import typer
 
 from incident_commander.core.access.accounts import Accounts, BadAccount
-from incident_commander.core.access.identity import accounts_of
-from incident_commander.core.access.overview import account_url, limit_warning, people
+from incident_commander.core.access.identity import build_accounts
+from incident_commander.core.access.overview import build_account_url, describe_accounts, limit_warning
 from incident_commander.core.access.rights import BadRole
 from incident_commander.core.settings import read_settings
-from incident_commander.oncall.duty.subscriptions import revocation_reminder
-from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile, load_routing
 
-from ..operating.saved_settings import saved_settings
-from .exits import exit_on
-from .installed import is_interactive, on_database, person
+from ..operating.saved_settings import read_saved_settings
+from .exits import exit_on_error
+from .installed import is_interactive, resolve_person_name, run_on_database
 from .options import By
 
 T = TypeVar("T")
@@ -30,7 +30,9 @@ app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 @app.command("list")
 def show() -> None:
     """List the accounts with their sign-in methods and roles."""
-    lines = (f"{each.name}\t{each.status}\t{', '.join(each.roles + each.group_roles)}" for each in _run(people))
+    lines = (
+        f"{each.name}\t{each.status}\t{', '.join(each.roles + each.group_roles)}" for each in _run(describe_accounts)
+    )
     typer.echo("\n".join(lines) or "nobody has an account; create one with `incident-commander people invite`")
 
 
@@ -38,7 +40,11 @@ def show() -> None:
 def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
     """Print a link for choosing a password. The link works once, expires in 7 days, and resets an existing account."""
     loss = _confirmed_loss(name, "invite", yes=yes)
-    typer.echo(account_url(read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), person(by)))))
+    typer.echo(
+        build_account_url(
+            read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), resolve_person_name(by)))
+        )
+    )
     _warn(loss.after)
     _warn(limit_warning(read_settings(), roles))
 
@@ -46,7 +52,7 @@ def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
 @app.command("roles")
 def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
-    account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), person(by)))
+    account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), resolve_person_name(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
     _warn(limit_warning(read_settings(), roles))
 
@@ -55,16 +61,16 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
 def revoke(name: Name, by: By = "", yes: Yes = False) -> None:
     """Revoke a person's access, including their sessions and API tokens."""
     loss = _confirmed_loss(name, "revoke", yes=yes)
-    typer.echo(f"{_run(lambda accounts: accounts.revoke(name, person(by))).name} no longer has access")
+    typer.echo(f"{_run(lambda accounts: accounts.revoke(name, resolve_person_name(by))).name} no longer has access")
     _warn(loss.after)
-    if reminder := _run(lambda accounts: revocation_reminder(accounts.database)):
+    if reminder := _run(lambda accounts: write_revocation_reminder(accounts.database)):
         typer.echo(reminder, err=True)
 
 
 def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLoss:
     """Return the channels that a change takes away. In a terminal, ask first, and exit if the answer is no."""
     routes = _routes()
-    loss = _run(lambda accounts: channel_loss(accounts.database, routes, name, change))
+    loss = _run(lambda accounts: predict_channel_loss(accounts.database, routes, name, change))
     if loss.before and not yes and is_interactive():
         _warn(loss.before)
         typer.confirm("Continue?", abort=True, err=True)
@@ -74,7 +80,7 @@ def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLo
 def _routes() -> RoutingFile | None:
     settings = read_settings()
     try:
-        return load_routing(settings.notify_file) if settings.notify_file else saved_settings(settings).routes
+        return load_routing(settings.notify_file) if settings.notify_file else read_saved_settings(settings).routes
     except RoutingError as error:  # a mistake in the routes must not prevent a revocation
         _warn(f"The routes cannot be read, so check for yourself whether this person can still be paged: {error}")
         return None
@@ -86,5 +92,7 @@ def _warn(warning: str) -> None:
 
 
 def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:
-    with exit_on(BadAccount, BadRole):
-        return on_database("the accounts cannot be read", lambda database: work(accounts_of(read_settings(), database)))
+    with exit_on_error(BadAccount, BadRole):
+        return run_on_database(
+            "the accounts cannot be read", lambda database: work(build_accounts(read_settings(), database))
+        )

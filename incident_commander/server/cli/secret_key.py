@@ -6,8 +6,8 @@ import typer
 
 from incident_commander.core.settings import read_settings
 
-from ..operating.keys import LEDGER_FILE, packed
-from .exits import exit_on
+from ..operating.keys import LEDGER_FILE, pack_keys
+from .exits import exit_on_error
 
 
 def secret_key() -> None:
@@ -17,5 +17,5 @@ def secret_key() -> None:
         typer.echo(f"there are no keys in {folder}; this is a new secret, for a new database", err=True)
         typer.echo(secrets.token_urlsafe(32))
         return
-    with exit_on(OSError, ValueError, what=f"the keys in {folder} cannot be read"):
-        typer.echo(packed(folder))
+    with exit_on_error(OSError, ValueError, what=f"the keys in {folder} cannot be read"):
+        typer.echo(pack_keys(folder))

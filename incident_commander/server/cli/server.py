@@ -14,13 +14,18 @@ from pathlib import Path
 from starlette.types import ASGIApp
 
 from incident_commander.core.settings import read_valid_settings
-from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
-from incident_commander.web.ui.hosting.cache import cache_folder
-from incident_commander.web.ui.hosting.pending import PendingPages, empty_build
+from incident_commander.web.ui.hosting.build import (
+    BASE_PLACEHOLDER,
+    ensure_pages_built,
+    hash_build_inputs,
+    locate_pages_folder,
+)
+from incident_commander.web.ui.hosting.cache import get_cache_folder
+from incident_commander.web.ui.hosting.pending import PendingPages, open_empty_build
 
-from ..process import KEEP_ALIVE_SECONDS, KILL_SECONDS, MOST_CONNECTIONS, STOP_SECONDS
+from ..process import KEEP_ALIVE_SECONDS, KILL_SECONDS, MAX_CONNECTIONS, STOP_SECONDS
 
-__all__ = ["fingerprint", "serve"]
+__all__ = ["hash_build_inputs", "serve"]
 
 _WATCH_SECONDS = 0.2
 
@@ -48,16 +53,16 @@ def serve(host: str, port: int) -> None:
         workers=int(os.environ.get("GRANIAN_WORKERS", "1")),
         # Granian has no limit for idle time of its own: it waits this long for the next request's headers.
         http1_settings=HTTP1Settings(header_read_timeout=KEEP_ALIVE_SECONDS * 1000),
-        backpressure=MOST_CONNECTIONS,
+        backpressure=MAX_CONNECTIONS,
         # In Granian 2.8, the multi-threaded runtime can deadlock on the GIL if it stops while a WebSocket is closing.
         runtime_mode=RuntimeModes.st,
         # A stopping worker waits for every unfinished request, and freezes at its third stop signal.
         workers_kill_timeout=STOP_SECONDS,
     )
-    cache = cache_folder(read_valid_settings()[0])
-    is_built = os.path.exists(pages_folder(cache, os.environ))
+    cache = get_cache_folder(read_valid_settings()[0])
+    is_built = os.path.exists(locate_pages_folder(cache, os.environ))
     with contextlib.ExitStack() as stack:
-        pages = built_pages(cache) if is_built else stack.enter_context(empty_build())
+        pages = ensure_pages_built(cache) if is_built else stack.enter_context(open_empty_build())
         os.environ["REFLEX_WEB_WORKDIR"] = str(pages)
         server.serve(target_loader=partial(_application, None if is_built else cache), wrap_loader=False)
 
@@ -70,16 +75,16 @@ def _application(build_into: Path | None) -> ASGIApp:
 
     from reflex.config import get_config
 
-    from incident_commander.web.ui.hosting.config import in_project
+    from incident_commander.web.ui.hosting.config import enter_project_folder
     from incident_commander.web.ui.reflex_internals import use_built_pages
 
     use_built_pages()
-    with in_project():
+    with enter_project_folder():
         get_config()
     from incident_commander.incident_commander import app
 
     app.pending = pending
-    with in_project():
+    with enter_project_folder():
         return app()
 
 

@@ -10,10 +10,10 @@ import typer
 from pydantic import SecretStr
 from pydantic.fields import FieldInfo
 
-from incident_commander.core.settings import RECORDINGS, Settings, read_settings, variable_of
+from incident_commander.core.settings import RECORDINGS, Settings, get_setting_variable, read_settings
 
-from ..operating.preflight import ignored_settings
-from ..operating.saved_settings import saved_settings
+from ..operating.preflight import describe_ignored_settings
+from ..operating.saved_settings import read_saved_settings
 
 CHECKOUT = RECORDINGS.parents[1]
 _PAGE = """\
@@ -79,18 +79,18 @@ def settings(
 ) -> None:
     """List every setting with its current value and its meaning. Secrets are not shown."""
     if markdown:
-        typer.echo(settings_page(), nl=False)
+        typer.echo(format_settings_reference(), nl=False)
         return
     current = read_settings()
-    saved = _saved(current)
+    saved = _describe_saved_settings(current)
     for row in _rows(current):
         value = row.is_now or saved.get(row.variable) or row.default or "(empty)"
         typer.echo(f"{row.variable} = {value}\n    {row.description}")
-    for ignored in ignored_settings():
+    for ignored in describe_ignored_settings():
         typer.echo(ignored, err=True)
 
 
-def settings_page() -> str:
+def format_settings_reference() -> str:
     """Return the Markdown of docs/reference/settings.md."""
     lines = {
         row.variable: f"| `{row.variable}` | {_code(row.default)} | {_cell(row.description)} |\n"
@@ -104,9 +104,9 @@ def settings_page() -> str:
     return _PAGE + "".join(f"\n## {name}\n\n{header}{''.join(rows)}" for name, rows in tables.items())
 
 
-def _saved(current: Settings) -> dict[str, str]:
+def _describe_saved_settings(current: Settings) -> dict[str, str]:
     """Return the text to show for each variable whose value was saved on the Setup page or with `init`."""
-    saved = saved_settings(current)
+    saved = read_saved_settings(current)
     for problem in saved.problems():
         typer.echo(problem.detail, err=True)
     prometheus = saved.prometheus
@@ -121,15 +121,19 @@ def _saved(current: Settings) -> dict[str, str]:
     shown = {"ai": model.provider, "ai_model": model.model, "ai_region": model.region} if model else {}
     if saved.text_in_messages is not None:
         shown["ai_text_in_messages"] = str(saved.text_in_messages).lower()
-    hidden = {variable_of(name): "(saved in the database, not shown)" for name, value in values.items() if value}
-    return hidden | {variable_of(name): f"{value} (saved in the database)" for name, value in shown.items() if value}
+    hidden = {
+        get_setting_variable(name): "(saved in the database, not shown)" for name, value in values.items() if value
+    }
+    return hidden | {
+        get_setting_variable(name): f"{value} (saved in the database)" for name, value in shown.items() if value
+    }
 
 
 def _rows(current: Settings) -> Iterator[_Row]:
     for name, field in Settings.model_fields.items():
         default, value = field.get_default(call_default_factory=True), getattr(current, name)
         changed = "" if value == default else "(set, not shown)" if _is_secret(field, value) else _shown(value)
-        yield _Row(variable_of(name), _shown(default), changed, field.description or "")
+        yield _Row(get_setting_variable(name), _shown(default), changed, field.description or "")
 
 
 def _is_secret(field: FieldInfo, value: object) -> bool:

@@ -7,12 +7,12 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.core.aws.permission import policy_document
+from incident_commander.core.aws.permission import build_iam_policy
 from incident_commander.core.settings import Settings, read_settings
-from incident_commander.llm.setup.parts import Document, Step
+from incident_commander.llm.setup.parts import KnowledgeArticle, SetupStep
 
-from ..operating.saved_settings import with_saved_model
-from .exits import fail
+from ..operating.saved_settings import apply_saved_model
+from .exits import exit_with_message
 from .installed import has_database, open_database
 from .options import AsJson
 
@@ -38,8 +38,8 @@ def aws(
     """
     unknown = [name for name in only or () if name not in PARTS]
     if unknown:
-        fail(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}")
-    settings = with_saved_model(read_settings())
+        exit_with_message(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}")
+    settings = apply_saved_model(read_settings())
     found = asyncio.run(_set_up(settings, only or [], agent_role, alarm_topic, apply=apply, show=not json))
     if json:
         typer.echo(codec.dumps({"steps": [step.model_dump(mode="json") for step in found]}))
@@ -55,29 +55,29 @@ def aws(
     raise typer.Exit(1 if any(step.state == "failed" for step in found) else 0)
 
 
-def told(steps: Sequence[Step]) -> list[str]:
+def told(steps: Sequence[SetupStep]) -> list[str]:
     """Format the setup steps as lines of text."""
     lines = []
     for step in steps:
         lines.append(f"{step.state:8} {step.part:11} {step.detail}")
         if step.statement is not None:
             lines += [
-                f"{'':12}{line}" for line in codec.dumps(policy_document([step.statement]), indent=2).splitlines()
+                f"{'':12}{line}" for line in codec.dumps(build_iam_policy([step.statement]), indent=2).splitlines()
             ]
     return lines
 
 
 async def _set_up(
     settings: Settings, only: Sequence[str], agent_role: str, alarm_topic: str, *, apply: bool, show: bool
-) -> tuple[Step, ...]:
-    from incident_commander.core.aws.sdk import Aws, Limits
+) -> tuple[SetupStep, ...]:
+    from incident_commander.core.aws.sdk import Aws, AwsCallLimits
     from incident_commander.llm.models import load_models
-    from incident_commander.llm.setup import load_wanted, setup
+    from incident_commander.llm.setup import load_wanted, run_setup_steps
     from incident_commander.llm.setup.agent import DiagnosisAgent
-    from incident_commander.llm.setup.guardrail import Guardrail
+    from incident_commander.llm.setup.guardrail import GuardrailSetup
     from incident_commander.llm.setup.knowledge_source import KnowledgeSource
-    from incident_commander.llm.setup.memory import Memory
-    from incident_commander.llm.setup.parts import two_seconds
+    from incident_commander.llm.setup.memory import MemorySetup
+    from incident_commander.llm.setup.parts import wait_two_seconds
     from incident_commander.llm.setup.q_business import Application
 
     from ..operating.cloudwatch.setup import Monitoring
@@ -85,38 +85,38 @@ async def _set_up(
     wanted, models = load_wanted(), load_models().with_ids(settings.model_ids)
     names = only or PARTS
     documents, forgotten = await _documents(settings) if "knowledge" in names else ((), frozenset[str]())
-    client = Aws(settings.ai_region or None, Limits(read_seconds=60, reads=4))
+    client = Aws(settings.ai_region or None, AwsCallLimits(read_seconds=60, reads=4))
     own_region = Aws()
     installation = settings.cloudwatch_installation or ("default" if "cloudwatch" in only else "")
     every = (
-        Guardrail(client, wanted, two_seconds),
-        Memory(client, wanted),
+        GuardrailSetup(client, wanted, wait_two_seconds),
+        MemorySetup(client, wanted),
         KnowledgeSource(client, wanted, settings.knowledge_base_id, documents, forgotten),
-        Application(client, wanted, two_seconds, asked_for="q-business" in only),
-        DiagnosisAgent(client, wanted, models, agent_role, two_seconds),
+        Application(client, wanted, wait_two_seconds, asked_for="q-business" in only),
+        DiagnosisAgent(client, wanted, models, agent_role, wait_two_seconds),
         Monitoring(own_region, installation, alarm_topic),
     )
     parts = [part for part in every if part.name in names]
     try:
-        plan = await setup(parts, apply=False)
+        plan = await run_setup_steps(parts, apply=False)
         if not apply:
             return plan
         if show:
             typer.echo("\n".join(["Plan:", *told(plan), "", "Created:"]))
-        return await setup(parts, apply=True)
+        return await run_setup_steps(parts, apply=True)
     finally:
         client.close()
         own_region.close()
 
 
-async def _documents(settings: Settings) -> tuple[tuple[Document, ...], frozenset[str]]:
+async def _documents(settings: Settings) -> tuple[tuple[KnowledgeArticle, ...], frozenset[str]]:
     """Return the articles about ended incidents, and the names of removed articles.
 
     Both results are empty if there is no database.
     """
-    from incident_commander.incidents.learning.knowledge import articles
+    from incident_commander.incidents.learning.knowledge import build_knowledge_articles
 
     if not has_database(settings):
         return (), frozenset()
     async with open_database(settings) as database:
-        return await articles(database, "live")
+        return await build_knowledge_articles(database, "live")

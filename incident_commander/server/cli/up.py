@@ -14,19 +14,19 @@ from pathlib import Path
 
 import typer
 
-from incident_commander.core.access import KeptToken, token_source
+from incident_commander.core.access import KeptToken, find_token_source
 from incident_commander.core.settings import PROJECT, Settings, read_settings
-from incident_commander.core.store import DatabaseUnusable, check_database, migrate
-from incident_commander.web.setup.origins import program
-from incident_commander.web.ui.hosting.build import built_pages
-from incident_commander.web.ui.hosting.cache import BuildFailed, cache_folder
+from incident_commander.core.store import DatabaseUnusable, check_database, upgrade_schema
+from incident_commander.web.setup.origins import find_program_command
+from incident_commander.web.ui.hosting.build import ensure_pages_built
+from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
 
-from ..manual.build import built_manual
+from ..manual.build import ensure_manual_built
 from ..operating.data_folder import prepare_data_folder
-from ..operating.preflight import ignored_settings
+from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KILL_SECONDS
-from .exits import fail
+from .exits import exit_with_message
 
 ROOT = PROJECT
 """The folder that contains rxconfig.py."""
@@ -47,31 +47,31 @@ def up(
     _find_settings()
     settings, invalid = read_server_settings()
     host, port = host or settings.host, port or settings.port
-    for ignored in ignored_settings():
+    for ignored in describe_ignored_settings():
         typer.echo(ignored, err=True)
     # The server checks the parts again, and reports those that it switches off.
     checked = prepare_start(settings.model_copy(update={"host": host, "port": port}), invalid)
-    token = token_source(settings.operator_token, settings.keys_dir)
+    token = find_token_source(settings.operator_token, settings.keys_dir)
     prepare_data_folder(settings)
     if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
-        typer.echo(first_shown(made))
+        typer.echo(format_new_token_message(made))
     _warn_of_databases(settings)
     environment = os.environ | {"IC_HOST": host, "IC_PORT": str(port), "IC_DATA_DIR": str(settings.data_dir.resolve())}
     if problem := wait_for_port(checked):  # or another server on that port would be mistaken for the new one
-        fail(problem, 1)
+        exit_with_message(problem, 1)
     server = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.server"], env=environment)
     _forward_signals(server)
     threading.Thread(target=_when_ready, args=(server, host, port, settings), daemon=True).start()
     raise typer.Exit(server.wait())
 
 
-def first_shown(token: str) -> str:
+def format_new_token_message(token: str) -> str:
     """Return the message that shows a new operator token."""
     return (
         f"\nOperator token:  {token}\n"
         "Keep it: it is shown only once, and only its hash is stored. You need it for setup, approvals, the kill\n"
         "switch, trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
-        f"`{program()} operator-token --new`.\n"
+        f"`{find_program_command()} operator-token --new`.\n"
     )
 
 
@@ -91,19 +91,19 @@ def migrate_command() -> None:
     """Migrate the database to the current schema."""
     settings = read_settings()
     prepare_data_folder(settings)
-    migrate(settings.resolved_database_url())
+    upgrade_schema(settings.resolved_database_url())
 
 
 def build_pages() -> None:
     """Build the pages and the manual before the first start, for example in a container image."""
     settings = read_settings()
-    typer.echo(built_pages(cache_folder(settings)))
+    typer.echo(ensure_pages_built(get_cache_folder(settings)))
     _build_manual(settings)
 
 
 def _build_manual(settings: Settings) -> None:
     try:
-        built_manual(cache_folder(settings))
+        ensure_manual_built(get_cache_folder(settings))
     except BuildFailed as error:
         typer.echo(f"{error}\nThe manual will be served without search.", err=True)
 
@@ -164,7 +164,7 @@ def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, setting
         f"  {address}/manual/       the manual\n"
         f"  {address}/docs          the API reference\n"
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
-        f"  or run one now:  {program()} scenario run memory_leak --seed 3 --server {address}\n"
+        f"  or run one now:  {find_program_command()} scenario run memory_leak --seed 3 --server {address}\n"
         "Ctrl-C stops it.\n"
     )
     _build_manual(settings)

@@ -12,13 +12,13 @@ from incident_commander.core.access.open_intake import open_intake_warnings
 from incident_commander.core.access.open_reading import open_reading_warnings
 from incident_commander.web.ui.hosting.proxy import BehindProxy
 
-from ..composition import Commander, build, running
-from ..operating.jobs import in_background
+from ..composition import Commander, build_commander, open_worker
+from ..operating.jobs import run_background_jobs
 from ..operating.logs import configure_logs
-from ..operating.preflight import ignored_settings
+from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
-from .exits import fail
+from .exits import exit_with_message
 
 DRAIN_SECONDS = 10
 """How long in-flight requests have to finish after a stop signal."""
@@ -34,13 +34,13 @@ def worker(
     settings, invalid = read_server_settings()
     settings = settings.model_copy(update={"host": host or settings.host, "port": port or settings.port})
     configure_logs(settings)
-    for warning in (*ignored_settings(), *open_intake_warnings(settings), *open_reading_warnings(settings)):
+    for warning in (*describe_ignored_settings(), *open_intake_warnings(settings), *open_reading_warnings(settings)):
         _log.warning(warning)
     settings = prepare_start(settings, invalid)
     if problem := wait_for_port(settings):
-        fail(problem, 1)
+        exit_with_message(problem, 1)
     allow_many_connections()
-    commander = build(settings, summarises=True)
+    commander = build_commander(settings, summarises=True)
     config = uvicorn.Config(
         BehindProxy(commander.api, settings),
         settings.host,
@@ -59,11 +59,11 @@ def worker(
 
 async def _serve(commander: Commander, server: uvicorn.Server) -> None:
     async def respond() -> None:
-        async with running(commander):
+        async with open_worker(commander):
             await asyncio.Future[None]()
 
     # Uvicorn raises the signal again when it has stopped, which would end the process before the handover.
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, server.handle_exit)
-    async with in_background(respond, patience_seconds=60):
+    async with run_background_jobs(respond, patience_seconds=60):
         await server.serve()

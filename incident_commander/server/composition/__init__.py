@@ -2,8 +2,8 @@
 
 from ..operating.logs import log_to_stderr
 from ..process import AlreadyRunning
-from .building import build
+from .building import build_commander
 from .commander import Commander
-from .lifetime import running
+from .lifetime import open_worker
 
-__all__ = ["AlreadyRunning", "Commander", "build", "log_to_stderr", "running"]
+__all__ = ["AlreadyRunning", "Commander", "build_commander", "log_to_stderr", "open_worker"]

@@ -3,17 +3,17 @@
 from collections.abc import Sequence
 from functools import partial
 
-from incident_commander.alerts import Sns, SnsOverHttps, SnsTrust, integration
-from incident_commander.alerts.sources import Endpoint, any_sender
-from incident_commander.alerts.sources.plugins import plugin_endpoints
-from incident_commander.alerts.webhooks.examples import own_senders
+from incident_commander.alerts import Sns, SnsOverHttps, SnsTrust, hash_routing_key
+from incident_commander.alerts.sources import AlertEndpoint, any_sender
+from incident_commander.alerts.sources.plugins import build_plugin_endpoints
+from incident_commander.alerts.webhooks.examples import load_custom_senders
 from incident_commander.core.access import Authenticator
 from incident_commander.core.access.slack_signature import SlackSignatures
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.people.assistance import Assistance
 from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
 from incident_commander.incidents.people.permission import Permission
-from incident_commander.oncall.channels.pagerduty import alert_keys
+from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_keys
 from incident_commander.web.api import ApiServices, LostAlerts, SlackApp
 from incident_commander.web.views.operations import Operations
 
@@ -23,7 +23,7 @@ from .people import SlackServices
 from .response import Response
 
 
-def api_services(
+def collect_api_services(
     base: Foundation,
     environments: AllEnvironments,
     response: Response,
@@ -36,7 +36,7 @@ def api_services(
 ) -> ApiServices:
     """Return the services of the API. If `sns` is None, the real Amazon SNS is used."""
     settings = base.settings
-    plugins = plugin_endpoints(settings)
+    plugins = build_plugin_endpoints(settings)
     return ApiServices(
         response.intake,
         operations.database,
@@ -45,9 +45,9 @@ def api_services(
         sns=SnsTrust(SnsOverHttps() if sns is None else sns, settings.sns_topics),
         plugin_endpoints=plugins,
         incomplete_paths=_incomplete_paths(settings, plugins),
-        senders=own_senders(settings.alert_senders),
+        senders=load_custom_senders(settings.alert_senders),
         pagerduty_integrations=frozenset(
-            integration(key.get_secret_value()) for key in settings.pagerduty_routing_keys
+            hash_routing_key(key.get_secret_value()) for key in settings.pagerduty_routing_keys
         ),
         pagerduty_webhooks=_pagerduty_webhooks(settings, operations),
         slack=_slack_app(settings, slack),
@@ -61,7 +61,7 @@ def api_services(
     )
 
 
-def _incomplete_paths(settings: Settings, plugins: Sequence[Endpoint]) -> frozenset[str]:
+def _incomplete_paths(settings: Settings, plugins: Sequence[AlertEndpoint]) -> frozenset[str]:
     endpoints = {"alert_senders": (any_sender.ENDPOINT,), "plugin_options": plugins}
     return frozenset(endpoint.path for name in endpoints if settings.switched_off(name) for endpoint in endpoints[name])
 
@@ -76,7 +76,7 @@ def _slack_app(settings: Settings, slack: SlackServices) -> SlackApp | None:
 def _pagerduty_webhooks(settings: Settings, operations: Operations) -> PagerDutyWebhooks | None:
     if not settings.pagerduty_webhook_secrets:
         return None
-    keys = partial(alert_keys, settings.pagerduty_api_url, settings.pagerduty_api_token)
+    keys = partial(fetch_pagerduty_alert_keys, settings.pagerduty_api_url, settings.pagerduty_api_token)
     return PagerDutyWebhooks(
         operations.database,
         operations.manual,

@@ -4,7 +4,7 @@ from datetime import timedelta
 from functools import partial
 
 from incident_commander.alerts import Sns
-from incident_commander.core.access import Attempts, Authenticator, token_source
+from incident_commander.core.access import Attempts, Authenticator, find_token_source
 from incident_commander.core.access.identity import Identity
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.settings import MAX_RETENTION_DAYS, Settings
@@ -12,13 +12,13 @@ from incident_commander.core.telemetry import Signal
 from incident_commander.demo.simulator import Assumptions
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.incidents.people.permission import Permission
-from incident_commander.incidents.risks.scan import KEPT, Scanner
+from incident_commander.incidents.risks.scan import KEPT, RiskScanner
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.web.api import LostAlerts, build_api
-from incident_commander.web.views.recording.recorder import Recorder
+from incident_commander.web.views.recording.recorder import RunRecorder
 
 from ..manual.route import ManualRoute
-from .api import api_services
+from .api import collect_api_services
 from .commander import Commander
 from .environments import build_environments
 from .foundation import build_foundation
@@ -28,7 +28,7 @@ from .recorded_model import RecordedModel
 from .response import build_response
 
 
-def build(
+def build_commander(
     settings: Settings,
     *,
     awaited: bool = False,
@@ -63,7 +63,7 @@ def build(
         SourceMisconfigured: a setting of a telemetry source, or a file that it names, is wrong.
         ModelsError, PricesError: IC_MODEL_IDS, or a data file, is wrong.
     """
-    token = token_source(settings.operator_token, settings.keys_dir)
+    token = find_token_source(settings.operator_token, settings.keys_dir)
     access = Authenticator(token, Attempts())
     base = build_foundation(settings, awaited=awaited)
     environments = build_environments(base, assumptions, services, without)
@@ -75,7 +75,9 @@ def build(
     lost_alerts = LostAlerts(operations.notifications.warn)
     if response.queues is not None:
         response.queues.report_refusals(lost_alerts.report)
-    api = build_api(api_services(base, environments, response, operations, access, permission, lost_alerts, slack, sns))
+    api = build_api(
+        collect_api_services(base, environments, response, operations, access, permission, lost_alerts, slack, sns)
+    )
     api.routes.append(ManualRoute(settings))
     environments.own_endpoint.open(api)
     return Commander(
@@ -92,7 +94,7 @@ def build(
         summariser=response.summariser if summarises else None,
         manual=operations.manual,
         operations=operations,
-        recorder=Recorder(base.database, environments.company, operations, response.stages, base.voters.public_keys),
+        recorder=RunRecorder(base.database, environments.company, operations, response.stages, base.voters.public_keys),
         analysts=base.analysts,
         judges=base.judges,
         verifiers=base.verifiers,
@@ -113,7 +115,7 @@ def build(
         overrides=operations.overrides,
         model_queue=partial(models.run_queue, response.stages, environments),
         slack_threads=slack.threads,
-        scanner=Scanner(
+        scanner=RiskScanner(
             base.database,
             ports=lambda: environments.connections.environment.capacities,
             changes=RecordedChanges(base.database),

@@ -16,7 +16,7 @@ from incident_commander.incidents.impact.assessor import Assessor
 from incident_commander.incidents.lifecycle import Lifecycle
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.permission import Permission
-from incident_commander.incidents.risks.scan import Scanner
+from incident_commander.incidents.risks.scan import RiskScanner
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.spreading.dispatcher import Dispatcher
 from incident_commander.incidents.stages import Stages
@@ -30,7 +30,7 @@ from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.live_model import LiveModel
 from incident_commander.web.views.incident.slack_threads import SlackThreads
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.recording.recorder import Recorder
+from incident_commander.web.views.recording.recorder import RunRecorder
 
 from ..operating.jobs import Job
 from ..operating.leadership import Leadership
@@ -62,7 +62,7 @@ class Commander:
     summariser: Summariser | None
     manual: ManualControl
     operations: Operations
-    recorder: Recorder
+    recorder: RunRecorder
     analysts: Workers
     judges: Workers
     verifiers: Workers
@@ -83,4 +83,4 @@ class Commander:
     overrides: Overrides
     model_queue: Job
     slack_threads: SlackThreads | None
-    scanner: Scanner
+    scanner: RiskScanner

@@ -13,7 +13,7 @@ from incident_commander.core.base import JsonObject, RunId
 from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Signal
-from incident_commander.demo.runs.scoring import Hindsight, RunHindsight
+from incident_commander.demo.runs.scoring import HindsightScorer, RunHindsight
 from incident_commander.demo.simulator import POLICY_FILE, Assumptions, PracticeCompany
 from incident_commander.demo.simulator.topology import Company
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
@@ -22,13 +22,13 @@ from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.sources import Sources
-from incident_commander.telemetry.unconfigured import blindfolded
-from incident_commander.web.api.guards.gate import in_process
+from incident_commander.telemetry.unconfigured import remove_telemetry
+from incident_commander.web.api.guards.gate import create_in_process_transport
 from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.saved import NOTHING_SAVED
-from incident_commander.web.ui.hosting.cache import cache_folder
+from incident_commander.web.ui.hosting.cache import get_cache_folder
 
-from ..connections import live_environment_of, routing_of, sources_of
+from ..connections import create_live_environment, create_routing, create_telemetry_sources
 from .foundation import Foundation
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ class OwnEndpoint:
 
     def open(self, api: FastAPI) -> None:
         """Set the application to post to."""
-        self._client = httpx.AsyncClient(transport=in_process(api), base_url="http://practice.local")
+        self._client = httpx.AsyncClient(transport=create_in_process_transport(api), base_url="http://practice.local")
 
     async def post(self, body: JsonObject) -> None:
         """Post an Alertmanager webhook. Raises an error if it is not accepted."""
@@ -81,7 +81,7 @@ class AllEnvironments:
             hindsight=RunHindsight(self.database, self.company, run),
             is_shut_down=partial(self.company.has_ended, run),
         )
-        return blindfolded(world, self.without) if self.without else world
+        return remove_telemetry(world, self.without) if self.without else world
 
 
 def build_environments(
@@ -90,19 +90,19 @@ def build_environments(
     """Create the environments. The arguments are described in the docstring of `build`."""
     settings, database = base.settings, base.database
     reported = RecordedChanges(database)
-    sources = sources_of(settings, reported, reported.deploys_before)
+    sources = create_telemetry_sources(settings, reported, reported.deploys_before)
     for account in sources.aws:
         account.keep_readings_in(database)
-    live, executor = live_environment_of(settings, sources, base.catalogue, database, DenyAll())
-    routing = routing_of(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
+    live, executor = create_live_environment(settings, sources, base.catalogue, database, DenyAll())
+    routing = create_routing(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
     connections = LiveConnections(database, settings, sources, live, routing)
 
     def connect() -> Sources:
-        return sources_of(settings, reported, reported.deploys_before, connections.saved)
+        return create_telemetry_sources(settings, reported, reported.deploys_before, connections.saved)
 
     own_endpoint = OwnEndpoint()
     policy = PersonForIrreversible(load_policy(POLICY_FILE), base.catalogue)
-    hindsight = Hindsight(base.judges, cache_folder(settings) / "practice", services)
+    hindsight = HindsightScorer(base.judges, get_cache_folder(settings) / "practice", services)
     company = PracticeCompany(
         database, policy, own_endpoint.post, lambda: datetime.now(UTC), hindsight, assumptions, services
     )

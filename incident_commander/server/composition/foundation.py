@@ -10,18 +10,18 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import Catalogue, load_catalogue
 from incident_commander.fixes.consensus.certificate import verify_certificate
-from incident_commander.fixes.consensus.keys import GivenKeys, Keyring, key_source
+from incident_commander.fixes.consensus.keys import GivenKeys, Keyring, create_key_source
 from incident_commander.fixes.consensus.known_keys import UnusableKey
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.incidents.voting.ballots import Voters, VotersHere
-from incident_commander.incidents.voting.voter_processes import VoterProcesses, voter_command
+from incident_commander.incidents.voting.voter_processes import VoterProcesses, create_voter_command_builder
 from incident_commander.incidents.workers import Workers
 
-from ..operating.keys import database_of, given_voter_keys
+from ..operating.keys import build_database, derive_voter_keys
 from ..operating.leadership import Leadership
 from ..operating.part_monitor import PartMonitor
 
@@ -68,7 +68,7 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
 
     If `awaited` is true, practice runs are scored immediately rather than when the machine is idle.
     """
-    database, catalogue, analysts = database_of(settings), load_catalogue(), Workers(settings.analysis_processes)
+    database, catalogue, analysts = build_database(settings), load_catalogue(), Workers(settings.analysis_processes)
     load_all(settings)
     return Foundation(
         settings=settings,
@@ -76,8 +76,8 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
         leadership=Leadership(database),
         parts=PartMonitor(settings, database),
         catalogue=catalogue,
-        ladder=installed_ladder(catalogue),
-        quorum=rule(),
+        ladder=load_installed_ladder(catalogue),
+        quorum=load_quorum_rule(),
         analysts=analysts,
         judges=Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited),
         verifiers=Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited),
@@ -90,10 +90,12 @@ def _voters(settings: Settings, analysts: Workers) -> Voters:
     """Create the voters, either in this process or each in its own process."""
     if off := settings.switched_off("voter_keys"):
         return VotersHere(analysts, partial(_refuse_keys, off.reason))
-    given = given_voter_keys(settings)
+    given = derive_voter_keys(settings)
     if settings.voters == "processes":
-        return VoterProcesses(voter_command(settings.voter_keys, settings.keys_dir), settings.keys_dir, given=given)
-    source = GivenKeys(given) if given else key_source(settings.voter_keys, settings.keys_dir)
+        return VoterProcesses(
+            create_voter_command_builder(settings.voter_keys, settings.keys_dir), settings.keys_dir, given=given
+        )
+    source = GivenKeys(given) if given else create_key_source(settings.voter_keys, settings.keys_dir)
 
     @cache
     def keyring() -> Keyring:

@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
-from incident_commander.core.store import migrate
+from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
 from incident_commander.incidents.impact.assessor import PRICES_SECONDS
@@ -13,16 +13,16 @@ from incident_commander.incidents.risks import notices as risk_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
 from incident_commander.oncall.duty import notices
 from incident_commander.oncall.duty.overrides import LOAD_SECONDS
-from incident_commander.oncall.heartbeat import Heartbeat
+from incident_commander.oncall.heartbeat import LeaderHeartbeat
 from incident_commander.oncall.trial_mode import switch
 from incident_commander.web.setup.live import RELOAD_SECONDS
 
 from ..operating import remasking, retention
 from ..operating.data_folder import prepare_data_folder
-from ..operating.jobs import Job, every, in_background
-from ..operating.leader import election, leader_lock
+from ..operating.jobs import Job, create_periodic_job, run_background_jobs
+from ..operating.leader import create_leader_lock, join_election
 from ..operating.leadership import REPORT_SECONDS
-from ..process import installation_id
+from ..process import ensure_installation_id
 from . import optional, spreading
 from .commander import Commander
 
@@ -33,7 +33,7 @@ OTHERS_SECONDS = 0.5
 
 
 @contextlib.asynccontextmanager
-async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[Commander]:
+async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterator[Commander]:
     """Migrate the database and run a worker until the `async with` block ends.
 
     The worker becomes the leader if no other worker is the leader.
@@ -47,7 +47,7 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
     """
     settings, database, leadership = commander.settings, commander.database, commander.leadership
     prepare_data_folder(settings)
-    await asyncio.to_thread(migrate, settings.resolved_database_url())
+    await asyncio.to_thread(upgrade_schema, settings.resolved_database_url())
     await commander.company.lead(False)
     await commander.parts.take_snapshots()
     await database.open()
@@ -62,13 +62,13 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
             pool.open()
             stack.callback(pool.close)
         jobs: list[Job] = [
-            every(OTHERS_SECONDS, database.announce_others),
-            every(TIDY_SECONDS, commander.company.tick),
-            every(LOAD_SECONDS, commander.overrides.load),
-            every(RELOAD_SECONDS, commander.sources.reload),
-            every(RELOAD_SECONDS, commander.operations.personal_channels.load),
-            every(RELOAD_SECONDS, commander.model.prepare),
-            *optional.watch_parts(commander),
+            create_periodic_job(OTHERS_SECONDS, database.announce_others),
+            create_periodic_job(TIDY_SECONDS, commander.company.tick),
+            create_periodic_job(LOAD_SECONDS, commander.overrides.load),
+            create_periodic_job(RELOAD_SECONDS, commander.sources.reload),
+            create_periodic_job(RELOAD_SECONDS, commander.operations.personal_channels.load),
+            create_periodic_job(RELOAD_SECONDS, commander.model.prepare),
+            *optional.create_part_watch_jobs(commander),
             commander.analysts.warm,
             commander.sources.check,
             commander.lost_alerts.run,
@@ -85,14 +85,14 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
             stack.push_async_callback(commander.executor.close)
         stack.push_async_callback(commander.sources.close)
         stack.push_async_callback(commander.company.close)
-        investigations = optional.Investigations(commander, installation_id(settings.data_dir), TIDY_SECONDS)
-        jobs.append(partial(spreading.follow, commander))
+        investigations = optional.Investigations(commander, ensure_installation_id(settings.data_dir), TIDY_SECONDS)
+        jobs.append(partial(spreading.follow_leader, commander))
         duties = partial(_leading, commander, investigations.run)
         watch = partial(leadership.watch, commander.notifications.is_stalled)
         async with (
-            in_background(partial(optional.run_tracing, commander), investigations.load_keys),
-            election(leader_lock(settings), leadership.require_eligible, duties, watch),
-            in_background(*jobs),
+            run_background_jobs(partial(optional.run_tracing, commander), investigations.load_keys),
+            join_election(create_leader_lock(settings), leadership.require_eligible, duties, watch),
+            run_background_jobs(*jobs),
         ):
             if wait:
                 await investigations.settled()
@@ -104,41 +104,47 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     """Run the jobs that only the leader may run."""
     settings, intake = commander.settings, commander.intake
     jobs: list[Job] = [
-        every(REPORT_SECONDS, commander.leadership.report),
-        every(TIDY_SECONDS, intake.expire),
-        every(remasking.LOOK_SECONDS, partial(remasking.mask_earlier_texts, commander.database)),
-        every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
+        create_periodic_job(REPORT_SECONDS, commander.leadership.report),
+        create_periodic_job(TIDY_SECONDS, intake.expire),
+        create_periodic_job(remasking.LOOK_SECONDS, partial(remasking.mask_earlier_texts, commander.database)),
+        create_periodic_job(
+            expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look
+        ),
         investigations,
-        every(PRICES_SECONDS, commander.assessor.read_prices),
+        create_periodic_job(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
-        every(notices.LOOK_SECONDS, commander.operations.absences.look),
-        every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
-        every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
-        every(
+        create_periodic_job(notices.LOOK_SECONDS, commander.operations.absences.look),
+        create_periodic_job(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
+        create_periodic_job(
+            notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)
+        ),
+        create_periodic_job(
             notices.LOOK_SECONDS,
             partial(commander.operations.personal_channels.announce_expired, commander.notifications),
         ),
-        every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
-        every(RELOAD_SECONDS, commander.sources.investigate_again),
+        create_periodic_job(
+            shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)
+        ),
+        create_periodic_job(RELOAD_SECONDS, commander.sources.investigate_again),
         commander.scanner.run,
     ]
     if settings.risk_scan_minutes:
         send = partial(risk_notices.send_notices, commander.database, commander.notifications, RiskRoutes())
-        jobs.append(every(commander.scanner.look_seconds, send))
+        jobs.append(create_periodic_job(commander.scanner.look_seconds, send))
     if (url := settings.heartbeat_url) is not None:
-        heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)
-        jobs.append(every(settings.heartbeat_seconds, heartbeat.beat))
+        heartbeat = LeaderHeartbeat(url, intake, commander.notifications.problem, commander.exports)
+        jobs.append(create_periodic_job(settings.heartbeat_seconds, heartbeat.beat))
     if commander.asking is not None:
         jobs.append(commander.asking.run)
     if commander.slack_threads is not None:
         jobs.append(commander.slack_threads.run)
     if (days := settings.retention_days) is not None:
-        jobs.append(every(retention.EVERY_SECONDS, partial(_archive, commander, days)))
+        jobs.append(create_periodic_job(retention.EVERY_SECONDS, partial(_archive, commander, days)))
     if settings.ledger_mirror_table or settings.cloudwatch_installation:
         jobs.append(partial(optional.run_exports, commander))
     commander.leadership.leads = True
     try:
-        async with in_background(*jobs):
+        async with run_background_jobs(*jobs):
             try:
                 yield
             finally:
@@ -150,4 +156,4 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
 
 async def _archive(commander: Commander, days: int) -> None:
     verify = commander.operations.ledger_verifier.verify_now
-    await retention.archive(commander.settings, commander.database, retention.cutoff(days), verify)
+    await retention.archive_incidents(commander.settings, commander.database, retention.compute_cutoff(days), verify)

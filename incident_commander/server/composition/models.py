@@ -16,7 +16,7 @@ from .recorded_model import RecordedModel
 
 
 @dataclass(frozen=True, slots=True)
-class Models:
+class ConnectedModels:
     """The connected model, and the services through which the stages use it."""
 
     live: LiveModel
@@ -35,7 +35,7 @@ class Models:
         await queue.run(lambda: self.in_use.investigations is investigations)
 
 
-def build_models(base: Foundation, recorded: RecordedModel | None = None) -> Models:
+def build_models(base: Foundation, recorded: RecordedModel | None = None) -> ConnectedModels:
     """Create the services without calling a model."""
     live, in_use = LiveModel(base.database, base.settings, base.message_text), ModelsInUse()
 
@@ -58,4 +58,4 @@ def build_models(base: Foundation, recorded: RecordedModel | None = None) -> Mod
         )
 
     live.follow(connect)
-    return Models(live, in_use)
+    return ConnectedModels(live, in_use)

@@ -5,15 +5,15 @@ import secrets
 from collections.abc import Callable
 from functools import partial
 
-from incident_commander.core.extensions.status import unloaded_plugin_rows
-from incident_commander.core.store.upkeep.workflow_database import workflow_problem
+from incident_commander.core.extensions.status import build_unloaded_plugin_rows
+from incident_commander.core.store.upkeep.workflow_database import describe_workflow_failure
 from incident_commander.telemetry.sources import REFRESH_SECONDS
 
 from ..operating import part_monitor, retention
-from ..operating.jobs import Job, every, in_background
-from ..operating.optional_parts import keep_running
+from ..operating.jobs import Job, create_periodic_job, run_background_jobs
+from ..operating.optional_parts import keep_part_running
 from ..operating.part_notices import PartNotices, Problems
-from ..operating.traces import tracing
+from ..operating.traces import open_tracer
 from . import spreading
 from .commander import Commander
 
@@ -24,10 +24,10 @@ SERVICE_SETTLE_SECONDS = 60.0
 """The same for a part that is retried, such as the workflow engine, because it may only be slow to start."""
 
 
-def watch_parts(commander: Commander) -> list[Job]:
+def create_part_watch_jobs(commander: Commander) -> list[Job]:
     """Return the jobs that check the configured files, and notify the admins of broken parts."""
     parts = commander.parts
-    plugins = unloaded_plugin_rows(commander.settings)
+    plugins = build_unloaded_plugin_rows(commander.settings)
 
     def find_in_configuration() -> Problems:
         found = {row.name: (parts.problems[row.name], row) for row in parts.rows() if row.name in parts.problems}
@@ -41,8 +41,8 @@ def watch_parts(commander: Commander) -> list[Job]:
     configuration = notices("configuration", find_in_configuration, FILE_SETTLE_SECONDS)
     services = notices("services", find_in_services, SERVICE_SETTLE_SECONDS)
     return [
-        every(part_monitor.LOOK_SECONDS, parts.look),
-        every(part_monitor.LOOK_SECONDS, configuration.send, services.send),
+        create_periodic_job(part_monitor.LOOK_SECONDS, parts.look),
+        create_periodic_job(part_monitor.LOOK_SECONDS, configuration.send, services.send),
     ]
 
 
@@ -67,7 +67,7 @@ class Investigations:
             started()
 
         explain = f"The voters' keys cannot be loaded ({{}}). {_NO_INVESTIGATIONS}".format
-        await keep_running("voters", load, explain, self._problems)
+        await keep_part_running("voters", load, explain, self._problems)
         self._has_keys.set()
 
     async def run(self) -> None:
@@ -75,10 +75,10 @@ class Investigations:
         await self._commander.company.lead(True)
         await self._has_keys.wait()
         url = self._commander.lifecycle.engine.url
-        await keep_running(
+        await keep_part_running(
             "workflow engine",
             self._run,
-            lambda why: f"{workflow_problem(url, why)} {_NO_INVESTIGATIONS}",
+            lambda why: f"{describe_workflow_failure(url, why)} {_NO_INVESTIGATIONS}",
             self._problems,
         )
 
@@ -91,19 +91,19 @@ class Investigations:
     async def _run(self, started: Callable[[], None]) -> None:
         commander, lifecycle, follow_up = self._commander, self._commander.lifecycle, self._commander.follow_up
         jobs: list[Job] = [
-            every(self._take_up_seconds, lifecycle.take_up),
+            create_periodic_job(self._take_up_seconds, lifecycle.take_up),
             partial(follow_up.fill, lifecycle.queue),
             partial(lifecycle.queue.run, follow_up.follow),
             lambda: follow_up.watch(commander.sources),
-            every(REFRESH_SECONDS, commander.sources.refresh),
-            every(retention.EVERY_SECONDS, lifecycle.engine.forget),
-            partial(spreading.dispatch, commander),
+            create_periodic_job(REFRESH_SECONDS, commander.sources.refresh),
+            create_periodic_job(retention.EVERY_SECONDS, lifecycle.engine.forget),
+            partial(spreading.dispatch_work, commander),
             commander.model_queue,
         ]
         follow_up.open()  # its first check covers all incidents, including those that arrived in the meantime
         try:
             executor_id = f"{self._installation}-{secrets.token_hex(4)}"
-            async with lifecycle.running(lifecycle.engine.url, executor_id), in_background(*jobs):
+            async with lifecycle.running(lifecycle.engine.url, executor_id), run_background_jobs(*jobs):
                 started()
                 self._has_started.set()
                 await lifecycle.engine.watch()
@@ -115,17 +115,17 @@ async def run_tracing(commander: Commander) -> None:
     """Export the traces of investigations until cancelled, if an endpoint is configured."""
 
     async def trace(started: Callable[[], None]) -> None:
-        async with tracing(commander.settings) as commander.lifecycle.tracer:
+        async with open_tracer(commander.settings) as commander.lifecycle.tracer:
             started()
             await asyncio.Future[None]()
 
     explain = "Traces are not exported ({}). Check IC_OTLP_ENDPOINT and the OTEL_ variables.".format
-    await keep_running("tracing", trace, explain, commander.leadership.problems)
+    await keep_part_running("tracing", trace, explain, commander.leadership.problems)
 
 
 async def run_exports(commander: Commander) -> None:
     """Run the leader's exports to AWS until cancelled."""
-    from ..operating.exports import exporting  # the AWS client loads slowly
+    from ..operating.exports import run_aws_exports  # the AWS client loads slowly
 
-    async with exporting(commander.settings, commander.operations, commander.exports):
+    async with run_aws_exports(commander.settings, commander.operations, commander.exports):
         await asyncio.Future[None]()

@@ -20,24 +20,24 @@ from incident_commander.incidents.risks.fix_ahead import FixAhead
 from incident_commander.incidents.risks.service import RiskService
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.summaries.live_queries import LiveQueries
-from incident_commander.llm.services import configured, endpoint_state
+from incident_commander.llm.services import build_endpoint_state, list_ai_service_states
 from incident_commander.oncall.channels import SlackOverHttps
-from incident_commander.oncall.channels.trackers import tracker_of
+from incident_commander.oncall.channels.trackers import create_issue_tracker
 from incident_commander.oncall.duty.absences.service import Absences
 from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.service import Notifications
-from incident_commander.web.setup.changes import Changes
+from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.incident.conversations import Conversations
 from incident_commander.web.views.incident.slack_threads import SlackThreads
 from incident_commander.web.views.operations import Operations
 
-from ..connections import slack_of, usage_limits_of, usage_of
-from ..health import health
+from ..connections import build_usage_limits, create_slack_client, create_usage_reports
+from ..health import build_health_rows
 from .environments import AllEnvironments
 from .foundation import Foundation
-from .models import Models
+from .models import ConnectedModels
 from .response import Response
 
 
@@ -51,7 +51,7 @@ class SlackServices:
 
 
 def build_operations(
-    base: Foundation, environments: AllEnvironments, models: Models, response: Response
+    base: Foundation, environments: AllEnvironments, models: ConnectedModels, response: Response
 ) -> tuple[Operations, SlackServices]:
     """Create the services that handle user actions from the pages, the API and Slack."""
     settings, database, lifecycle, stages = base.settings, base.database, response.lifecycle, response.stages
@@ -63,7 +63,7 @@ def build_operations(
     notifications = Notifications(
         database, routing, base.page, api=api, routes_file=settings.notify_file, message_text=base.message_text
     )
-    slack = slack_of(settings)
+    slack = create_slack_client(settings)
     offers = bool(settings.slack_approvers)
     asking = (
         SlackAsking(
@@ -72,7 +72,7 @@ def build_operations(
         if slack
         else None
     )
-    changes = Changes(database, settings)
+    changes = SettingsEditor(database, settings)
     parts = (base.analysts, asking, connections, response.queues, model, notifications)
     risks = RiskService(
         database, lambda: connections.environment.capacities, timedelta(minutes=settings.risk_scan_minutes)
@@ -94,7 +94,7 @@ def build_operations(
         assignees=Assignees(database, lambda: routing.file.people if routing.file else ()),
         orders=Orders(database, environments, base.catalogue, stages.gate, lifecycle.answer_approval),
         fix_ahead=FixAhead(database, environments, base.catalogue, stages.gate),
-        action_items=ActionItems(database, tracker_of(settings), base.page),
+        action_items=ActionItems(database, create_issue_tracker(settings), base.page),
         stored_votes=StoredVotes(stages, environments, base.judges),
         faults=stages.faults,
         trust=stages.trust,
@@ -102,7 +102,7 @@ def build_operations(
         quarantine=stages.quarantine,
         memory=response.memory,
         learning=response.learning,
-        usage=usage_of(settings, database),
+        usage=create_usage_reports(settings, database),
         personal_channels=PersonalChannels(database, routing, settings),
         notifications=notifications,
         overrides=overrides,
@@ -112,7 +112,7 @@ def build_operations(
         setup=Setup(
             changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model
         ),
-        health=partial(health, settings, database, *parts, response.exports, broken_parts, base.parts.rows),
+        health=partial(build_health_rows, settings, database, *parts, response.exports, broken_parts, base.parts.rows),
         public_keys=base.voters.public_keys,
         rule=base.quorum,
         ai_services=(),
@@ -124,12 +124,14 @@ def build_operations(
     return operations, SlackServices(slack, asking, _threads(base, operations, slack))
 
 
-def _use_model(operations: Operations, environments: AllEnvironments, models: Models, response: Response) -> None:
+def _use_model(
+    operations: Operations, environments: AllEnvironments, models: ConnectedModels, response: Response
+) -> None:
     """Make the pages show the connected model, and let it answer questions."""
     settings, services = models.live.settings, models.live.services
-    endpoints = [endpoint_state(services.endpoint.endpoint)] if services and services.endpoint else []
-    operations.ai_services = (*endpoints, *configured(settings.model_dump()))
-    operations.usage.limits = usage_limits_of(settings)
+    endpoints = [build_endpoint_state(services.endpoint.endpoint)] if services and services.endpoint else []
+    operations.ai_services = (*endpoints, *list_ai_service_states(settings.model_dump()))
+    operations.usage.limits = build_usage_limits(settings)
     operations.conversations.model = None
     if (investigations := models.in_use.investigations) is not None:
         from incident_commander.incidents.model.answers import ModelAnswers  # the clients of models load slowly

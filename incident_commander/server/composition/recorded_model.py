@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 
-from ..connections import ai_services_of
+from ..connections import create_ai_services
 
 if TYPE_CHECKING:
-    from incident_commander.llm.answers_file import Answers
+    from incident_commander.llm.answers_file import RecordedAnswers
     from incident_commander.llm.investigation.investigator import Investigator
 
 
@@ -23,7 +23,7 @@ class RecordedModel:
     """
 
     settings: Settings
-    answers: "Answers"
+    answers: "RecordedAnswers"
 
     def investigator(self, database: Database) -> "Investigator":
         """Create the investigator without calling the model."""
@@ -33,7 +33,7 @@ class RecordedModel:
 
         # An investigation through an endpoint cannot search the Bedrock knowledge base.
         settings = self.settings.model_copy(update={"knowledge_base_id": ""})
-        if (services := ai_services_of(settings, database)) is not None:
+        if (services := create_ai_services(settings, database)) is not None:
             return replace(services.investigator, chat=RecordedChat(self.answers, services.investigator.chat))
         limits = settings.ai_investigation_tokens, settings.ai_investigation_seconds
         return Investigator(RecordedChat(self.answers), TeamKnowledge.of(settings), *limits)

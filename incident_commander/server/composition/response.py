@@ -6,18 +6,18 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from incident_commander.alerts import Intake, merge
+from incident_commander.alerts import Intake, merge_into_incident
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.memory import MemoryMode
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import workflow_url
+from incident_commander.core.store import build_workflow_database_url
 from incident_commander.demo.runs.driver import PracticeDriver
-from incident_commander.demo.runs.pacing import paced
+from incident_commander.demo.runs.pacing import apply_pacing
 from incident_commander.fixes.consensus.quarantine import load_rules
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.register import StoredRegister
-from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.fixing.trust import TrustStore
 from incident_commander.incidents.follow_up import FollowUp
 from incident_commander.incidents.impact.assessor import Assessor
 from incident_commander.incidents.learning.memory import LocalMemory
@@ -30,15 +30,15 @@ from incident_commander.incidents.same_cause import SameCause
 from incident_commander.incidents.spreading.dispatcher import Dispatcher
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.summaries.summariser import Summariser
-from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.faults import InjectedFaults
 from incident_commander.incidents.voting.quarantine import Quarantine
 from incident_commander.incidents.workflows.queue import InvestigationQueue
 from incident_commander.oncall.channels import AppriseNotifier
 
-from ..connections import consumers, service_names
+from ..connections import create_sqs_consumers, load_aws_service_names
 from .environments import AllEnvironments
 from .foundation import Foundation
-from .models import Models
+from .models import ConnectedModels
 
 if TYPE_CHECKING:
     from incident_commander.alerts.sqs import SqsConsumers
@@ -61,32 +61,34 @@ class Response:
     exports: dict[str, HealthRow]
 
 
-def build_response(base: Foundation, environments: AllEnvironments, models: Models, mode: MemoryMode) -> Response:
+def build_response(
+    base: Foundation, environments: AllEnvironments, models: ConnectedModels, mode: MemoryMode
+) -> Response:
     """Create the services. `mode` determines which past incidents are recalled."""
     settings, database = base.settings, base.database
 
     async def opened(incident_id: IncidentId) -> None:
         await follow_up.opened(incident_id)
 
-    names, exports = service_names(settings), dict[str, HealthRow]()
+    names, exports = load_aws_service_names(settings), dict[str, HealthRow]()
     intake = Intake(database, environments, opened, names, timedelta(hours=settings.alert_expiry_hours))
     assessor = Assessor(database, environments.connections.environment, settings.cost_file, names.values(), exports)
     environments.connections.listeners.append(assessor.use)
     memory, learning = LocalMemory(database, mode), Learning(database)
-    workflows = workflow_url(settings.resolved_workflow_database_url(), with_limits=True)
+    workflows = build_workflow_database_url(settings.resolved_workflow_database_url(), with_limits=True)
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
     dispatcher = Dispatcher(database, workflows, waiting)
     stages = _stages(base, environments, models, intake, assessor, memory, learning)
     summariser = Summariser(database, is_busy=lambda: len(waiting) > 0)
     stages = replace(stages, read_elsewhere=dispatcher.read, summarise=summariser.request)
     drive = PracticeDriver(database, environments.company).drive
-    lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(paced, database))
+    lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(apply_pacing, database))
     proposals = ProposalRequests(
         database, ProposalPermission(database, environments, stages.gate), stages.approval_wait
     )
     recheck = Recheck(stages, environments)
     follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=proposals.update)
-    queues = consumers(settings, intake)
+    queues = create_sqs_consumers(settings, intake)
     return Response(
         intake, queues, stages, lifecycle, dispatcher, follow_up, summariser, memory, learning, assessor, exports
     )
@@ -95,7 +97,7 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
 def _stages(
     base: Foundation,
     environments: AllEnvironments,
-    models: Models,
+    models: ConnectedModels,
     intake: Intake,
     assessor: Assessor,
     memory: LocalMemory,
@@ -104,18 +106,18 @@ def _stages(
     settings, database = base.settings, base.database
 
     async def merge_incidents(into: IncidentId, merged: IncidentId, reason: str) -> None:
-        await merge(database, await intake.live_context(), into, merged, "response", reason)
+        await merge_into_incident(database, await intake.live_context(), into, merged, "response", reason)
 
     return Stages(
         database=database,
         analysts=base.analysts,
         catalogue=base.catalogue,
         voters=base.voters,
-        faults=Faults(database),
+        faults=InjectedFaults(database),
         quarantine=Quarantine(database, load_rules()),
         rule=base.quorum,
         gate=Gate(base.catalogue, base.verify, StoredRegister(database, base.ladder), base.parts.why_no_actions),
-        trust=Trust(database, base.ladder),
+        trust=TrustStore(database, base.ladder),
         memory=memory,
         notifier=AppriseNotifier(settings.notify_urls),
         expire=intake.expire,

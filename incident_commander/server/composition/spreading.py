@@ -5,16 +5,16 @@ from collections.abc import Callable
 from datetime import datetime
 
 from incident_commander.core.base import IncidentId
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.incidents.readings import Purpose, SharedReading
 from incident_commander.incidents.spreading.follower import NO_WORK, PART, Follower
 from incident_commander.incidents.spreading.reader import read_incident
-from incident_commander.incidents.spreading.terms import Terms, reads_all
+from incident_commander.incidents.spreading.terms import Terms, can_read_all_sources
 from incident_commander.incidents.workflows.engine import is_needed_by_leader
 
-from ..operating.jobs import every, in_background
-from ..operating.leadership import leader_status
-from ..operating.optional_parts import keep_running
+from ..operating.jobs import create_periodic_job, run_background_jobs
+from ..operating.leadership import read_leader_status
+from ..operating.optional_parts import keep_part_running
 from .commander import Commander
 
 CHECK_SOURCES_SECONDS = 30.0
@@ -22,7 +22,7 @@ CHECK_SOURCES_SECONDS = 30.0
 _ROLE_SECONDS = 0.1
 
 
-async def dispatch(commander: Commander) -> None:
+async def dispatch_work(commander: Commander) -> None:
     """Hand work to the followers until cancelled. Only the leader calls this."""
 
     async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading:
@@ -34,11 +34,11 @@ async def dispatch(commander: Commander) -> None:
 
     if _is_possible(commander):
         terms = await asyncio.to_thread(Terms.of, commander.settings)
-        async with in_background(every(CHECK_SOURCES_SECONDS, check_again)):
+        async with run_background_jobs(create_periodic_job(CHECK_SOURCES_SECONDS, check_again)):
             await commander.dispatcher.run(terms, commander.sources, read)
 
 
-async def follow(commander: Commander) -> None:
+async def follow_leader(commander: Commander) -> None:
     """Take work from the leader whenever this worker is not the leader, until cancelled."""
     if not _is_possible(commander):
         return
@@ -56,13 +56,13 @@ async def follow(commander: Commander) -> None:
 
     async def work() -> None:
         # Wait for another worker to report as the leader. A single worker that has lost its lock has nobody to follow.
-        last = await leader_status(commander.database)
-        while await leader_status(commander.database) == last:  # noqa: ASYNC110 - it is in another process
+        last = await read_leader_status(commander.database)
+        while await read_leader_status(commander.database) == last:  # noqa: ASYNC110 - it is in another process
             await asyncio.sleep(1)
-        await keep_running(PART, part, f"{NO_WORK} Its queue cannot be used ({{}}).".format, problems)
+        await keep_part_running(PART, part, f"{NO_WORK} Its queue cannot be used ({{}}).".format, problems)
 
     async def check_again() -> None:
-        if not reads_all(sources.seen()):
+        if not can_read_all_sources(sources.seen()):
             await sources.check()
 
     async def until(*, leads: bool) -> None:
@@ -71,9 +71,9 @@ async def follow(commander: Commander) -> None:
 
     while True:
         await until(leads=False)
-        async with in_background(work, every(CHECK_SOURCES_SECONDS, check_again)):
+        async with run_background_jobs(work, create_periodic_job(CHECK_SOURCES_SECONDS, check_again)):
             await until(leads=True)
 
 
 def _is_possible(commander: Commander) -> bool:
-    return commander.database.file is None and sqlite_file(commander.lifecycle.engine.url) is None
+    return commander.database.file is None and find_sqlite_file(commander.lifecycle.engine.url) is None

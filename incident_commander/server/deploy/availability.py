@@ -10,11 +10,11 @@ from incident_commander.llm.models import load_models
 
 from . import DeployFailed
 from .regions import GLOBAL_REGION, REGIONS
-from .stages import Stage
+from .stages import DeploymentStage
 from .synthesis import Template
 
 
-def differences(stage: Stage, settings: Settings) -> Iterator[str]:
+def list_region_limitations(stage: DeploymentStage, settings: Settings) -> Iterator[str]:
     """Yield a message for each limitation of the stage's region. This needs no AWS credentials.
 
     Raises:
@@ -34,7 +34,7 @@ def differences(stage: Stage, settings: Settings) -> Iterator[str]:
             yield f"Bedrock does not offer {', '.join(missing)} in {region}; {remedy}."
 
 
-async def require_database_version(aws: Aws, stage: Stage, deployed: Template) -> str:
+async def require_database_version(aws: Aws, stage: DeploymentStage, deployed: Template) -> str:
     """Raise DeployFailed if the region does not offer the stage's Aurora version.
 
     A version that is already deployed is not checked, because AWS continues to run a version after it stops offering

@@ -14,7 +14,7 @@ from . import DeployFailed
 from .synthesis import Template
 
 POLL_SECONDS = 5.0
-LARGEST_BYTES = 51_200
+MAX_TEMPLATE_BYTES = 51_200
 """CloudFormation's size limit for a template that is sent in the request body."""
 
 _STATEFUL = ("AWS::RDS::DBCluster", "AWS::DynamoDB::Table", "AWS::SecretsManager::Secret")
@@ -50,7 +50,7 @@ class _Events(Pascal):
     stack_events: tuple[_Event, ...]
 
 
-def changes(old: Template, new: Template) -> list[str]:
+def diff_stack_templates(old: Template, new: Template) -> list[str]:
     """Return a line for each resource that is added (+), changed (~, with the properties) or removed (-)."""
     before, after = old.get("Resources", {}), new["Resources"]
     lines = []
@@ -64,12 +64,12 @@ def changes(old: Template, new: Template) -> list[str]:
     return lines
 
 
-def body_of(template: Template) -> str:
+def serialise_stack_template(template: Template) -> str:
     """Serialise a template for a request. Raises DeployFailed if it is too large."""
     body = json.dumps(template, separators=(",", ":"))
-    if len(body) > LARGEST_BYTES:
+    if len(body) > MAX_TEMPLATE_BYTES:
         raise DeployFailed(
-            f"a template has {len(body):,} bytes, but CloudFormation accepts at most {LARGEST_BYTES:,}; "
+            f"a template has {len(body):,} bytes, but CloudFormation accepts at most {MAX_TEMPLATE_BYTES:,}; "
             "give the accounts of the resources file roles of their own"
         )
     return body
@@ -101,7 +101,7 @@ class Stack:
             state = await self._settled()
         token = f"deploy-{uuid4()}"
         request = self._named | {
-            "TemplateBody": body_of(template),
+            "TemplateBody": serialise_stack_template(template),
             "Capabilities": ["CAPABILITY_IAM"],
             "StackPolicyBody": _policy(template),
             "Tags": [{"Key": key, "Value": value} for key, value in tags.items()],

@@ -6,7 +6,7 @@ from pathlib import Path
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 
-from .stages import Stage
+from .stages import DeploymentStage
 
 HOURS = 730
 
@@ -16,7 +16,7 @@ class _Prices(Value):
     monthly: dict[str, Decimal]
 
 
-def estimate(stage: Stage) -> list[str]:
+def estimate_stage_cost(stage: DeploymentStage) -> list[str]:
     """Return the lines of a table with the stage's monthly cost in USD, at its minimum and maximum size."""
     least, most = _cost(stage, stage.min_tasks, stage.min_acu), _cost(stage, stage.max_tasks, stage.max_acu)
     lines = [f"{'Estimated USD a month':48}{'idle':>8}{'scaled up':>11}"]
@@ -27,7 +27,7 @@ def estimate(stage: Stage) -> list[str]:
     return lines
 
 
-def _cost(stage: Stage, tasks: int, acu: Decimal) -> dict[str, Decimal]:
+def _cost(stage: DeploymentStage, tasks: int, acu: Decimal) -> dict[str, Decimal]:
     prices = load_toml(Path(__file__).with_name("prices.toml"), _Prices)
     price = {name: usd * HOURS for name, usd in prices.hourly.items()}
     parts = {

@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from pathlib import Path
 from uuid import uuid4
 
-from incident_commander.core.access.content_policy import content_policy, script_hashes
+from incident_commander.core.access.content_policy import build_content_policy, hash_inline_scripts
 from incident_commander.core.aws.sdk import Aws, Pascal
-from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, built_pages
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, ensure_pages_built
 
 from .cloudformation import POLL_SECONDS
 
 
-def export(cache: Path, api_url: str) -> dict[str, bytes]:
+def export_frontend(cache: Path, api_url: str) -> dict[str, bytes]:
     """Build the pages and return their files by S3 key. Raises BuildFailed if the build fails."""
-    folder = built_pages(cache, api_url) / f"build/client{BASE_PLACEHOLDER}"
+    folder = ensure_pages_built(cache, api_url) / f"build/client{BASE_PLACEHOLDER}"
     files = {}
     for path in filter(Path.is_file, folder.rglob("*")):
         content = path.read_bytes().replace(BASE_PLACEHOLDER.encode(), b"")
@@ -24,7 +24,7 @@ def export(cache: Path, api_url: str) -> dict[str, bytes]:
     return files
 
 
-async def upload(aws: Aws, bucket: str, files: Mapping[str, bytes]) -> None:
+async def upload_frontend(aws: Aws, bucket: str, files: Mapping[str, bytes]) -> None:
     """Upload the assets first and the HTML pages last. Old files are kept for browser tabs that are still open."""
     for key in sorted(files, key=lambda key: key.endswith(".html")):
         kind = mimetypes.guess_type(key)[0] or "application/octet-stream"
@@ -36,7 +36,7 @@ async def upload(aws: Aws, bucket: str, files: Mapping[str, bytes]) -> None:
         await aws.write("s3", "PutObject", {"Bucket": bucket, "Key": key, "Body": files[key], **headers})
 
 
-async def invalidate(aws: Aws, distribution: str) -> None:
+async def invalidate_cloudfront(aws: Aws, distribution: str) -> None:
     """Invalidate CloudFront's caches, and wait until the invalidation is complete."""
     named = {"DistributionId": distribution}
     # With its reference the call may be repeated, as `read` does.
@@ -56,7 +56,7 @@ def _with_policy(html: bytes, api_url: str) -> bytes:
 
     CloudFront adds the directives that browsers accept only in a header.
     """
-    policy = content_policy("'unsafe-eval'", *script_hashes(html), backend=api_url)
+    policy = build_content_policy("'unsafe-eval'", *hash_inline_scripts(html), backend=api_url)
     policy = policy.replace("; frame-ancestors 'none'", "")
     return html.replace(b"<head>", f'<head><meta http-equiv="Content-Security-Policy" content="{policy}"/>'.encode(), 1)
 

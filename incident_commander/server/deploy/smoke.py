@@ -29,7 +29,7 @@ class SmokeTestResult:
     detail: str
 
 
-def smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[SmokeTestResult]:
+def run_smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[SmokeTestResult]:
     """Run all smoke tests, continuing after a failure. The operator token is sent only to the backend."""
     headers = {"Authorization": f"Bearer {token}", NAME_HEADER: "deploy", "Origin": pages_url}
     with (

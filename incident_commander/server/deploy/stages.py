@@ -11,8 +11,8 @@ from pydantic_settings import PydanticBaseSettingsSource
 
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.base import Value
-from incident_commander.core.files.toml import TomlFile, explained
-from incident_commander.core.files.toml_text import line_of, nearest
+from incident_commander.core.files.toml import TomlFile, explain_validation_error
+from incident_commander.core.files.toml_text import find_toml_line, suggest_similar_word
 from incident_commander.core.settings import Settings
 
 from .regions import GLOBAL_REGION, REGIONS
@@ -35,7 +35,7 @@ class StageError(Exception):
     """The stages file is invalid. The message says where the problem is."""
 
 
-class Stage(Value):
+class DeploymentStage(Value):
     """One installation in one account and region. docs/reference/file-formats.md describes the keys."""
 
     name: str = Field(pattern=r"^[a-z][a-z0-9-]{0,19}$")
@@ -65,7 +65,9 @@ class Stage(Value):
         if Where(region=self.region).partition != "aws":
             raise ValueError(f"the stack supports only commercial regions, not {self.region}")
         if self.region not in REGIONS.commercial:
-            raise ValueError(f"the region {self.region} is not known{nearest(self.region, REGIONS.commercial)}")
+            raise ValueError(
+                f"the region {self.region} is not known{suggest_similar_word(self.region, REGIONS.commercial)}"
+            )
         if self.max_tasks < self.min_tasks or self.max_acu < self.min_acu:
             raise ValueError("max_tasks and max_acu must be at least min_tasks and min_acu")
         least, most = 2 * self.cpus, min(8 * self.cpus, 30)
@@ -126,22 +128,22 @@ class Stage(Value):
         return {name: value for name, value in values.items() if name not in self.secrets}
 
 
-def load_stage(path: Path, name: str) -> Stage:
+def load_stage(path: Path, name: str) -> DeploymentStage:
     """Read and validate one stage and its settings. Raises StageError if they are invalid."""
     if not path.exists():
         raise StageError(f"{path} cannot be read: there is no such file; start from packaging/stages.toml")
     source = TomlFile.read(path, StageError)
     stages = {key: table for key, table in source.content.items() if isinstance(table, dict)}
     if name not in stages:
-        raise StageError(f"{path} has no stage {name!r}{nearest(name, list(stages)) if stages else ''}")
+        raise StageError(f"{path} has no stage {name!r}{suggest_similar_word(name, list(stages)) if stages else ''}")
 
     def mistake(problem: str, *keys: int | str) -> Exception:
-        return source.mistake((name, *keys), problem, line_of(source.text, (name, *keys, "")))
+        return source.mistake((name, *keys), problem, find_toml_line(source.text, (name, *keys, "")))
 
     try:
-        stage = Stage.model_validate(stages[name] | {"name": name})
+        stage = DeploymentStage.model_validate(stages[name] | {"name": name})
     except ValidationError as error:
-        keys, problem = explained(error, Stage, stages[name])
+        keys, problem = explain_validation_error(error, DeploymentStage, stages[name])
         raise mistake(problem, *keys) from None  # the cause may quote a secret
     for table, variables in (("settings", stage.settings), ("secrets", stage.secrets)):
         for variable, value in variables.items():
@@ -165,7 +167,7 @@ def load_stage(path: Path, name: str) -> Stage:
 
 def _refusal(table: str, variable: str, value: str) -> str:
     if variable not in _TYPES:
-        return f"unknown setting{nearest(variable, list(_TYPES))}"
+        return f"unknown setting{suggest_similar_word(variable, list(_TYPES))}"
     if variable in SET_BY_STACK:
         return "the stack sets it automatically; remove it"
     if variable in ("IC_RETENTION_DAYS", "IC_ARCHIVE_DIR"):

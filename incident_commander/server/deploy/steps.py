@@ -10,10 +10,10 @@ from incident_commander.fixes.consensus.aws_keys import read_secret
 
 from . import DeployFailed, frontend
 from .availability import require_database_version
-from .cloudformation import Stack, body_of, changes
+from .cloudformation import Stack, diff_stack_templates, serialise_stack_template
 from .regions import GLOBAL_REGION
-from .smoke import smoke_tests
-from .stages import COST_TAG, Stage
+from .smoke import run_smoke_tests
+from .stages import COST_TAG, DeploymentStage
 from .synthesis import Template
 
 Show = Callable[[str], None]
@@ -25,7 +25,9 @@ _REDIS_ADVICE = (
 _REDIS_PREFIXES = {"Resources": "Redis", "Outputs": "ExportsOutputRefRedis"}
 
 
-async def plan(aws: Aws, stage: Stage, templates: Templates, show: Show, *, remove_redis: bool = False) -> None:
+async def plan_deployment(
+    aws: Aws, stage: DeploymentStage, templates: Templates, show: Show, *, remove_redis: bool = False
+) -> None:
     """Show what would change, and check that the region supports the stage.
 
     If there are no AWS credentials, list all resources as additions.
@@ -43,15 +45,15 @@ async def plan(aws: Aws, stage: Stage, templates: Templates, show: Show, *, remo
     if not remove_redis:
         wanted[data] = with_deployed_redis(templates[data], deployed.get(data, {}))
     for name, template in wanted.items():
-        body_of(template)
-        lines = changes(deployed.get(name, {}), template)
+        serialise_stack_template(template)
+        lines = diff_stack_templates(deployed.get(name, {}), template)
         show("\n  ".join([f"{name}: {len(lines) or 'no'} change(s)", *lines]))
     if wanted != templates:
         show(_REDIS_ADVICE)
 
 
-async def apply(
-    aws: Aws, stage: Stage, templates: Templates, cache: Path, show: Show, *, remove_redis: bool = False
+async def apply_deployment(
+    aws: Aws, stage: DeploymentStage, templates: Templates, cache: Path, show: Show, *, remove_redis: bool = False
 ) -> None:
     """Apply the stacks, publish the pages and test the result.
 
@@ -59,7 +61,7 @@ async def apply(
     """
     await _require_account(aws, stage)
     await _require_image(aws, stage)
-    files = await asyncio.to_thread(frontend.export, cache, f"https://{stage.api_domain}")
+    files = await asyncio.to_thread(frontend.export_frontend, cache, f"https://{stage.api_domain}")
     data, tags = f"{stage.prefix}-data", {COST_TAG: stage.name}
     outputs: dict[str, str] = {}
     with _stacks(aws, stage, show) as stacks:
@@ -76,7 +78,7 @@ async def apply(
 
 
 @contextlib.contextmanager
-def _stacks(aws: Aws, stage: Stage, show: Show) -> Iterator[dict[str, Stack]]:
+def _stacks(aws: Aws, stage: DeploymentStage, show: Show) -> Iterator[dict[str, Stack]]:
     """Provide the stage's stacks by name, each with an AWS client for its region."""
     with contextlib.closing(Aws(GLOBAL_REGION)) as elsewhere:
         yield {
@@ -89,14 +91,14 @@ def _stacks(aws: Aws, stage: Stage, show: Show) -> Iterator[dict[str, Stack]]:
 
 async def _publish(aws: Aws, files: Mapping[str, bytes], outputs: Mapping[str, str], show: Show) -> None:
     """Upload the pages and run the smoke tests."""
-    await frontend.upload(aws, outputs["PagesBucket"], files)
-    await frontend.invalidate(aws, outputs["DistributionId"])
+    await frontend.upload_frontend(aws, outputs["PagesBucket"], files)
+    await frontend.invalidate_cloudfront(aws, outputs["DistributionId"])
     show(f"Uploaded {len(files)} files and invalidated CloudFront.")
     for name, value in outputs.items():
         if not name.startswith("Export"):
             show(f"  {name:20}{value}")
     token = await read_secret(aws, outputs["OperatorTokenArn"])
-    outcomes = await asyncio.to_thread(lambda: list(smoke_tests(outputs["PagesUrl"], outputs["ApiUrl"], token)))
+    outcomes = await asyncio.to_thread(lambda: list(run_smoke_tests(outputs["PagesUrl"], outputs["ApiUrl"], token)))
     for each in outcomes:
         show(f"{'ok' if each.passed else 'FAILED':7}{each.name}: {each.detail}")
     if not all(each.passed for each in outcomes):
@@ -105,13 +107,13 @@ async def _publish(aws: Aws, files: Mapping[str, bytes], outputs: Mapping[str, s
         )
 
 
-async def _require_account(aws: Aws, stage: Stage) -> None:
+async def _require_account(aws: Aws, stage: DeploymentStage) -> None:
     account = (await aws.identity()).account
     if account != stage.account:
         raise DeployFailed(f"the credentials belong to account {account}, not to {stage.account}; set AWS_PROFILE")
 
 
-async def _require_image(aws: Aws, stage: Stage) -> None:
+async def _require_image(aws: Aws, stage: DeploymentStage) -> None:
     repository, _, tag = stage.image.partition(":")
     wanted = {"repositoryName": repository, "imageIds": [{"imageTag": tag}]}
     with contextlib.suppress(NotFound):

@@ -8,12 +8,12 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from incident_commander.core.aws.permission import Statement
+from incident_commander.core.aws.permission import IamStatement
 from incident_commander.core.base import Value
-from incident_commander.web.ui.hosting.node import node_environment
+from incident_commander.web.ui.hosting.node import prepare_node_environment
 
 from . import DeployFailed
-from .stages import Stage
+from .stages import DeploymentStage
 
 Template = dict[str, Any]
 
@@ -21,11 +21,11 @@ Template = dict[str, Any]
 class Blueprint(Value):
     """The input of the CDK app: a stage, and the permissions that its settings need."""
 
-    stage: Stage
-    permissions: tuple[Statement, ...]
+    stage: DeploymentStage
+    permissions: tuple[IamStatement, ...]
 
 
-def synthesise(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Template]:
+def synthesise_templates(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Template]:
     """Write the cloud assembly to `folder`, and return the templates by stack name, in deployment order.
 
     Raises:
@@ -38,7 +38,7 @@ def synthesise(blueprint: Blueprint, folder: Path, cache: Path) -> dict[str, Tem
     done = subprocess.run(
         [sys.executable, "-P", "-m", f"{__package__}.stacks", str(folder.resolve())],
         input=blueprint.model_dump_json(),
-        env=os.environ | node_environment(cache) | variables,
+        env=os.environ | prepare_node_environment(cache) | variables,
         capture_output=True,
         text=True,
     )

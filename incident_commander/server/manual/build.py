@@ -16,11 +16,11 @@ from pathlib import Path
 
 from incident_commander.core.settings import PROJECT
 from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
-from incident_commander.web.ui.hosting.cache import BuildFailed, locked
+from incident_commander.web.ui.hosting.cache import BuildFailed, hold_file_lock
 from incident_commander.web.ui.hosting.children import run_child
 
-from .moved import redirects
-from .sources import Sources
+from .moved import build_redirects
+from .sources import ManualSources
 
 STEP_SECONDS = 300
 """The timeout for each of the two steps: installing Zensical and building the site."""
@@ -33,29 +33,29 @@ _NOT_FOUND = f"""<!doctype html><html lang="en"><meta name="viewport" content="w
 """The 404 page. It replaces Zensical's 404 page, which expects its stylesheets at the root of the host."""
 
 
-def built_manual(cache: Path, top: Path = PROJECT) -> Path:
+def ensure_manual_built(cache: Path, top: Path = PROJECT) -> Path:
     """Build the site if necessary, and return its folder.
 
     Raises:
         BuildFailed: The site is not in `cache` and could not be built.
     """
     try:
-        sources = Sources(top)
+        sources = ManualSources(top)
         version = hashlib.sha256(repr((sources.files, _PINNED.read_bytes())).encode()).hexdigest()
         site = cache / "manual" / version[:16]
         if not site.exists():
-            with locked(cache / "tools/manual.lock"):
+            with hold_file_lock(cache / "tools/manual.lock"):
                 if not site.exists():
                     builds = sorted(site.parent.glob("[0-9a-f]*"), key=os.path.getmtime, reverse=True)
                     for old in (*builds[KEPT_BUILDS - 1 :], *site.parent.glob("partial-*")):
                         shutil.rmtree(old)
-                    build(sources, site)
+                    build_site(sources, site)
     except (OSError, UnicodeError) as error:
         raise BuildFailed(f"the manual could not be built: {error}") from error
     return site
 
 
-def build(sources: Sources, site: Path, *, strict: bool = False) -> None:
+def build_site(sources: ManualSources, site: Path, *, strict: bool = False) -> None:
     """Build the site into the folder `site`, which must not exist yet. The finished folder is created atomically.
 
     Args:
@@ -78,7 +78,7 @@ def build(sources: Sources, site: Path, *, strict: bool = False) -> None:
             _run(project, [*install, *pinned], "pip could not install Zensical for the manual; check PIP_INDEX_URL")
         _run(project, ["zensical", "build", *(["--strict"] if strict else [])], "the manual could not be built")
         (project / "site/404.html").write_text(_NOT_FOUND)
-        for old, new in redirects().items():  # for a copy of the site on a plain web server
+        for old, new in build_redirects().items():  # for a copy of the site on a plain web server
             (project / "site" / old).parent.mkdir(parents=True, exist_ok=True)
             (project / "site" / old).write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={new}">')
         (project / "site").rename(site)

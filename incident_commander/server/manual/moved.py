@@ -9,7 +9,7 @@ MOVED_PAGES: dict[str, str] = {
 """The new path of each page by its old path, both relative to `docs/`."""
 
 
-def redirects() -> dict[str, str]:
+def build_redirects() -> dict[str, str]:
     """Return each page's new address by its old path in the site. It is relative, so it also works behind a proxy."""
     return {
         f"{old.removesuffix('.md')}.html": f"{posixpath.relpath(new, posixpath.dirname(old)).removesuffix('.md')}.html"

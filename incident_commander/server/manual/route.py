@@ -16,11 +16,11 @@ from starlette.routing import BaseRoute, Match, NoMatchFound
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from incident_commander.core.settings import PROJECT, Settings
-from incident_commander.web.ui.hosting.cache import BuildFailed, cache_folder
+from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
 from incident_commander.web.ui.hosting.static import StaticPages
 
-from .build import built_manual
-from .moved import redirects
+from .build import ensure_manual_built
+from .moved import build_redirects
 
 PATH = "/manual"
 WAIT_SECONDS = 5.0
@@ -64,7 +64,7 @@ class ManualRoute(BaseRoute):
         if "." not in path.rpartition("/")[2] and not path.endswith("/"):
             # The links of a folder's index page need the slash. A relative address also works behind a proxy.
             answer = RedirectResponse(f"./{scope['path'].rpartition('/')[2]}/")
-        elif moved_to := redirects().get(path.removeprefix("/")):
+        elif moved_to := build_redirects().get(path.removeprefix("/")):
             answer = RedirectResponse(moved_to)
         else:
             site = await self._built_site()
@@ -83,7 +83,7 @@ class ManualRoute(BaseRoute):
 
     def _load(self) -> None:
         try:
-            folder = built_manual(cache_folder(self._settings), self._top)
+            folder = ensure_manual_built(get_cache_folder(self._settings), self._top)
             self._site = StaticPages(folder, self._settings.base_path, lambda _: None)
         except (BuildFailed, OSError) as error:
             self._failed = True

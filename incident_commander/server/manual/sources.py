@@ -21,7 +21,7 @@ _CODE_OR_LINK = re.compile(
 _IMAGES = (".png", ".svg", ".jpg", ".gif")
 
 
-class Sources:
+class ManualSources:
     """Everything that the site is built from.
 
     Args:
@@ -55,7 +55,7 @@ class Sources:
         def relink(link: re.Match[str]) -> str:
             if not link["path"]:
                 return link[0]
-            target = _resolved(page, link["path"])
+            target = _resolve_link(page, link["path"])
             if not target.startswith("docs/") and not self._add_outside_file(target):
                 self.missing.append(f"{page} links to {target}, which does not exist")
                 return f"{link['text']} (`{target}` in the repository)"
@@ -93,7 +93,7 @@ def _navigation(pages: dict[str, str]) -> str:
 
     def linked(index: str) -> list[str]:
         links = _CODE_OR_LINK.finditer(pages.get(index, ""))
-        return [index, *(_resolved(index, link["path"]) for link in links if link["path"])]
+        return [index, *(_resolve_link(index, link["path"]) for link in links if link["path"])]
 
     def section(folder: str) -> list[str]:
         order = dict.fromkeys([*linked(f"docs/{folder}/index.md"), *linked("docs/index.md"), *pages])
@@ -111,7 +111,7 @@ def _navigation(pages: dict[str, str]) -> str:
     return json.dumps(menu, separators=(", ", " = "))
 
 
-def _resolved(page: str, path: str) -> str:
+def _resolve_link(page: str, path: str) -> str:
     return posixpath.normpath(posixpath.join(posixpath.dirname(page), path))
 
 

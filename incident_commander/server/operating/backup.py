@@ -12,13 +12,13 @@ from pydantic import ValidationError
 from incident_commander.core.base import UtcDatetime
 from incident_commander.core.release import RELEASE, Release
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import migrate, shown_url
+from incident_commander.core.store import describe_database_url, upgrade_schema
 from incident_commander.core.store.ledger_key import LedgerKey
-from incident_commander.core.store.upkeep.dump import Dumped, dump, is_unused, load
-from incident_commander.core.store.upkeep.private_files import written_whole
+from incident_commander.core.store.upkeep.dump import Dumped, dump_database, is_unused, load_database_dump
+from incident_commander.core.store.upkeep.private_files import open_atomic_file
 
 from .data_folder import prepare_data_folder
-from .keys import LEDGER_FILE, given_ledger_key
+from .keys import LEDGER_FILE, derive_ledger_key
 
 _MANIFEST, _ROWS = "manifest.json", "database.ndjson"
 _RELEASE = "release.json"
@@ -38,15 +38,15 @@ class Manifest(Dumped):
     ledger_key: str
 
 
-def back_up(settings: Settings, path: Path) -> Manifest:
+def write_backup(settings: Settings, path: Path) -> Manifest:
     """Write a backup. It is safe to call this while workers are running. Raises BackupRefused on failure."""
     if path.exists():
         raise BackupRefused(f"{path} exists already; choose a new file name")
-    key = given_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
     made_at = datetime.now(UTC)
-    with written_whole(path) as file, ZipFile(file, "w", ZIP_DEFLATED, strict_timestamps=False) as backup:
+    with open_atomic_file(path) as file, ZipFile(file, "w", ZIP_DEFLATED, strict_timestamps=False) as backup:
         with backup.open(_ROWS, "w", force_zip64=True) as rows:
-            dumped = dump(settings.resolved_database_url(), rows)
+            dumped = dump_database(settings.resolved_database_url(), rows)
         # After the database: every archive file that it names exists by now.
         for name, folder in _folders(settings).items():
             for each in filter(Path.is_file, folder.glob("incidents-*.gz" if name == "archive" else "[!.]*")):
@@ -63,27 +63,27 @@ def restore_from(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
     Raises:
         BackupRefused: The file is damaged, the database is not empty, or this installation has different keys.
     """
-    url, manifest = settings.resolved_database_url(), _checked(path)
+    url, manifest = settings.resolved_database_url(), _verify_backup(path)
     for each in (url, settings.resolved_workflow_database_url()):
         if not is_unused(each):
             remedy = "give a new folder with --into, or an empty database in IC_DATABASE_URL"
-            raise BackupRefused(f"{shown_url(each)} is not empty; {remedy}")
+            raise BackupRefused(f"{describe_database_url(each)} is not empty; {remedy}")
     with ZipFile(path) as backup:
-        given = given_ledger_key(settings)
+        given = derive_ledger_key(settings)
         if not (given.fingerprint == manifest.ledger_key if given else f"keys/{LEDGER_FILE}" in backup.namelist()):
             raise BackupRefused("set IC_SECRET_KEY as it was when the backup was made, or unset it if there was none")
         files = _missing_files(settings, backup)
         prepare_data_folder(settings)
         for name, target in files.items():
-            with backup.open(name) as source, written_whole(target) as file:
+            with backup.open(name) as source, open_atomic_file(target) as file:
                 shutil.copyfileobj(source, file)
         with backup.open(_ROWS) as rows:
-            loaded = load(url, manifest.revision, rows)
-    migrate(url)
+            loaded = load_database_dump(url, manifest.revision, rows)
+    upgrade_schema(url)
     return manifest, loaded
 
 
-def release_of(path: Path) -> Release | None:
+def read_backup_release(path: Path) -> Release | None:
     """Return the release that made a backup, or None if the backup has no readable record of it."""
     try:
         with ZipFile(path) as backup:
@@ -92,7 +92,7 @@ def release_of(path: Path) -> Release | None:
         return None
 
 
-def _checked(path: Path) -> Manifest:
+def _verify_backup(path: Path) -> Manifest:
     try:
         with ZipFile(path) as backup:
             if damaged := backup.testzip():

@@ -6,7 +6,7 @@ import stat
 from pathlib import Path
 
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.store.upkeep.private_files import private_folder
+from incident_commander.core.store.upkeep.private_files import create_private_folder
 from incident_commander.core.store.upkeep.upgrade_backup import FOLDER_PREFIX
 
 _OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
@@ -25,7 +25,7 @@ def prepare_data_folder(settings: Settings) -> None:
     If the folder also contains unrelated files, the permissions of the folder itself are not changed.
     """
     folder = settings.data_dir
-    private_folder(folder)
+    create_private_folder(folder)
     own = {path for pattern in _OWN for path in folder.glob(pattern)}
     if own.issuperset(folder.iterdir()):
         own.add(folder)

@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from incident_commander.core.access import token_source
+from incident_commander.core.access import find_token_source
 from incident_commander.core.access.token import FILE as TOKEN_FILE
 from incident_commander.core.settings import BadSettings, Settings, read_valid_settings
 
 from .keys import find_key_files, require_key_file
-from .parts import Part
+from .parts import OptionalPart
 
 _NO_RESTART = "Correct it before the server is restarted."
 
@@ -20,13 +20,13 @@ def _check_env_file(settings: Settings) -> None:
 
 
 ESSENTIAL_FILES = (
-    Part("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
-    Part("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
-    Part(
+    OptionalPart("settings", (), _NO_RESTART, _check_env_file, files=lambda _: [Path(".env")]),
+    OptionalPart("secret key", (), _NO_RESTART, require_key_file, files=find_key_files),
+    OptionalPart(
         "operator token",
         (),
         _NO_RESTART,
-        lambda settings: token_source(settings.operator_token, settings.keys_dir).digest(),
+        lambda settings: find_token_source(settings.operator_token, settings.keys_dir).digest(),
         files=lambda settings: [settings.keys_dir / TOKEN_FILE],
     ),
 )

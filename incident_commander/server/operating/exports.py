@@ -9,16 +9,18 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.web.views.operations import Operations
 
-from .cloudwatch.metrics import MIRROR_ROW, publish
-from .jobs import Job, every, in_background
-from .mirror import Mirror, MirrorDiffers
+from .cloudwatch.metrics import MIRROR_ROW, publish_metrics
+from .jobs import Job, create_periodic_job, run_background_jobs
+from .mirror import LedgerMirror, MirrorDiffers
 
 MIRROR_SECONDS = 10.0
 METRICS_SECONDS = 60.0
 
 
 @contextlib.asynccontextmanager
-async def exporting(settings: Settings, operations: Operations, rows: dict[str, HealthRow]) -> AsyncIterator[None]:
+async def run_aws_exports(
+    settings: Settings, operations: Operations, rows: dict[str, HealthRow]
+) -> AsyncIterator[None]:
     """Run the configured exports until the block ends, and store the latest result of each in `rows`."""
 
     def reported(name: str, target: str, export: Job) -> Job:
@@ -34,13 +36,13 @@ async def exporting(settings: Settings, operations: Operations, rows: dict[str, 
 
     aws, jobs = Aws(), []
     if table := settings.ledger_mirror_table:
-        mirror = Mirror(aws, operations.database, table, settings.ledger_mirror_series)
-        jobs.append(every(MIRROR_SECONDS, reported(MIRROR_ROW, f"DynamoDB table {table}", mirror.copy)))
+        mirror = LedgerMirror(aws, operations.database, table, settings.ledger_mirror_series)
+        jobs.append(create_periodic_job(MIRROR_SECONDS, reported(MIRROR_ROW, f"DynamoDB table {table}", mirror.copy)))
     if name := settings.cloudwatch_installation:
-        metrics = partial(publish, aws, operations, name)
-        jobs.append(every(METRICS_SECONDS, reported("own metrics", f"in CloudWatch as {name}", metrics)))
+        metrics = partial(publish_metrics, aws, operations, name)
+        jobs.append(create_periodic_job(METRICS_SECONDS, reported("own metrics", f"in CloudWatch as {name}", metrics)))
     try:
-        async with in_background(*jobs):
+        async with run_background_jobs(*jobs):
             yield
     finally:
         aws.close()

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from prometheus_client import Counter
 
-from incident_commander.core.store.upkeep.outage import brief, is_outage
+from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
 
 Job = Callable[[], Awaitable[object]]
 
@@ -18,7 +18,7 @@ _log = logging.getLogger(__name__)
 
 
 @contextlib.asynccontextmanager
-async def in_background(*jobs: Job, patience_seconds: float = 5) -> AsyncIterator[None]:
+async def run_background_jobs(*jobs: Job, patience_seconds: float = 5) -> AsyncIterator[None]:
     """Run each job in the background until it returns or the `with` block ends.
 
     When the block ends, each job is cancelled. The cancellation is repeated every `patience_seconds` until the job
@@ -33,7 +33,7 @@ async def in_background(*jobs: Job, patience_seconds: float = 5) -> AsyncIterato
             await asyncio.wait(running, timeout=patience_seconds)
 
 
-def every(seconds: float, *steps: Job) -> Job:
+def create_periodic_job(seconds: float, *steps: Job) -> Job:
     """Return a job that runs the steps repeatedly, with a pause in between. A failing step does not stop the others."""
 
     async def repeat() -> None:
@@ -58,6 +58,11 @@ async def _succeeds(job: Job) -> bool:
     except Exception as error:  # noqa: BLE001 - most causes are fixed outside this process
         _FAILURES.inc()
         name = getattr(job, "__qualname__", type(job).__name__)
-        _log.error("job=<%s>, error=<%s> | failed, trying again", name, brief(error), exc_info=not is_outage(error))
+        _log.error(
+            "job=<%s>, error=<%s> | failed, trying again",
+            name,
+            summarise_database_error(error),
+            exc_info=not is_outage(error),
+        )
         return False
     return True

@@ -16,10 +16,10 @@ from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import Database
 from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.fixes.consensus.keys import GivenKeys
-from incident_commander.fixes.consensus.known_keys import known_keys
+from incident_commander.fixes.consensus.known_keys import read_public_keys
 
 LEDGER_FILE = "ledger.pem"
-SHORTEST = 32
+MIN_SECRET_KEY_LENGTH = 32
 
 _NAMES = ("ledger", *sorted(VOTERS))
 _PACKED = "ickeys1_"
@@ -30,16 +30,16 @@ class KeyUnavailable(BadSettings):
     """The service that holds IC_SECRET_KEY failed in a way that may pass, so a later attempt can succeed."""
 
 
-def database_of(settings: Settings) -> Database:
+def build_database(settings: Settings) -> Database:
     """Return the installation's database with its ledger key. The database is not opened.
 
     Raises:
         BadSettings: IC_SECRET_KEY cannot be used.
     """
-    return Database(settings.resolved_database_url(), given_ledger_key(settings) or settings.keys_dir / LEDGER_FILE)
+    return Database(settings.resolved_database_url(), derive_ledger_key(settings) or settings.keys_dir / LEDGER_FILE)
 
 
-def given_ledger_key(settings: Settings) -> LedgerKey | None:
+def derive_ledger_key(settings: Settings) -> LedgerKey | None:
     """Return the ledger's key from IC_SECRET_KEY, or None if that variable is not set."""
     if settings.secret_key is None:
         return None
@@ -62,7 +62,7 @@ def require_key_file(settings: Settings) -> None:
         raise BadSettings("the file in IC_SECRET_KEY now holds another key; restore the earlier one")
 
 
-def given_voter_keys(settings: Settings) -> Mapping[Voter, bytes]:
+def derive_voter_keys(settings: Settings) -> Mapping[Voter, bytes]:
     """Return the voters' private keys from IC_SECRET_KEY.
 
     The result is empty if that variable is not set, or if IC_VOTER_KEYS points to AWS.
@@ -72,26 +72,28 @@ def given_voter_keys(settings: Settings) -> Mapping[Voter, bytes]:
     return {voter: _keys(settings.secret_key.get_secret_value())[voter] for voter in VOTERS}
 
 
-def public_keys(settings: Settings) -> Mapping[Voter, str]:
+def load_voter_public_keys(settings: Settings) -> Mapping[Voter, str]:
     """Return the voters' public keys. Missing keys are not generated.
 
     Raises:
         UnusableKey: The keys do not exist yet.
     """
-    given = given_voter_keys(settings)
-    return {voter: GivenKeys(given).load(voter).public_key for voter in given} or known_keys(settings.keys_dir)
+    given = derive_voter_keys(settings)
+    return {voter: GivenKeys(given).load(voter).public_key for voter in given} or read_public_keys(settings.keys_dir)
 
 
-def packed(keys_dir: Path) -> str:
+def pack_keys(keys_dir: Path) -> str:
     """Pack the keys from a folder into a value for IC_SECRET_KEY. Missing keys are generated.
 
     Raises:
         OSError, ValueError: a file cannot be read, or is not a key.
     """
-    return _PACKED + "_".join(_stored(keys_dir / f"{name}.pem").private_bytes_raw().hex() for name in _NAMES)
+    return _PACKED + "_".join(
+        _load_or_generate_key(keys_dir / f"{name}.pem").private_bytes_raw().hex() for name in _NAMES
+    )
 
 
-def _stored(path: Path) -> Ed25519PrivateKey:
+def _load_or_generate_key(path: Path) -> Ed25519PrivateKey:
     if not path.exists():
         return Ed25519PrivateKey.generate()
     if path.name == LEDGER_FILE:
@@ -114,9 +116,9 @@ def _read_keys(setting: str) -> Mapping[str, bytes]:
         if len(listed) != len(_NAMES) or not all(re.fullmatch("[0-9a-f]{64}", each) for each in listed):
             raise BadSettings("IC_SECRET_KEY is incomplete; copy the whole line of `incident-commander secret-key`")
         return dict(zip(_NAMES, map(bytes.fromhex, listed), strict=True))
-    if len(secret) < SHORTEST:
+    if len(secret) < MIN_SECRET_KEY_LENGTH:
         raise BadSettings(
-            f"IC_SECRET_KEY has {len(secret)} characters; it needs at least {SHORTEST} random ones, "
+            f"IC_SECRET_KEY has {len(secret)} characters; it needs at least {MIN_SECRET_KEY_LENGTH} random ones, "
             "such as those of `incident-commander secret-key`"
         )
     return {name: hmac.digest(secret.encode(), f"incident-commander key/{name}".encode(), "sha256") for name in _NAMES}

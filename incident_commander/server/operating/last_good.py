@@ -12,8 +12,8 @@ from incident_commander.core.store.encrypted import EncryptedValues
 from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.upkeep.before_start import read_value
 
-from .keys import LEDGER_FILE, given_ledger_key
-from .parts import Part
+from .keys import LEDGER_FILE, derive_ledger_key
+from .parts import OptionalPart
 
 _PREFIX = "last good/"
 
@@ -29,7 +29,7 @@ async def store_snapshots(database: Database, snapshots: Mapping[str, bytes]) ->
             await EncryptedValues(database, unit).put(_PREFIX + name, document)
 
 
-def read_snapshot(settings: Settings, part: Part) -> JsonValue:
+def read_snapshot(settings: Settings, part: OptionalPart) -> JsonValue:
     """Return a part's last snapshot, which is None if it was not configured then. The database need not be migrated.
 
     Raises:
@@ -39,7 +39,7 @@ def read_snapshot(settings: Settings, part: Part) -> JsonValue:
     stored = read_value(settings.resolved_database_url(), _PREFIX + part.name)
     if stored is None:
         raise NothingStored(part.name)
-    key = given_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
+    key = derive_ledger_key(settings) or LedgerKey.load(settings.keys_dir / LEDGER_FILE)
     try:
         snapshot: JsonValue = json.loads(key.cipher.decrypt(str(stored.get("encrypted"))))
     except InvalidToken:

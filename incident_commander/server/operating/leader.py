@@ -11,11 +11,11 @@ from typing import Protocol
 from prometheus_client import Counter, Gauge
 
 from incident_commander.core.settings import Settings
-from incident_commander.core.store.upkeep.outage import despite_outages
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.core.store.url import find_sqlite_file
 
-from ..process import AlreadyRunning, single_process
-from .jobs import Job, in_background
+from ..process import AlreadyRunning, hold_process_lock
+from .jobs import Job, run_background_jobs
 
 TRY_SECONDS = 1.0
 """How often the other workers try to become the leader."""
@@ -40,9 +40,9 @@ class LeaderLock(Protocol):
         """Release the lock if this worker holds it."""
 
 
-def leader_lock(settings: Settings) -> LeaderLock:
+def create_leader_lock(settings: Settings) -> LeaderLock:
     """Return the leader lock for the configured database."""
-    if file := sqlite_file(settings.resolved_database_url()):
+    if file := find_sqlite_file(settings.resolved_database_url()):
         # The second file is the one that earlier versions lock.
         return _FileLock(file.with_name(f"{file.name}.lock"), settings.data_dir / "worker-0.lock")
     # Importing PostgreSQL's driver is slow, so only do it if it is used.
@@ -52,7 +52,7 @@ def leader_lock(settings: Settings) -> LeaderLock:
 
 
 @contextlib.asynccontextmanager
-async def election(
+async def join_election(
     lock: LeaderLock, eligible: Job, duties: Callable[[], AbstractAsyncContextManager[None]], watch: Job
 ) -> AsyncIterator[None]:
     """Take part in the leader election, and run `duties` whenever this worker holds the lock.
@@ -92,7 +92,7 @@ async def election(
         finally:
             await lock.release()
 
-    async with in_background(one_term, patience_seconds=60):
+    async with run_background_jobs(one_term, patience_seconds=60):
         await decided
         yield
 
@@ -101,7 +101,7 @@ async def _keep(lock: LeaderLock, eligible: Job, watch: Job) -> None:
     async def stay_eligible() -> None:
         while True:
             await asyncio.sleep(CHECK_SECONDS)
-            await despite_outages(eligible)
+            await retry_during_outage(eligible)
 
     checks = [asyncio.ensure_future(check()) for check in (lock.hold, stay_eligible, watch)]
     try:
@@ -123,7 +123,7 @@ class _FileLock:
     async def acquire(self) -> bool:
         try:
             for path in self._paths:
-                self._held.enter_context(single_process(path))
+                self._held.enter_context(hold_process_lock(path))
         except AlreadyRunning:
             self._held.close()
             return False

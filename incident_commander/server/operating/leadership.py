@@ -24,7 +24,7 @@ class Stalled(Exception):
     """The leader has stopped making progress, and must give up its lock."""
 
 
-class Status(Value):
+class LeaderStatus(Value):
     """When the leader last reported, and which of its optional parts were down."""
 
     at: UtcDatetime
@@ -54,7 +54,7 @@ class Leadership:
 
     async def report(self) -> None:
         """Store the leader's status for the other workers."""
-        status = Status(at=self._database.now(), problems=tuple(self.problems.values()))
+        status = LeaderStatus(at=self._database.now(), problems=tuple(self.problems.values()))
         await self._database.try_write(STATUS, status.model_dump(mode="json"))
 
     async def watch(self, paging_stalled: Callable[[], bool]) -> None:
@@ -71,7 +71,7 @@ class Leadership:
 
     async def rows(self) -> tuple[HealthRow, ...]:
         """Return a health row for each problem of this worker's optional parts, and for each problem of the leader."""
-        status = None if self.leads else await leader_status(self._database)
+        status = None if self.leads else await read_leader_status(self._database)
         if status is None:
             return tuple(self.problems.values())
         if self._database.now() - status.at <= SILENT:
@@ -83,8 +83,8 @@ class Leadership:
         return (HealthRow(name="leader", state="down", detail=detail), *self.problems.values())
 
 
-async def leader_status(database: Database) -> Status | None:
+async def read_leader_status(database: Database) -> LeaderStatus | None:
     """Return the status that a leader stored last, or None if no leader has stored one."""
     async with database.read(urgent=True) as unit:
         stored = await unit.values.get(STATUS)
-    return Status.model_validate(stored) if stored else None
+    return LeaderStatus.model_validate(stored) if stored else None

@@ -12,7 +12,7 @@ import structlog
 from structlog.typing import EventDict, Processor
 
 from incident_commander.core.settings import Settings
-from incident_commander.core.utilities.log_context import log_fields
+from incident_commander.core.utilities.log_context import get_log_fields
 
 _INCIDENT = re.compile(r"\bincident=<([\w-]+)>")
 _WITH_OWN_HANDLER = ("dbos", "_granian")
@@ -65,7 +65,7 @@ def _handler(*fields: Processor, rendering: list[Processor]) -> logging.Handler:
 
 
 def _context(_logger: object, _level: str, entry: EventDict) -> EventDict:
-    return {**log_fields(), **entry}
+    return {**get_log_fields(), **entry}
 
 
 def _incident_id(_logger: object, _level: str, entry: EventDict) -> EventDict:

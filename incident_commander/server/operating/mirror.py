@@ -10,13 +10,13 @@ from collections.abc import Mapping, Sequence
 from pydantic import AliasPath, BaseModel, Field
 
 from incident_commander.core.aws.sdk import Aws, Pascal
-from incident_commander.core.base import canonical_json
+from incident_commander.core.base import encode_canonical_json
 from incident_commander.core.event import Event
 from incident_commander.core.store import Database
 
 PERMISSIONS = ("dynamodb:PutItem", "dynamodb:Query")
 PAGE = 500
-LARGEST_BYTES = 390_000
+MAX_EVENT_BYTES = 390_000
 """The size limit for a compressed event, below DynamoDB's 400 KB. For a larger event, only the hash is copied."""
 
 
@@ -39,7 +39,7 @@ class _Copies(Pascal):
     items: tuple[_Copy, ...]
 
 
-class Mirror:
+class LedgerMirror:
     """One copy of the ledger, stored as a series in a DynamoDB table. Its methods raise AwsError and MirrorDiffers."""
 
     def __init__(self, aws: Aws, database: Database, table: str, series: int) -> None:
@@ -103,8 +103,8 @@ class Mirror:
             "incident_id": {"S": event.incident_id},
             "kind": {"S": event.kind},
         }
-        content = gzip.compress(canonical_json(event.model_dump(mode="json", exclude={"hash"})), 6)
-        if len(content) <= LARGEST_BYTES:
+        content = gzip.compress(encode_canonical_json(event.model_dump(mode="json", exclude={"hash"})), 6)
+        if len(content) <= MAX_EVENT_BYTES:
             item["event"] = {"B": content}
         once = {"ConditionExpression": "attribute_not_exists(#hash)", "ExpressionAttributeNames": {"#hash": "hash"}}
         await self._aws.write("dynamodb", "PutItem", {"TableName": self._table, "Item": item, **once})

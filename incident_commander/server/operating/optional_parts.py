@@ -5,7 +5,7 @@ import logging
 from collections.abc import Awaitable, Callable
 
 from incident_commander.core.health import HealthRow
-from incident_commander.core.store.upkeep.outage import brief
+from incident_commander.core.store.upkeep.outage import summarise_database_error
 
 SLOW_SECONDS = 10.0
 """How long a part may take to start before it is reported as down."""
@@ -17,7 +17,9 @@ Part = Callable[[Callable[[], None]], Awaitable[None]]
 _log = logging.getLogger(__name__)
 
 
-async def keep_running(name: str, part: Part, explain: Callable[[str], str], problems: dict[str, HealthRow]) -> None:
+async def keep_part_running(
+    name: str, part: Part, explain: Callable[[str], str], problems: dict[str, HealthRow]
+) -> None:
     """Run a part until it returns, and start it again after each failure.
 
     Args:
@@ -42,7 +44,7 @@ async def keep_running(name: str, part: Part, explain: Callable[[str], str], pro
             try:
                 return await part(started)
             except Exception as error:  # noqa: BLE001 - most causes are fixed outside this process
-                failed("it does not answer" if isinstance(error, TimeoutError) else brief(error))
+                failed("it does not answer" if isinstance(error, TimeoutError) else summarise_database_error(error))
             finally:
                 slow.cancel()
             await asyncio.sleep(RETRY_SECONDS)

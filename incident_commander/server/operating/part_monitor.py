@@ -11,11 +11,11 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.texts.wording import add_full_stop
 
 from .essential_files import ESSENTIAL_FILES
 from .last_good import store_snapshots
-from .parts import PARTS, Part
+from .parts import PARTS, OptionalPart
 
 LOOK_SECONDS = 1.0
 RECHECK_SECONDS = 300.0
@@ -83,7 +83,7 @@ class PartMonitor:
                 return f"No action can run until the server is restarted, because the {part.name} could not be used."
         return ""
 
-    def _row(self, part: Part) -> HealthRow | None:
+    def _row(self, part: OptionalPart) -> HealthRow | None:
         off, reason = self._off.get(part.name), self.problems.get(part.name)
         if off is None and reason is None:
             return None
@@ -101,7 +101,7 @@ class PartMonitor:
         meanwhile = "No new action can run until you correct it." if part.guards_actions else _STILL_RUNNING
         return HealthRow(name=part.name, state="degraded", detail=f"{reason} {meanwhile}")
 
-    def _given(self, part: Part) -> Settings:
+    def _given(self, part: OptionalPart) -> Settings:
         """Return the settings in effect, but with one part as it was configured."""
         off = self._off.get(part.name)
         return self._settings.with_nothing_off().model_copy(update=off.configured) if off else self._settings
@@ -117,7 +117,7 @@ class PartMonitor:
                 problems.pop(part.name, None)
         return problems
 
-    def _is_due(self, part: Part) -> bool:
+    def _is_due(self, part: OptionalPart) -> bool:
         """Return whether a part's files must be checked again, and take a snapshot if they have changed."""
         state, now = tuple(map(_read_state, self._files[part.name])), time.monotonic()
         earlier_state, checked_at = self._checked.get(part.name, (None, now))
@@ -128,7 +128,7 @@ class PartMonitor:
             self._take_snapshot(part)
         return True
 
-    def _take_snapshot(self, part: Part) -> None:
+    def _take_snapshot(self, part: OptionalPart) -> None:
         given = self._given(part)
         if part.snapshot is None or part.find_problem(given):
             return
@@ -149,4 +149,4 @@ def _read_state(path: Path) -> Hashable:
 
 
 def _make_presentable(reason: str) -> str:
-    return full_stop(redact_secrets(reason).replace("`", '"'))
+    return add_full_stop(redact_secrets(reason).replace("`", '"'))

@@ -7,7 +7,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import Database
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.service import Notifications
 
 MAX_NAMED = 3
@@ -64,6 +64,8 @@ class PartNotices:
 
 def _compose(rows: Sequence[HealthRow]) -> tuple[str, str]:
     """Return the subject and the body of a notice."""
-    subject = f"Part of Incident Commander is not working: {some_of([row.name for row in rows], MAX_NAMED)}"
+    subject = (
+        f"Part of Incident Commander is not working: {format_shortened_list([row.name for row in rows], MAX_NAMED)}"
+    )
     details = "\n".join(f"- {row.name}: {row.detail}" for row in rows)
     return subject, f"Alerts are still accepted and paged, but an admin needs to correct the following.\n{details}"

@@ -12,13 +12,13 @@ from typing import TypeVar
 
 from pydantic import JsonValue
 
-from incident_commander.alerts.queue_messages import Queue
+from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.alerts.webhooks.sender_file import find_sender_files, load_senders
-from incident_commander.core.extensions.entry_points import built_in, declared
-from incident_commander.core.settings import BadSettings, Settings, default_of
+from incident_commander.core.extensions.entry_points import list_plugin_entry_points, load_built_in_entry_points
+from incident_commander.core.settings import BadSettings, Settings, get_setting_default
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.incidents.impact.cost_file import load_costs
-from incident_commander.llm.endpoints.endpoint import endpoint_of
+from incident_commander.llm.endpoints.endpoint import build_model_endpoint
 from incident_commander.llm.models import load_models
 
 from .data_folder import require_writable
@@ -26,21 +26,29 @@ from .data_folder import require_writable
 T = TypeVar("T")
 
 
-def _named(*prefixes: str, without: tuple[str, ...] = ()) -> tuple[str, ...]:
+def _select_setting_names(*prefixes: str, without: tuple[str, ...] = ()) -> tuple[str, ...]:
     return tuple(name for name in Settings.model_fields if name.startswith(prefixes) and name not in without)
 
 
 ESSENTIAL = (
     *("data_dir", "database_url", "workflow_database_url", "secret_key"),
     *("host", "port", "public_url", "backend_url", "allowed_origins", "trusted_proxies"),
-    *("operator_token", "api_token", "anonymous", "teams", "group_roles", "session_hours", *_named("oidc_", "proxy_")),
+    *(
+        "operator_token",
+        "api_token",
+        "anonymous",
+        "teams",
+        "group_roles",
+        "session_hours",
+        *_select_setting_names("oidc_", "proxy_"),
+    ),
     *("alert_secrets", "sns_topics", "pagerduty_routing_keys"),
 )
 """The settings of the database, the key and access. No value can safely replace a wrong one, so it prevents a start."""
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class OptionalPart:
     """A feature that the server can run without.
 
     Attributes:
@@ -71,7 +79,7 @@ class Part:
 
     def is_given(self, settings: Settings) -> bool:
         """Return whether any of the part's settings differs from its default. A part without settings always is."""
-        return not self.settings or any(getattr(settings, name) != default_of(name) for name in self.settings)
+        return not self.settings or any(getattr(settings, name) != get_setting_default(name) for name in self.settings)
 
     def require_usable(self, settings: Settings) -> None:
         """Raise an error that says what is wrong, if the part is configured and cannot be used."""
@@ -96,7 +104,7 @@ class Part:
 
     def off_values(self, settings: Settings) -> Mapping[str, object]:
         """Return the values that switch the part off, by the name of their setting."""
-        return self.off(settings) if self.off else {name: default_of(name) for name in self.settings}
+        return self.off(settings) if self.off else {name: get_setting_default(name) for name in self.settings}
 
 
 def _set(**values: object) -> Callable[[Settings], Mapping[str, object]]:
@@ -116,36 +124,36 @@ def _keep_usable(entries: Iterable[T], check: Callable[[T], object]) -> list[T]:
 
 
 def _check_urls(urls: list[str]) -> None:
-    from incident_commander.oncall.channels import channels_of
+    from incident_commander.oncall.channels import create_channels
 
-    channels_of(urls, "correct IC_NOTIFY_URLS")
+    create_channels(urls, "correct IC_NOTIFY_URLS")
 
 
 def _check_routes(settings: Settings) -> None:
     from incident_commander.web.setup.saved import NOTHING_SAVED
 
-    from ..connections import routing_of
+    from ..connections import create_routing
 
-    routing_of(settings.model_copy(update={"notify_urls": []}), NOTHING_SAVED)
+    create_routing(settings.model_copy(update={"notify_urls": []}), NOTHING_SAVED)
 
 
 def _snapshot_routes(settings: Settings) -> JsonValue:
-    from incident_commander.oncall.routes.documents import document_of
+    from incident_commander.oncall.routes.documents import build_routes_document
     from incident_commander.oncall.routes.routing_file import load_routing
 
-    return document_of(load_routing(settings.notify_file)) if settings.notify_file else None
+    return build_routes_document(load_routing(settings.notify_file)) if settings.notify_file else None
 
 
 def _check_slack(settings: Settings) -> None:
-    from ..connections import slack_of
+    from ..connections import create_slack_client
 
-    slack_of(settings)
+    create_slack_client(settings)
 
 
 def _check_tracker(settings: Settings) -> None:
-    from incident_commander.oncall.channels.trackers import tracker_of
+    from incident_commander.oncall.channels.trackers import create_issue_tracker
 
-    tracker_of(settings)
+    create_issue_tracker(settings)
 
 
 def _check_status_page(settings: Settings) -> None:
@@ -155,9 +163,9 @@ def _check_status_page(settings: Settings) -> None:
 
 
 def _read_resource_names(settings: Settings) -> JsonValue:
-    from ..connections import service_names
+    from ..connections import load_aws_service_names
 
-    return dict(service_names(settings)) if settings.resources_file else None
+    return dict(load_aws_service_names(settings)) if settings.resources_file else None
 
 
 def _snapshot_topology(settings: Settings) -> JsonValue:
@@ -170,7 +178,7 @@ def _check_source(name: str, settings: Settings) -> None:
     """Create the built-in telemetry source that has this entry point."""
     from incident_commander.telemetry.sources import Sources
 
-    add = built_in("telemetry_sources")[name]
+    add = load_built_in_entry_points("telemetry_sources")[name]
     assert callable(add)
     add(Sources(), settings)
 
@@ -202,10 +210,10 @@ def _check_datadog_metrics(settings: Settings) -> None:
 
 
 def _check_repositories(settings: Settings) -> None:
-    from incident_commander.telemetry.connected import deploy_diffs_of
+    from incident_commander.telemetry.connected import create_deploy_diffs
 
     if settings.repositories.strip():
-        deploy_diffs_of(settings, None)
+        create_deploy_diffs(settings, None)
 
 
 def _find_repositories_file(settings: Settings) -> list[Path]:
@@ -221,7 +229,7 @@ def _check_retention(settings: Settings) -> None:
 
 
 def _check_model(settings: Settings) -> None:
-    if endpoint_of(settings) is None:
+    if build_model_endpoint(settings) is None:
         load_models().with_ids(settings.model_ids)
 
 
@@ -248,12 +256,12 @@ def _usable_sender_files(settings: Settings) -> Mapping[str, list[Path]]:
     return {"alert_senders": _keep_usable(find_sender_files(readable), lambda file: load_senders([file]))}
 
 
-def _source(name: str, settings: tuple[str, ...], check: Callable[[Settings], object]) -> Part:
-    return Part(name, settings, f"{name} is not read.", check, group="telemetry")
+def _source(name: str, settings: tuple[str, ...], check: Callable[[Settings], object]) -> OptionalPart:
+    return OptionalPart(name, settings, f"{name} is not read.", check, group="telemetry")
 
 
-def _queries(name: str, setting: str, check: Callable[[Settings], object]) -> Part:
-    return Part(name, (setting,), "Only the built-in queries are used.", check, group="telemetry")
+def _queries(name: str, setting: str, check: Callable[[Settings], object]) -> OptionalPart:
+    return OptionalPart(name, (setting,), "Only the built-in queries are used.", check, group="telemetry")
 
 
 _NO_ACTIONS = "No new action can run, but actions can still be rolled back."
@@ -263,7 +271,7 @@ _HARMLESS = (
     *("worker_slot", "demo_seconds", "cache_dir", "recordings_dir"),
 )
 
-URLS = Part(
+URLS = OptionalPart(
     "notification URLs",
     ("notify_urls",),
     "Only the valid URLs are notified.",
@@ -273,7 +281,7 @@ URLS = Part(
     last_good_effect="The last valid URLs are notified.",
     group="notifications",
 )
-ROUTES = Part(
+ROUTES = OptionalPart(
     "routes",
     ("notify_file",),
     "The last valid routes apply.",
@@ -286,22 +294,22 @@ ROUTES = Part(
 PARTS = (
     URLS,
     ROUTES,
-    Part(
+    OptionalPart(
         "retention",
         ("retention_days", "archive_dir"),
         "No incident is archived.",
         _check_retention,
         off=_set(retention_days=None),
     ),
-    Part(
+    OptionalPart(
         "policy",
         ("policy_file",),
         _NO_ACTIONS,
         lambda settings: settings.policy_file and load_policy(settings.policy_file),
         guards_actions=True,
     ),
-    Part("approval timeout", ("approval_wait_hours",), _NO_ACTIONS, guards_actions=True),
-    Part(
+    OptionalPart("approval timeout", ("approval_wait_hours",), _NO_ACTIONS, guards_actions=True),
+    OptionalPart(
         "costs",
         ("cost_file",),
         "The last valid prices apply. If there are none, incidents get no cost.",
@@ -309,16 +317,22 @@ PARTS = (
         off=_set(),  # Unsetting the file would replace the recorded prices with an industry average.
         reloads=True,
     ),
-    Part("slack", _named("slack_"), "Approval requests are not sent to Slack.", _check_slack, group="notifications"),
-    Part(
+    OptionalPart(
+        "slack",
+        _select_setting_names("slack_"),
+        "Approval requests are not sent to Slack.",
+        _check_slack,
+        group="notifications",
+    ),
+    OptionalPart(
         "issue tracker",
-        _named("jira_", "github_issues_"),
+        _select_setting_names("jira_", "github_issues_"),
         "No issues are created for action items.",
         _check_tracker,
         group="notifications",
     ),
-    Part("status page", ("status_file",), "There is no status page.", _check_status_page),
-    Part(
+    OptionalPart("status page", ("status_file",), "There is no status page.", _check_status_page),
+    OptionalPart(
         "resources file",
         ("resources_file",),
         "Its AWS accounts are not read, and no action can run on its resources.",
@@ -326,14 +340,14 @@ PARTS = (
         snapshot=_read_resource_names,
         group="actions",
     ),
-    Part("webhook secrets", ("runbook_secrets",), "No action can call a webhook."),
-    Part(
+    OptionalPart("webhook secrets", ("runbook_secrets",), "No action can call a webhook."),
+    OptionalPart(
         "hosts file",
         ("hosts_file",),
         "The hosts are not read, and no action can run on them.",
         partial(_check_source, "hosts"),
     ),
-    Part(
+    OptionalPart(
         "clusters file",
         ("kubernetes_file",),
         "The clusters are not read, and no action can run in them.",
@@ -341,7 +355,7 @@ PARTS = (
         group="telemetry",
     ),
     # A policy's rules can depend on the names, kinds and tiers in the topology file.
-    Part(
+    OptionalPart(
         "topology file",
         ("topology_file",),
         f"Alerts are routed by the service names that they arrive with, and no log files are read. {_NO_ACTIONS}",
@@ -355,77 +369,95 @@ PARTS = (
     _queries("Prometheus queries", "prometheus_queries", _check_queries),
     _queries("CloudWatch metrics", "cloudwatch_metrics", _check_cloudwatch_metrics),
     _queries("Datadog metrics", "datadog_metrics", _check_datadog_metrics),
-    _source("Prometheus", _named("prometheus_", without=("prometheus_queries",)), partial(_check_source, "prometheus")),
-    _source("Loki", _named("loki_"), partial(_check_source, "loki")),
-    _source("Tempo", _named("tempo_"), _check_tempo),
-    _source("Jaeger", _named("jaeger_"), _check_jaeger),
-    _source("Datadog", _named("datadog_", without=("datadog_metrics",)), partial(_check_source, "datadog")),
-    _source("OpenSearch", _named("opensearch_"), partial(_check_source, "opensearch")),
-    Part("AWS regions", ("aws_regions",), "They are not read.", partial(_check_source, "aws"), group="telemetry"),
-    Part(
+    _source(
+        "Prometheus",
+        _select_setting_names("prometheus_", without=("prometheus_queries",)),
+        partial(_check_source, "prometheus"),
+    ),
+    _source("Loki", _select_setting_names("loki_"), partial(_check_source, "loki")),
+    _source("Tempo", _select_setting_names("tempo_"), _check_tempo),
+    _source("Jaeger", _select_setting_names("jaeger_"), _check_jaeger),
+    _source(
+        "Datadog", _select_setting_names("datadog_", without=("datadog_metrics",)), partial(_check_source, "datadog")
+    ),
+    _source("OpenSearch", _select_setting_names("opensearch_"), partial(_check_source, "opensearch")),
+    OptionalPart(
+        "AWS regions", ("aws_regions",), "They are not read.", partial(_check_source, "aws"), group="telemetry"
+    ),
+    OptionalPart(
         "repositories",
-        ("repositories", "github_url", "github_token", *_named("gitlab_")),
+        ("repositories", "github_url", "github_token", *_select_setting_names("gitlab_")),
         "The code changes of deployments are not read.",
         _check_repositories,
         files=_find_repositories_file,
         off=_set(repositories=""),  # The issue tracker still needs the address of its own GitHub server.
         group="telemetry",
     ),
-    Part(
+    OptionalPart(
         "sender files",
         ("alert_senders",),
         "The other sender files still apply. If an alert cannot be read without it, its sender is asked to retry.",
         lambda settings: load_senders(settings.alert_senders),
         off=_usable_sender_files,
     ),
-    Part(
+    OptionalPart(
         "queues",
         ("sqs_queue_urls",),
         "Only the queues with a valid URL are read.",
-        lambda settings: [Queue.at(url) for url in settings.sqs_queue_urls],
-        off=lambda settings: {"sqs_queue_urls": _keep_usable(settings.sqs_queue_urls, Queue.at)},
+        lambda settings: [SqsQueue.at(url) for url in settings.sqs_queue_urls],
+        off=lambda settings: {"sqs_queue_urls": _keep_usable(settings.sqs_queue_urls, SqsQueue.at)},
     ),
-    Part(
+    OptionalPart(
         "models",
-        _named("ai", "model_ids", "knowledge_", "q_business_", "agentcore_", "diagnosis_", without=(_NO_AI_TEXT,)),
+        _select_setting_names(
+            "ai", "model_ids", "knowledge_", "q_business_", "agentcore_", "diagnosis_", without=(_NO_AI_TEXT,)
+        ),
         "No language model is used.",
         _check_model,
     ),
-    Part("model's text", (_NO_AI_TEXT,), "Messages do not contain the model's own text."),
-    Part("runbook folder", ("runbooks_dir",), "It is not searched.", _check_runbook_folder, group="team knowledge"),
-    Part(
+    OptionalPart("model's text", (_NO_AI_TEXT,), "Messages do not contain the model's own text."),
+    OptionalPart(
+        "runbook folder", ("runbooks_dir",), "It is not searched.", _check_runbook_folder, group="team knowledge"
+    ),
+    OptionalPart(
         "runbook links",
         ("runbook_urls", "runbook_headers"),
         "Linked runbooks are not read.",
         _check_runbook_links,
         group="team knowledge",
     ),
-    Part("MCP servers", ("mcp_servers_file",), "They are not used.", _check_mcp_servers, group="team knowledge"),
-    Part(
+    OptionalPart(
+        "MCP servers", ("mcp_servers_file",), "They are not used.", _check_mcp_servers, group="team knowledge"
+    ),
+    OptionalPart(
         "plugin settings",
         ("disabled_plugins", "plugin_options"),
         "No plugin is loaded, and the senders of their alerts are asked to retry.",
-        off=lambda _: {"disabled_plugins": [entry.name for entry in declared()]},
+        off=lambda _: {"disabled_plugins": [entry.name for entry in list_plugin_entry_points()]},
     ),
-    Part("plugin actions", ("plugin_live_actions",), "All actions of plugins are dry runs."),
-    Part("voters", ("voters", "voter_keys"), "Incidents are not investigated."),
-    Part("memory", ("memory",), "Past incidents are not recalled.", off=_set(memory="off")),
-    Part("risk scan", ("risk_scan_minutes",), "Nothing is scanned for risks.", off=_set(risk_scan_minutes=0)),
-    Part("alert expiry", ("alert_expiry_hours",), "Alerts do not expire.", off=_set(alert_expiry_hours=0)),
-    Part(
+    OptionalPart("plugin actions", ("plugin_live_actions",), "All actions of plugins are dry runs."),
+    OptionalPart("voters", ("voters", "voter_keys"), "Incidents are not investigated."),
+    OptionalPart("memory", ("memory",), "Past incidents are not recalled.", off=_set(memory="off")),
+    OptionalPart("risk scan", ("risk_scan_minutes",), "Nothing is scanned for risks.", off=_set(risk_scan_minutes=0)),
+    OptionalPart("alert expiry", ("alert_expiry_hours",), "Alerts do not expire.", off=_set(alert_expiry_hours=0)),
+    OptionalPart(
         "silence after closing",
         ("close_silence_minutes",),
         "Closing an incident silences its alerts for only one minute.",
         off=_set(close_silence_minutes=1),
     ),
-    Part("practice runs", ("practice_runs",), "Visitors can start one run at a time.", off=_set(practice_runs=1)),
-    Part("heartbeat", ("heartbeat_url",), "No heartbeat is sent."),
-    Part("push services", ("push_services",), "Only the push services of the common browsers are allowed."),
-    Part("PagerDuty's API", _named("pagerduty_api_"), "PagerDuty's schedules and incidents are not read."),
-    Part("PagerDuty's webhooks", ("pagerduty_webhook_secrets",), "They are refused."),
-    Part("tracing", ("otlp_endpoint",), "Traces are not exported."),
-    Part("own metrics", ("cloudwatch_installation",), "No metrics are published to CloudWatch."),
-    Part("ledger mirror", _named("ledger_mirror_"), "The ledger is not copied to DynamoDB."),
-    *(Part(f"IC_{name.upper()}", (name,), "Its default value applies.") for name in _HARMLESS),
+    OptionalPart(
+        "practice runs", ("practice_runs",), "Visitors can start one run at a time.", off=_set(practice_runs=1)
+    ),
+    OptionalPart("heartbeat", ("heartbeat_url",), "No heartbeat is sent."),
+    OptionalPart("push services", ("push_services",), "Only the push services of the common browsers are allowed."),
+    OptionalPart(
+        "PagerDuty's API", _select_setting_names("pagerduty_api_"), "PagerDuty's schedules and incidents are not read."
+    ),
+    OptionalPart("PagerDuty's webhooks", ("pagerduty_webhook_secrets",), "They are refused."),
+    OptionalPart("tracing", ("otlp_endpoint",), "Traces are not exported."),
+    OptionalPart("own metrics", ("cloudwatch_installation",), "No metrics are published to CloudWatch."),
+    OptionalPart("ledger mirror", _select_setting_names("ledger_mirror_"), "The ledger is not copied to DynamoDB."),
+    *(OptionalPart(f"IC_{name.upper()}", (name,), "Its default value applies.") for name in _HARMLESS),
 )
 """The parts that do not prevent a start, in the order in which they are checked."""

@@ -6,15 +6,15 @@ from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from pathlib import Path
 
-from incident_commander.core.access import require_safe_bind, token_source
+from incident_commander.core.access import find_token_source, require_safe_bind
 from incident_commander.core.access.identity import group_roles
-from incident_commander.core.access.senders import Senders
-from incident_commander.core.files.env_file import env_values, unread_lines
+from incident_commander.core.access.senders import SenderAuthenticator
+from incident_commander.core.files.env_file import find_invalid_env_lines, read_env_file
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store.url import find_sqlite_file
 
 from .data_folder import require_writable
-from .keys import LEDGER_FILE, given_ledger_key
+from .keys import LEDGER_FILE, derive_ledger_key
 from .parts import PARTS
 
 
@@ -24,7 +24,7 @@ def require_startable(settings: Settings, host: str) -> None:
         check(settings.model_copy(update={"host": host}))
 
 
-def port_problem(host: str, port: int) -> str:
+def find_port_problem(host: str, port: int) -> str:
     """Return why a port cannot be bound, or an empty string if it can."""
     try:
         socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET).close()
@@ -34,13 +34,13 @@ def port_problem(host: str, port: int) -> str:
     return ""
 
 
-def ignored_settings() -> Iterator[str]:
+def describe_ignored_settings() -> Iterator[str]:
     """Describe each unknown `IC_` name, and each line of `.env` that has no effect. Values are never shown."""
     file = Path(".env")
     places = dict.fromkeys(os.environ, "the environment")
     if file.is_file():
-        places |= dict.fromkeys(env_values(file), ".env")
-        yield from (f"line {line} of .env is not NAME=value and is ignored" for line in unread_lines(file))
+        places |= dict.fromkeys(read_env_file(file), ".env")
+        yield from (f"line {line} of .env is not NAME=value and is ignored" for line in find_invalid_env_lines(file))
     for name, place in sorted(places.items()):
         field = name.lower().removeprefix("ic_")
         if field != name.lower() and field not in Settings.model_fields:
@@ -52,12 +52,12 @@ def ignored_settings() -> Iterator[str]:
 
 def _database(settings: Settings) -> None:
     for url in (settings.database_url, settings.workflow_database_url):
-        if url and (file := sqlite_file(url)):
+        if url and (file := find_sqlite_file(url)):
             require_writable(file.parent, "the folder in the database's URL")
 
 
 def _secret_key(settings: Settings) -> None:
-    given, file = given_ledger_key(settings), settings.keys_dir / LEDGER_FILE
+    given, file = derive_ledger_key(settings), settings.keys_dir / LEDGER_FILE
     if given is not None and file.exists() and given.fingerprint != given.load(file).fingerprint:
         raise BadSettings(
             f"IC_SECRET_KEY does not match the keys in {settings.keys_dir}; "
@@ -67,15 +67,15 @@ def _secret_key(settings: Settings) -> None:
 
 def _people(settings: Settings) -> None:
     group_roles(settings)
-    Senders(settings.alert_secrets)
+    SenderAuthenticator(settings.alert_secrets)
     if settings.oidc_issuer:
-        from incident_commander.core.access.oidc import Provider
+        from incident_commander.core.access.oidc import OidcProvider
 
-        Provider(settings)
+        OidcProvider(settings)
 
 
 def _operator_token(settings: Settings) -> None:
-    require_safe_bind(settings.host, token_source(settings.operator_token, settings.keys_dir))
+    require_safe_bind(settings.host, find_token_source(settings.operator_token, settings.keys_dir))
 
 
 _ESSENTIAL_CHECKS: dict[str, Callable[[Settings], object]] = {

@@ -16,8 +16,8 @@ from incident_commander.core.event import INSTALLATION, NewEvent
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, LedgerBroken, LedgerReport
 from incident_commander.core.store.chain import Archived
-from incident_commander.core.store.upkeep.archive import export
-from incident_commander.core.store.upkeep.private_files import written_whole
+from incident_commander.core.store.upkeep.archive import export_incidents
+from incident_commander.core.store.upkeep.private_files import open_atomic_file
 
 EVERY_SECONDS = 6 * 3600.0
 INCIDENTS_PER_FILE = 25
@@ -27,7 +27,7 @@ The incidents of one file are deleted in a single transaction, and incoming aler
 """
 
 
-async def archive(
+async def archive_incidents(
     settings: Settings,
     database: Database,
     before: datetime,
@@ -59,12 +59,12 @@ async def archive(
             (folder / written.file).unlink()
 
 
-def cutoff(days: int) -> datetime:
+def compute_cutoff(days: int) -> datetime:
     """Return the current time minus the given number of days."""
     return datetime.now(UTC) - timedelta(days=days)
 
 
-def archive_problems(recorded: Sequence[Archived], folder: Path) -> Iterator[str]:
+def find_archive_problems(recorded: Sequence[Archived], folder: Path) -> Iterator[str]:
     """Describe each recorded archive file that has been modified or is missing from the folder."""
     for each in recorded:
         try:
@@ -76,8 +76,8 @@ def archive_problems(recorded: Sequence[Archived], folder: Path) -> Iterator[str
 
 def _write(url: str, incidents: tuple[IncidentId, ...], folder: Path) -> Archived:
     path = folder / f"incidents-{datetime.now(UTC):%Y%m%dT%H%M%S}-{secrets.token_hex(4)}.ndjson.gz"
-    with written_whole(path) as file, gzip.GzipFile("", "wb", fileobj=file) as packed:
-        gaps = export(url, incidents, packed)
+    with open_atomic_file(path) as file, gzip.GzipFile("", "wb", fileobj=file) as packed:
+        gaps = export_incidents(url, incidents, packed)
     return Archived(file=path.name, sha256=_sha256(path), incidents=incidents, gaps=gaps)
 
 

@@ -16,19 +16,19 @@ from incident_commander.core.store import (
     UnsupportedDatabase,
 )
 
-from .keys import LEDGER_FILE, database_of
+from .keys import LEDGER_FILE, build_database
 
 if TYPE_CHECKING:
     from incident_commander.web.setup.saved import SavedWithRoutes
 
 
 @contextlib.asynccontextmanager
-async def existing_database(settings: Settings) -> AsyncIterator[Database | None]:
+async def open_existing_database(settings: Settings) -> AsyncIterator[Database | None]:
     """Open the database without creating it. Yield None if it is missing or unusable. `doctor` reports both cases."""
     database = None
     if settings.secret_key is not None or (settings.keys_dir / LEDGER_FILE).exists():
         with contextlib.suppress(SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
-            found = database_of(settings)
+            found = build_database(settings)
             if found.file is None or found.file.exists():
                 await found.open()
                 database = found
@@ -39,7 +39,7 @@ async def existing_database(settings: Settings) -> AsyncIterator[Database | None
             await database.close()
 
 
-def saved_settings(settings: Settings) -> "SavedWithRoutes":
+def read_saved_settings(settings: Settings) -> "SavedWithRoutes":
     """Return the settings that were saved on the Setup page, on the On call page or with `init`.
 
     If there is no usable database, the result is empty.
@@ -47,7 +47,7 @@ def saved_settings(settings: Settings) -> "SavedWithRoutes":
     from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
 
     async def read() -> "SavedWithRoutes":
-        async with existing_database(settings) as database:
+        async with open_existing_database(settings) as database:
             with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
                 return NOTHING_SAVED if database is None else await load_saved_with_routes(database, settings)
         return NOTHING_SAVED
@@ -55,6 +55,6 @@ def saved_settings(settings: Settings) -> "SavedWithRoutes":
     return asyncio.run(read())
 
 
-def with_saved_model(settings: Settings) -> Settings:
+def apply_saved_model(settings: Settings) -> Settings:
     """Return the settings with the saved language model, unless IC_AI is set or no model is saved."""
-    return settings if settings.is_given("ai") else saved_settings(settings).with_model(settings)
+    return settings if settings.is_given("ai") else read_saved_settings(settings).with_model(settings)

@@ -13,16 +13,16 @@ from incident_commander.core.store import DatabaseUnusable, NewerData, check_dat
 from incident_commander.core.store.upkeep.before_start import has_incidents, read_value
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.switched_off import SwitchedOff
-from incident_commander.oncall.routes.documents import document_of
+from incident_commander.oncall.routes.documents import build_routes_document
 from incident_commander.oncall.routes.stored import SAVED_ROUTES
 
 from ..process import KILL_SECONDS, has_installation_id
-from .keys import KeyUnavailable, given_ledger_key
+from .keys import KeyUnavailable, derive_ledger_key
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
-from .parts import ESSENTIAL, PARTS, ROUTES, URLS, Part
-from .preflight import port_problem, require_startable
-from .saved_settings import saved_settings
+from .parts import ESSENTIAL, PARTS, ROUTES, URLS, OptionalPart
+from .preflight import find_port_problem, require_startable
+from .saved_settings import read_saved_settings
 
 T = TypeVar("T")
 
@@ -61,7 +61,7 @@ def switch_off_broken_parts(settings: Settings, invalid: Mapping[str, str]) -> S
     Args:
         invalid: What is wrong with each setting whose value could not be parsed.
     """
-    _retry(lambda: given_ledger_key(settings))
+    _retry(lambda: derive_ledger_key(settings))
     for part in PARTS:
         unparsed = "; ".join(invalid[name] for name in part.settings if name in invalid)
         if not (reason := unparsed or part.find_problem(settings)):
@@ -78,14 +78,14 @@ def switch_off_broken_parts(settings: Settings, invalid: Mapping[str, str]) -> S
 
 def wait_for_port(settings: Settings) -> str:
     """Return why the server's port cannot be bound, or an empty string. Only a restart waits for the port."""
-    problem = port_problem(settings.host, settings.port)
+    problem = find_port_problem(settings.host, settings.port)
     if not problem or not has_installation_id(settings.data_dir):
         return problem
     _log.warning("%s Trying again for %g s.", problem, PORT_WAIT_SECONDS)
     deadline = time.monotonic() + PORT_WAIT_SECONDS
     while problem and time.monotonic() < deadline:
         time.sleep(RETRY_SECONDS)
-        problem = port_problem(settings.host, settings.port)
+        problem = find_port_problem(settings.host, settings.port)
     return problem
 
 
@@ -105,7 +105,7 @@ def _has_run(settings: Settings) -> bool:
     return has_installation_id(settings.data_dir) or _retry(lambda: bool(read_value(url, STATUS)) or has_incidents(url))
 
 
-def _switch_off(settings: Settings, part: Part, reason: str, *, is_parsed: bool) -> Settings | None:
+def _switch_off(settings: Settings, part: OptionalPart, reason: str, *, is_parsed: bool) -> Settings | None:
     """Return the settings without a part, or None if nobody could be paged then."""
     values = dict(part.off_values(settings))
     last_good = None if values.get("notify_urls") else _read_last_good(settings, part)
@@ -119,7 +119,7 @@ def _switch_off(settings: Settings, part: Part, reason: str, *, is_parsed: bool)
     return settings.with_part_off(part.settings, values, SwitchedOff(part.name, reason, configured, last_good))
 
 
-def _read_last_good(settings: Settings, part: Part) -> JsonValue:
+def _read_last_good(settings: Settings, part: OptionalPart) -> JsonValue:
     """Return what applied when a part last worked, or None if that is unknown."""
     if part.snapshot is None:
         return None
@@ -130,13 +130,13 @@ def _read_last_good(settings: Settings, part: Part) -> JsonValue:
     return _read_saved(settings, part) if snapshot is None and part in (ROUTES, URLS) else snapshot
 
 
-def _read_saved(settings: Settings, part: Part) -> JsonValue:
+def _read_saved(settings: Settings, part: OptionalPart) -> JsonValue:
     """Return the routes or the URLs that were saved in the browser, which apply while their setting is unset."""
     unset = settings.with_nothing_off().model_copy(update={"notify_file": None, "notify_urls": []})
     with ThreadPoolExecutor(1) as thread:  # the caller may run in an event loop
-        saved = thread.submit(saved_settings, unset).result()
+        saved = thread.submit(read_saved_settings, unset).result()
     if part is ROUTES:
-        return document_of(saved.routes) if saved.routes else None
+        return build_routes_document(saved.routes) if saved.routes else None
     return [channel.url for channel in saved.channels] or None
 
 

@@ -13,7 +13,7 @@ _EXPORT_SECONDS = 3
 
 
 @contextlib.asynccontextmanager
-async def tracing(settings: Settings) -> AsyncIterator[Tracer]:
+async def open_tracer(settings: Settings) -> AsyncIterator[Tracer]:
     """Provide a tracer that exports spans until the block ends, if an endpoint is configured.
 
     The tracer is not installed globally, because libraries would then add spans that contain prompts and log lines.

@@ -2,8 +2,8 @@
 
 from incident_commander.core.settings import PROJECT
 
-from .pages import generated_pages
+from .pages import generate_reference_pages
 
 if __name__ == "__main__":
-    for name, markdown in generated_pages().items():
+    for name, markdown in generate_reference_pages().items():
         (PROJECT / "docs/reference" / name).write_text(markdown, encoding="utf-8")

@@ -6,7 +6,7 @@ from typing import get_args
 
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.files.toml import read_toml
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.fixes.catalogue import (
     ActionSpec,
     ArgumentSpec,
@@ -15,9 +15,9 @@ from incident_commander.fixes.catalogue import (
     Precondition,
     load_catalogue,
 )
-from incident_commander.fixes.settings import setting_groups
+from incident_commander.fixes.settings import load_setting_groups
 
-from .markdown import duration, names, table
+from .markdown import format_code_list, format_exact_duration, format_markdown_table
 
 _PRECONDITIONS: dict[Precondition, str] = {
     "recent_deploy": "The service was deployed shortly before the incident began.",
@@ -35,21 +35,21 @@ _CURES = {
 }
 
 
-def overview() -> str:
+def format_action_overview() -> str:
     """Return a table with one row for each action."""
     rows = (
         (_link(name, ""), spec.description, _YES[spec.reversible], _YES[_is_proposed(name, spec)])
         for name, spec in load_catalogue().actions.items()
     )
-    return table(("Action", "What it does", "Can be undone", "Proposed by the agents"), rows)
+    return format_markdown_table(("Action", "What it does", "Can be undone", "Proposed by the agents"), rows)
 
 
-def details() -> str:
+def format_action_details() -> str:
     """Return a section for each action."""
     return "\n\n".join(_section(name, spec) for name, spec in load_catalogue().actions.items())
 
 
-def fault_kinds() -> str:
+def format_fault_kinds() -> str:
     """Return a table of the kinds of fault. Raises KeyError if a kind is missing from `fault_kinds.toml`."""
     texts, actions = read_toml(Path(__file__).with_name("fault_kinds.toml")), load_catalogue().actions
     rows = (
@@ -61,7 +61,7 @@ def fault_kinds() -> str:
         )
         for kind in sorted(get_args(FaultKind))
     )
-    return table(("Kind", "Meaning", "Reported service", "Actions that can fix it"), rows)
+    return format_markdown_table(("Kind", "Meaning", "Reported service", "Actions that can fix it"), rows)
 
 
 def _is_proposed(name: str, spec: ActionSpec) -> bool:
@@ -75,26 +75,27 @@ def _link(action: str, page: str) -> str:
 def _section(name: str, spec: ActionSpec) -> str:
     others = " With a person's approval, it can run on any other Kubernetes workload." if spec.any_workload else ""
     facts = {
-        "Can fix": names(spec.addresses) or _CURES.get(name, "None. The action runs only when a person orders it."),
-        "Kinds of service": f"{names(spec.target_kinds)}.{others}",
+        "Can fix": format_code_list(spec.addresses)
+        or _CURES.get(name, "None. The action runs only when a person orders it."),
+        "Kinds of service": f"{format_code_list(spec.target_kinds)}.{others}",
         "Proposed only if": " ".join(_PRECONDITIONS[each] for each in spec.preconditions),
         "Approval": "Always required." if spec.approval_only or not spec.reversible else "",
         "Expected effect": _expected_effect(spec),
         "Capacity unavailable while it runs": f"{spec.disturbs:.0%}" if spec.disturbs else "",
-        "Cool-down": duration(spec.cool_down_seconds),
+        "Cool-down": format_exact_duration(spec.cool_down_seconds),
         "Maximum runs per hour": str(spec.max_per_hour),
-        "Kubernetes resources that it patches": names(spec.patches),
+        "Kubernetes resources that it patches": format_code_list(spec.patches),
     }
     parts = [f"## `{name}`", spec.description, "\n".join(f"- **{key}:** {fact}" for key, fact in facts.items() if fact)]
     if spec.arguments:
         rows = ((f"`{key}`", *_argument(argument)) for key, argument in spec.arguments.items())
-        parts.append(table(("Argument", "Meaning", "Values", "Default"), rows))
+        parts.append(format_markdown_table(("Argument", "Meaning", "Values", "Default"), rows))
     if spec.on:
         calls = (
-            (f"`{kind}`", f"`{means.call}`", "Yes" if means.reversible else "No", names(means.permissions))
+            (f"`{kind}`", f"`{means.call}`", "Yes" if means.reversible else "No", format_code_list(means.permissions))
             for kind, means in spec.on.items()
         )
-        parts.append(table(("AWS resource type", "Call", "Can be undone", "IAM permissions"), calls))
+        parts.append(format_markdown_table(("AWS resource type", "Call", "Can be undone", "IAM permissions"), calls))
     if name == "restore_setting":
         parts.append(_settings())
     return "\n\n".join(parts)
@@ -102,19 +103,23 @@ def _section(name: str, spec: ActionSpec) -> str:
 
 def _settings() -> str:
     rows = (
-        (names("INDEX." * of.of_part + name for name in of.settings), names(of.listed), names(of.means.permissions))
-        for of in setting_groups().values()
+        (
+            format_code_list("INDEX." * of.of_part + name for name in of.settings),
+            format_code_list(of.listed),
+            format_code_list(of.means.permissions),
+        )
+        for of in load_setting_groups().values()
     )
-    return table(("Settings", "Types in the resources file", "IAM permissions"), rows)
+    return format_markdown_table(("Settings", "Types in the resources file", "IAM permissions"), rows)
 
 
 def _expected_effect(spec: ActionSpec) -> str:
     changes = []
     for direction, verb in (("down", "reduce"), ("up", "increase")):
         if metrics := [metric for metric, change in spec.effects if change == direction]:
-            changes.append(f"{verb} {listed(metrics)}")
+            changes.append(f"{verb} {join_with_and(metrics)}")
     caveat = " It does not fix the underlying fault." if spec.works_around else ""
-    return f"Within {duration(spec.takes_seconds)}, the action should {', and '.join(changes)}.{caveat}"
+    return f"Within {format_exact_duration(spec.takes_seconds)}, the action should {', and '.join(changes)}.{caveat}"
 
 
 def _argument(spec: ArgumentSpec) -> tuple[str, str, str]:
@@ -122,7 +127,7 @@ def _argument(spec: ArgumentSpec) -> tuple[str, str, str]:
     if isinstance(spec, NumberArgument):
         values, default = f"{spec.minimum:g} to {spec.maximum:g}", spec.default and f"{spec.default:g}"
     elif isinstance(spec, ChoiceArgument):
-        values, default = names(spec.choices), spec.default
+        values, default = format_code_list(spec.choices), spec.default
         meaning = re.sub(rf"(^|; )({'|'.join(spec.choices)})\b", r"\1`\2`", meaning)
     else:
         values, default = f"Text of up to {spec.max_length} characters", None

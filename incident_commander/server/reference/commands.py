@@ -9,8 +9,8 @@ from typing import Literal, get_args, get_origin
 import typer.main
 from typer.core import TyperArgument, TyperCommand, TyperGroup, TyperOption
 
-from ..cli import COMMANDS, command_line
-from .markdown import names, table
+from ..cli import COMMANDS, build_command_line
+from .markdown import format_code_list, format_markdown_table
 
 _Command = TyperCommand | TyperGroup
 _VALUES: dict[object, str] = {int: "N", float: "NUMBER", Path: "PATH"}
@@ -39,19 +39,19 @@ _GUIDES = {
 """The documentation page that explains when to use each command."""
 
 
-def overview() -> str:
+def format_command_overview() -> str:
     """Return a table with one row for each top-level command."""
     rows = ((f"[`{name}`](#{name})", _summary(command)) for name, command in _top_level())
-    return table(("Command", "What it does"), rows)
+    return format_markdown_table(("Command", "What it does"), rows)
 
 
-def details() -> str:
+def format_command_details() -> str:
     """Return a section for each command and subcommand."""
     return "\n\n".join(part for name, command in _top_level() for part in _sections(name, command))
 
 
 def _top_level() -> list[tuple[str, _Command]]:
-    return sorted(_subcommands(typer.main.get_command(command_line())), key=lambda each: COMMANDS.index(each[0]))
+    return sorted(_subcommands(typer.main.get_command(build_command_line())), key=lambda each: COMMANDS.index(each[0]))
 
 
 def _subcommands(command: object) -> list[tuple[str, _Command]]:
@@ -65,7 +65,7 @@ def _sections(name: str, command: _Command) -> Iterator[str]:
     if name == "bench":
         yield "Run `incident-commander bench NAME --help` to see a benchmark's options."
         rows = ((f"`bench {subname}`", _summary(subcommand)) for subname, subcommand in _subcommands(command))
-        yield table(("Command", "What it does"), rows)
+        yield format_markdown_table(("Command", "What it does"), rows)
         return
     shown = [each for each in command.params if isinstance(each, TyperArgument | TyperOption) and not each.hidden]
     if shown or not _subcommands(command):
@@ -73,7 +73,9 @@ def _sections(name: str, command: _Command) -> Iterator[str]:
         options = ["[OPTIONS]"] if len(words) < len(shown) else []
         yield f"```text\n{' '.join(['incident-commander', name, *words, *options])}\n```"
     if shown:
-        yield table(("Argument or option", "Meaning"), ((f"`{_written(each)}`", _meaning(each)) for each in shown))
+        yield format_markdown_table(
+            ("Argument or option", "Meaning"), ((f"`{_written(each)}`", _meaning(each)) for each in shown)
+        )
     for subname, subcommand in _subcommands(command):
         yield from _sections(f"{name} {subname}", subcommand)
 
@@ -97,7 +99,7 @@ def _meaning(parameter: TyperArgument | TyperOption) -> str:
     text = re.sub(r"\[default: (.*)\]", r"Default: \1.", parameter.help or "")
     kind: object = parameter.type_descriptor.annotation
     if get_origin(kind) is Literal:
-        text += f" Values: {names(get_args(kind))}."
+        text += f" Values: {format_code_list(get_args(kind))}."
     default = parameter.default
     if isinstance(default, bool) and parameter.secondary_opts:
         text += f" Default: `{(parameter.opts if default else parameter.secondary_opts)[0]}`."

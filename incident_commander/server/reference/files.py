@@ -13,7 +13,7 @@ from pydantic.fields import FieldInfo
 from incident_commander.core.files.toml import read_toml
 from incident_commander.core.fixes.plan import ActionName
 
-from .markdown import names, table
+from .markdown import format_code_list, format_markdown_table
 
 _FILES = {
     "policy": "actions.policy_file:FilePolicy",
@@ -36,7 +36,7 @@ _FILES = {
 """The model of each TOML file, and the columns of each CSV file."""
 
 
-def keys(path: str) -> str:
+def format_file_keys(path: str) -> str:
     """Return a Markdown table of the keys in a TOML table such as `policy.rules`.
 
     Raises ValueError unless every key has a description.
@@ -46,43 +46,48 @@ def keys(path: str) -> str:
         del fields["name"]  # it is the name of the table
     meanings = _meanings(path, set(fields))
     rows = ((f"`{name}`", _default(fields[name]), text + _choices(fields[name])) for name, text in meanings.items())
-    return table(("Key", "Default", "Meaning"), rows)
+    return format_markdown_table(("Key", "Default", "Meaning"), rows)
 
 
-def resource_types() -> str:
+def format_resource_types() -> str:
     """Return a table of the keys of each resource type, excluding the keys that all types share."""
     models = _models_at("resources.resources")
     common = set.intersection(*(set(model.model_fields) for model in models))
     rows = (
         (
-            names(get_args(model.model_fields["type"].annotation)),
-            names(name for name, field in model.model_fields.items() if name not in common and field.is_required()),
-            names(name for name, field in model.model_fields.items() if name not in common and not field.is_required()),
+            format_code_list(get_args(model.model_fields["type"].annotation)),
+            format_code_list(
+                name for name, field in model.model_fields.items() if name not in common and field.is_required()
+            ),
+            format_code_list(
+                name for name, field in model.model_fields.items() if name not in common and not field.is_required()
+            ),
         )
         for model in models
     )
-    return table(("Type", "Required keys", "Optional keys"), rows)
+    return format_markdown_table(("Type", "Required keys", "Optional keys"), rows)
 
 
-def columns(file: str) -> str:
+def format_csv_columns(file: str) -> str:
     """Return a Markdown table of the columns of a CSV file. Raises ValueError unless every column has a description."""
     found = pkgutil.resolve_name(f"incident_commander.{_FILES[file]}")
     meanings = _meanings(file, {column.name for column in found})
     rows = (
-        (f"`{each.name}`", "Yes" if each.required else "No", meanings[each.name], names(each.also)) for each in found
+        (f"`{each.name}`", "Yes" if each.required else "No", meanings[each.name], format_code_list(each.also))
+        for each in found
     )
-    return table(("Column", "Required", "Meaning", "Other accepted headings"), rows)
+    return format_markdown_table(("Column", "Required", "Meaning", "Other accepted headings"), rows)
 
 
 @cache
-def _described() -> dict[str, dict[str, str]]:
+def _load_key_descriptions() -> dict[str, dict[str, str]]:
     return read_toml(Path(__file__).with_name("file_keys.toml"))
 
 
 def _meanings(path: str, actual: set[str]) -> dict[str, str]:
-    if different := actual ^ _described()[path].keys():
+    if different := actual ^ _load_key_descriptions()[path].keys():
         raise ValueError(f"[{path}] of server/reference/file_keys.toml and the code differ in {sorted(different)}")
-    return _described()[path]
+    return _load_key_descriptions()[path]
 
 
 def _models_at(path: str) -> list[type[BaseModel]]:
@@ -117,4 +122,4 @@ def _choices(field: FieldInfo) -> str:
     """
     values = [value for part in _parts(field.annotation) if get_origin(part) is Literal for value in get_args(part)]
     is_listed = len(values) > 1 and set(values) != set(get_args(ActionName))
-    return f" Values: {names(value for value in values if value)}." if is_listed else ""
+    return f" Values: {format_code_list(value for value in values if value)}." if is_listed else ""

@@ -11,9 +11,9 @@ from pathlib import Path
 
 from incident_commander.core.settings import PROJECT, Settings
 
-from ..cli.settings import settings_page
+from ..cli.settings import format_settings_reference
 from . import actions, commands, events, files
-from .markdown import duration
+from .markdown import format_exact_duration
 
 _TEMPLATES = Path(__file__).with_name("templates")
 _NOTE = (
@@ -21,16 +21,17 @@ _NOTE = (
 )
 
 
-def generated_pages() -> dict[str, str]:
+def generate_reference_pages() -> dict[str, str]:
     """Return the Markdown of each generated page, by its file name."""
     pages = {
-        template.name: re.sub(r"\{\{ (.+?) \}\}", _filled, template.read_text(encoding="utf-8")) + f"\n{_NOTE}\n"
+        template.name: re.sub(r"\{\{ (.+?) \}\}", _fill_placeholder, template.read_text(encoding="utf-8"))
+        + f"\n{_NOTE}\n"
         for template in sorted(_TEMPLATES.glob("*.md"))
     }
-    return pages | {"settings.md": settings_page()}
+    return pages | {"settings.md": format_settings_reference()}
 
 
-def _filled(placeholder: re.Match[str]) -> str:
+def _fill_placeholder(placeholder: re.Match[str]) -> str:
     name, *arguments = placeholder[1].split()
     return _BLOCKS[name](*arguments).replace(f"{PROJECT}/", "")
 
@@ -42,22 +43,22 @@ def _value(constant: str, unit: str = "") -> str:
     else:
         value = pkgutil.resolve_name(f"incident_commander.{constant}")
     if isinstance(value, timedelta):
-        return duration(value.total_seconds())
+        return format_exact_duration(value.total_seconds())
     if unit == "bytes":
         units = (("GiB", 2**30), ("MiB", 2**20), ("MB", 10**6), ("bytes", 1))
         return next(f"{value // size:,} {name}" for name, size in units if value % size == 0)
-    return duration(value) if unit == "seconds" else f"{value:,}"
+    return format_exact_duration(value) if unit == "seconds" else f"{value:,}"
 
 
 _BLOCKS: dict[str, Callable[..., str]] = {
-    "action_overview": actions.overview,
-    "action_details": actions.details,
-    "fault_kinds": actions.fault_kinds,
-    "ledger_events": events.kinds,
-    "command_overview": commands.overview,
-    "command_details": commands.details,
-    "keys": files.keys,
-    "columns": files.columns,
-    "resource_types": files.resource_types,
+    "action_overview": actions.format_action_overview,
+    "action_details": actions.format_action_details,
+    "fault_kinds": actions.format_fault_kinds,
+    "ledger_events": events.format_event_kinds,
+    "command_overview": commands.format_command_overview,
+    "command_details": commands.format_command_details,
+    "keys": files.format_file_keys,
+    "columns": files.format_csv_columns,
+    "resource_types": files.format_resource_types,
     "value": _value,
 }

@@ -7,7 +7,7 @@ never opened.
 
 from .alert import CaseAlert
 from .documents import CaseFolderError
-from .folder import CaseFolder, dump_alone, read_case
+from .folder import CaseFolder, find_standalone_dump, read_case
 from .writing import write_case
 
-__all__ = ["CaseAlert", "CaseFolder", "CaseFolderError", "dump_alone", "read_case", "write_case"]
+__all__ = ["CaseAlert", "CaseFolder", "CaseFolderError", "find_standalone_dump", "read_case", "write_case"]

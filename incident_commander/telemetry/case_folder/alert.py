@@ -6,8 +6,17 @@ from pathlib import Path
 from incident_commander.core.base import ServiceName, UtcDatetime, Value
 from incident_commander.core.telemetry import AlertSignal, MetricSeries
 
-from ..fields import SERVICES, moment, number, others, pick, service, shown, text
-from .documents import CaseFolderError, Unusable, read_object
+from ..fields import (
+    SERVICES,
+    coerce_number,
+    coerce_text,
+    format_field_value,
+    list_unused_fields,
+    parse_service_field,
+    parse_time_field,
+    pick_field,
+)
+from .documents import CaseFolderError, UnusableFile, read_object
 
 FILE = "alert.json"
 _TIMES = ("fired_at", "firedAt", "starts_at", "startsAt", "started_at", "triggered_at", "timestamp", "time", "at")
@@ -62,20 +71,20 @@ def read_alert(path: Path) -> CaseAlert:
     """
     try:
         fields = read_object(path)
-    except Unusable as error:
+    except UnusableFile as error:
         raise CaseFolderError(f"{path}: {error}; {_REMEDY}") from error
-    fired_at = moment(pick(fields, _TIMES))
+    fired_at = parse_time_field(pick_field(fields, _TIMES))
     if fired_at is None:
-        given = pick(fields, _TIMES)
-        raise CaseFolderError(f'{path}: "fired_at" is {shown(given)}, which is not a time; {_REMEDY}')
+        given = pick_field(fields, _TIMES)
+        raise CaseFolderError(f'{path}: "fired_at" is {format_field_value(given)}, which is not a time; {_REMEDY}')
     used = (*_TIMES, *SERVICES, *_METRICS, "threshold", *_OBSERVED, "severity", *_SUMMARIES)
     return CaseAlert(
-        service=service(pick(fields, SERVICES)),
-        metric=text(pick(fields, _METRICS)),
-        threshold=number(fields.get("threshold")),
-        observed=number(pick(fields, _OBSERVED)),
+        service=parse_service_field(pick_field(fields, SERVICES)),
+        metric=coerce_text(pick_field(fields, _METRICS)),
+        threshold=coerce_number(fields.get("threshold")),
+        observed=coerce_number(pick_field(fields, _OBSERVED)),
         fired_at=fired_at,
-        severity=text(fields.get("severity")),
-        summary=text(pick(fields, _SUMMARIES)),
-        other=others(fields, used),
+        severity=coerce_text(fields.get("severity")),
+        summary=coerce_text(pick_field(fields, _SUMMARIES)),
+        other=list_unused_fields(fields, used),
     )

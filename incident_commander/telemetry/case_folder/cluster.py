@@ -8,22 +8,22 @@ from datetime import datetime, timedelta
 from functools import cache
 from pathlib import Path
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Change, LogRecord, Observations, Topology, Window
-from incident_commander.platforms.kubernetes.client.redaction import redacted
-from incident_commander.platforms.kubernetes.telemetry.container_logs import dumped_logs
-from incident_commander.platforms.kubernetes.telemetry.rollouts import rollouts
-from incident_commander.platforms.kubernetes.telemetry.topology import topology_of
+from incident_commander.platforms.kubernetes.client.redaction import redact_cluster_state
+from incident_commander.platforms.kubernetes.telemetry.container_logs import parse_dumped_logs
+from incident_commander.platforms.kubernetes.telemetry.rollouts import list_rollouts
+from incident_commander.platforms.kubernetes.telemetry.topology import build_cluster_topology
 
-from ..topology.merging import merged_topology
-from .dump.files import lacking, read_dumps
+from ..topology.merging import merge_topologies
+from .dump.files import find_dump_gaps, read_dumps
 
 _LOOKBACK = timedelta(minutes=60)
 """How far before the alert to look for logs and rollouts. Live incidents use the same period."""
 
 
-def with_clusters(seen: Observations, files: Sequence[Path], folder: Path) -> Observations:
+def add_cluster_dump(seen: Observations, files: Sequence[Path], folder: Path) -> Observations:
     """Return the observations of a case merged with the data from its cluster dump."""
     dumped = read_clusters(files, folder, seen.onset_hint)
     recorded = {(each.service, each.kind, each.reference) for each in seen.changes}
@@ -35,7 +35,7 @@ def with_clusters(seen: Observations, files: Sequence[Path], folder: Path) -> Ob
         window=seen.window if seen.metrics else Window(start=start, end=max(seen.window.end, dumped.window.end)),
         logs=tuple(sorted((*seen.logs, *dumped.logs), key=lambda record: record.at)),
         changes=tuple(sorted((*seen.changes, *changes), key=lambda change: change.at)),
-        topology=merged_topology((seen.topology, dumped.topology)),
+        topology=merge_topologies((seen.topology, dumped.topology)),
         gaps=(*dumped.gaps, *seen.gaps),
         clusters=dumped.clusters,
     )
@@ -77,25 +77,25 @@ def read_clusters(files: Sequence[Path], folder: Path, fired_at: datetime | None
     """
     dumps, gaps = read_dumps(files, folder)
     states = [dump.state(fired_at) for dump in dumps]
-    now = max((state.at for state in states), default=fired_at or utc_now())
+    now = max((state.at for state in states), default=fired_at or get_utc_now())
     began = min(fired_at or now, now)
     window = Window(start=began - _LOOKBACK, end=now + timedelta(seconds=1))
     logs: list[LogRecord] = []
     changes: list[Change] = []
     topologies: list[Topology] = []
     for dump, state in zip(dumps, states, strict=True):
-        gaps += lacking(dump, state)
-        logs += dumped_logs({(each.pod, each.container): each.text for each in dump.logs}, state, window)
+        gaps += find_dump_gaps(dump, state)
+        logs += parse_dumped_logs({(each.pod, each.container): each.text for each in dump.logs}, state, window)
         if fired_at is not None and dump.exported is None:
-            changes += rollouts(state, window)
-            topologies.append(topology_of(state))
+            changes += list_rollouts(state, window)
+            topologies.append(build_cluster_topology(state))
     return Observations(
         window=window,
         onset_hint=began,
         logs=tuple(sorted(logs, key=lambda record: record.at)),
         changes=tuple(changes),
-        topology=merged_topology(topologies),
+        topology=merge_topologies(topologies),
         gaps=tuple(gaps),
         provenance=Provenance(kind="recorded", source="local"),
-        clusters=tuple(map(redacted, states)),
+        clusters=tuple(map(redact_cluster_state, states)),
     )

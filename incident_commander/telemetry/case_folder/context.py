@@ -10,8 +10,18 @@ from incident_commander.core.aws.account import ApiCall
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change, ChangeKind, GitOps, ReleaseStep, Service, ServiceKind, Topology
 
-from ..fields import SERVICES, TIMES, Fields, moment, number, pick, service, shown, text
-from .documents import Entry, Skipped, Unusable, read_document, read_entries
+from ..fields import (
+    SERVICES,
+    TIMES,
+    Fields,
+    coerce_number,
+    coerce_text,
+    format_field_value,
+    parse_service_field,
+    parse_time_field,
+    pick_field,
+)
+from .documents import CaseFileEntry, Skipped, UnusableFile, read_document, read_entries
 
 SOURCE, FAILURE = "read_from", "rollout_failure"
 """The JSON keys under which `Change.source` and `Change.failure` are stored."""
@@ -54,52 +64,56 @@ def read_topology(path: Path) -> tuple[tuple[Topology, ...], Skipped]:
     skipped = Skipped(f"context/{path.name}", "topology", "entries")
     try:
         return (_topology(read_document(path), skipped),), skipped
-    except Unusable as error:
+    except UnusableFile as error:
         skipped.break_off(error)
     return (), skipped
 
 
-def _changes(path: Path, read: Callable[[Entry, Skipped], Change | None]) -> tuple[tuple[Change, ...], Skipped]:
+def _changes(path: Path, read: Callable[[CaseFileEntry, Skipped], Change | None]) -> tuple[tuple[Change, ...], Skipped]:
     skipped = Skipped(f"context/{path.name}", "changes", "entries")
     found = (read(entry, skipped) for entry in read_entries(path, skipped))
     return tuple(change for change in found if change is not None), skipped
 
 
-def _deploy(entry: Entry, skipped: Skipped) -> Change | None:
+def _deploy(entry: CaseFileEntry, skipped: Skipped) -> Change | None:
     fields = entry.fields
-    at, reference = moment(pick(fields, TIMES)), text(pick(fields, _DEPLOYED))
+    at, reference = parse_time_field(pick_field(fields, TIMES)), coerce_text(pick_field(fields, _DEPLOYED))
     if at is None or not reference:
         _skip(entry, skipped, "commit_sha")
         return None
-    told = " ".join(part for part in ("deploy", text(pick(fields, _VERSIONS)), text(pick(fields, _MESSAGES))) if part)
+    told = " ".join(
+        part
+        for part in ("deploy", coerce_text(pick_field(fields, _VERSIONS)), coerce_text(pick_field(fields, _MESSAGES)))
+        if part
+    )
     return Change(
         at=at,
-        service=service(pick(fields, SERVICES)),
+        service=parse_service_field(pick_field(fields, SERVICES)),
         kind=next((kind for kind in _DEPLOYED_KINDS if fields.get("kind") == kind), "deploy"),
         reference=reference,
-        summary=text(fields.get("summary")) or told,
-        author=text(pick(fields, _AUTHORS)),
-        detail=text(pick(fields, _DIFFS)),
+        summary=coerce_text(fields.get("summary")) or told,
+        author=coerce_text(pick_field(fields, _AUTHORS)),
+        detail=coerce_text(pick_field(fields, _DIFFS)),
         files=_files(fields),
-        source=text(fields.get(SOURCE)),
-        failure=text(fields.get(FAILURE)),
+        source=coerce_text(fields.get(SOURCE)),
+        failure=coerce_text(fields.get(FAILURE)),
         steps=tuple(_steps(entry, skipped)),
         gitops=_gitops(entry, skipped),
         call=_call(entry, skipped),
     )
 
 
-def _steps(entry: Entry, skipped: Skipped) -> Iterator[ReleaseStep]:
+def _steps(entry: CaseFileEntry, skipped: Skipped) -> Iterator[ReleaseStep]:
     given = entry.fields.get("steps")
     for number_, step in enumerate(given if isinstance(given, list) else (), 1):
-        if not isinstance(step, dict) or (finished := moment(pick(step, ("finished", *TIMES)))) is None:
+        if not isinstance(step, dict) or (finished := parse_time_field(pick_field(step, ("finished", *TIMES)))) is None:
             skipped.skip(f"step {number_} of {entry.place}", "its 'finished' field is missing or is not a valid time")
             continue
         started, stopped = (_texts(step.get(key)) for key in ("started_instances", "stopped_instances"))
         yield ReleaseStep(finished=finished, started_instances=started, stopped_instances=stopped)
 
 
-def _call(entry: Entry, skipped: Skipped) -> ApiCall | None:
+def _call(entry: CaseFileEntry, skipped: Skipped) -> ApiCall | None:
     try:
         return ApiCall.model_validate(given) if isinstance(given := entry.fields.get("call"), dict) else None
     except ValidationError:
@@ -107,7 +121,7 @@ def _call(entry: Entry, skipped: Skipped) -> ApiCall | None:
         return None
 
 
-def _gitops(entry: Entry, skipped: Skipped) -> GitOps | None:
+def _gitops(entry: CaseFileEntry, skipped: Skipped) -> GitOps | None:
     try:
         return GitOps.model_validate(given) if (given := entry.fields.get("gitops")) else None
     except ValidationError:
@@ -115,55 +129,59 @@ def _gitops(entry: Entry, skipped: Skipped) -> GitOps | None:
         return None
 
 
-def _commit(entry: Entry, skipped: Skipped) -> Change | None:
+def _commit(entry: CaseFileEntry, skipped: Skipped) -> Change | None:
     fields = entry.fields
-    at, reference = moment(pick(fields, TIMES)), text(pick(fields, _COMMITS))
+    at, reference = parse_time_field(pick_field(fields, TIMES)), coerce_text(pick_field(fields, _COMMITS))
     if at is None or not reference:
         _skip(entry, skipped, "sha")
         return None
     return Change(
         at=at,
-        service=service(pick(fields, SERVICES)),
+        service=parse_service_field(pick_field(fields, SERVICES)),
         kind="commit",
         reference=reference,
-        summary=text(pick(fields, _MESSAGES)),
-        author=text(pick(fields, _AUTHORS)),
-        detail=text(pick(fields, _DIFFS)),
+        summary=coerce_text(pick_field(fields, _MESSAGES)),
+        author=coerce_text(pick_field(fields, _AUTHORS)),
+        detail=coerce_text(pick_field(fields, _DIFFS)),
         files=_files(fields),
-        source=text(fields.get(SOURCE)),
+        source=coerce_text(fields.get(SOURCE)),
     )
 
 
-def _flag(entry: Entry, skipped: Skipped) -> Change | None:
+def _flag(entry: CaseFileEntry, skipped: Skipped) -> Change | None:
     fields = entry.fields
-    at, reference = moment(pick(fields, TIMES)), text(pick(fields, _FLAGS))
+    at, reference = parse_time_field(pick_field(fields, TIMES)), coerce_text(pick_field(fields, _FLAGS))
     if at is None or not reference:
         _skip(entry, skipped, "flag")
         return None
-    turned = text(pick(fields, _TURNED))
+    turned = coerce_text(pick_field(fields, _TURNED))
     return Change(
         at=at,
-        service=service(pick(fields, SERVICES)),
+        service=parse_service_field(pick_field(fields, SERVICES)),
         kind="flag",
         reference=reference,
-        summary=text(fields.get("summary")) or f"flag {reference} {turned}".rstrip(),
-        author=text(pick(fields, _AUTHORS)),
+        summary=coerce_text(fields.get("summary")) or f"flag {reference} {turned}".rstrip(),
+        author=coerce_text(pick_field(fields, _AUTHORS)),
         detail=turned,
-        source=text(fields.get(SOURCE)),
+        source=coerce_text(fields.get(SOURCE)),
     )
 
 
 def _files(fields: Fields) -> tuple[str, ...]:
-    return _texts(pick(fields, _FILES))
+    return _texts(pick_field(fields, _FILES))
 
 
 def _texts(given: JsonValue) -> tuple[str, ...]:
-    return tuple(text(name) for name in given if isinstance(name, str)) if isinstance(given, list) else ()
+    return tuple(coerce_text(name) for name in given if isinstance(name, str)) if isinstance(given, list) else ()
 
 
-def _skip(entry: Entry, skipped: Skipped, key: str) -> None:
-    given = pick(entry.fields, TIMES)
-    reason = f"the time {shown(given)} cannot be read" if moment(given) is None else f"it has no {key!r}"
+def _skip(entry: CaseFileEntry, skipped: Skipped, key: str) -> None:
+    given = pick_field(entry.fields, TIMES)
+    reason = (
+        f"the time {format_field_value(given)} cannot be read"
+        if parse_time_field(given) is None
+        else f"it has no {key!r}"
+    )
     skipped.skip(entry.place, reason)
 
 
@@ -171,9 +189,9 @@ def _topology(document: JsonValue, skipped: Skipped) -> Topology:
     if isinstance(document, list):
         document = {"calls": document}
     if not isinstance(document, dict):
-        raise Unusable("line 1: this is neither an object nor an array; give the calls as a list of pairs")
-    listed = pick(document, _LISTS_OF_SERVICES)
-    given = pick(document, _LISTS_OF_CALLS)
+        raise UnusableFile("line 1: this is neither an object nor an array; give the calls as a list of pairs")
+    listed = pick_field(document, _LISTS_OF_SERVICES)
+    given = pick_field(document, _LISTS_OF_CALLS)
     if listed is None and given is None:
         given = document
     calls = tuple(dict.fromkeys((*_calls(given, skipped), *_own_calls(listed))))
@@ -188,12 +206,12 @@ def _services(listed: JsonValue, skipped: Skipped) -> Iterator[Service]:
         listed = [{**(value if isinstance(value, dict) else {}), "name": name} for name, value in listed.items()]
     for place, each in enumerate(listed if isinstance(listed, list) else (), 1):
         fields: Fields = each if isinstance(each, dict) else {"name": each}
-        name = service(pick(fields, ("name", "service", "id")))
+        name = parse_service_field(pick_field(fields, ("name", "service", "id")))
         if name is None:
             skipped.skip(f"service {place}", "it has no name")
             continue
-        kind = text(pick(fields, ("kind", "type"))).lower()
-        tier = number(fields.get("tier"))
+        kind = coerce_text(pick_field(fields, ("kind", "type"))).lower()
+        tier = coerce_number(fields.get("tier"))
         yield Service(
             name=name,
             kind=next((known for known in _KINDS if known == kind), "unknown"),
@@ -204,10 +222,13 @@ def _services(listed: JsonValue, skipped: Skipped) -> Iterator[Service]:
 def _own_calls(listed: JsonValue) -> Iterator[tuple[ServiceName, ServiceName]]:
     """Yield a (caller, dependency) pair for each dependency that a service's entry lists."""
     for each in listed if isinstance(listed, list) else ():
-        if isinstance(each, dict) and (caller := service(pick(each, ("name", "service", "id")))) is not None:
-            callees = pick(each, ("depends_on", "dependencies", "calls", "downstream"))
+        if (
+            isinstance(each, dict)
+            and (caller := parse_service_field(pick_field(each, ("name", "service", "id")))) is not None
+        ):
+            callees = pick_field(each, ("depends_on", "dependencies", "calls", "downstream"))
             for callee in callees if isinstance(callees, list) else ():
-                if (named := service(callee)) is not None and named != caller:
+                if (named := parse_service_field(callee)) is not None and named != caller:
                     yield caller, named
 
 
@@ -216,7 +237,7 @@ def _calls(given: JsonValue, skipped: Skipped) -> Iterator[tuple[ServiceName, Se
     if isinstance(given, dict):
         for name, callees in given.items():
             each = callees if isinstance(callees, list) else [callees]
-            pairs.extend((f"the calls of {shown(name)}", name, callee) for callee in each)
+            pairs.extend((f"the calls of {format_field_value(name)}", name, callee) for callee in each)
     elif isinstance(given, list):
         for number_, call in enumerate(given, 1):
             place = f"call {number_}"
@@ -228,7 +249,7 @@ def _calls(given: JsonValue, skipped: Skipped) -> Iterator[tuple[ServiceName, Se
             else:
                 skipped.skip(place, "this is not a pair of a caller and a callee")
     for place, first, second in pairs:
-        caller, callee = service(first), service(second)
+        caller, callee = parse_service_field(first), parse_service_field(second)
         if caller is None or callee is None:
             skipped.skip(place, "it names no caller, or no callee")
         elif caller != callee:

@@ -10,12 +10,12 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from incident_commander.core.files.text import narrow_blocks
+from incident_commander.core.files.text import convert_blocks_to_utf8
 from incident_commander.core.telemetry import Gap, Signal
 
 COMPRESSED = ".gz"
 """The suffix of files that are compressed with gzip."""
-MOST_UNPACKED_BYTES = 2**30
+MAX_UNPACKED_BYTES = 2**30
 """The maximum decompressed size of a file. It prevents a small compressed file from exhausting memory.
 
 An hour of data from 1,000 services is about half this size.
@@ -29,12 +29,12 @@ class CaseFolderError(Exception):
     """A required part of a case folder is missing or invalid. The message gives the file, the line and the fix."""
 
 
-class Unusable(Exception):
+class UnusableFile(Exception):
     """A file in a case folder is wholly or partly unreadable. The message gives the reason and the line."""
 
 
 @dataclass(frozen=True, slots=True)
-class Entry:
+class CaseFileEntry:
     """One object of a file: a line of NDJSON, or an element of a JSON array.
 
     Attributes:
@@ -67,7 +67,7 @@ class Skipped:
             self.first = f"{place}: {reason}"
         self.count += times
 
-    def break_off(self, error: Unusable) -> None:
+    def break_off(self, error: UnusableFile) -> None:
         """Record a gap for a file that is wholly or partly unreadable."""
         self.gaps.append(
             Gap(
@@ -98,9 +98,9 @@ def read_text(path: Path) -> str:
         text = content.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
-        raise Unusable(f"line {line} is not UTF-8 text (byte {content[error.start]:#04x})") from error
+        raise UnusableFile(f"line {line} is not UTF-8 text (byte {content[error.start]:#04x})") from error
     if not text.strip():
-        raise Unusable("the file is empty")
+        raise UnusableFile("the file is empty")
     return text
 
 
@@ -119,7 +119,7 @@ def read_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
     Raises:
         Unusable: The path is not a regular file, or cannot be opened or unpacked.
     """
-    return narrow_blocks(_stored_blocks(path, size_bytes))
+    return convert_blocks_to_utf8(_stored_blocks(path, size_bytes))
 
 
 def _stored_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
@@ -129,22 +129,22 @@ def _stored_blocks(path: Path, size_bytes: int) -> Iterator[bytes]:
         with gzip.open(path) if is_packed else path.open("rb") as file:
             while block := file.read(size_bytes):
                 n_bytes += len(block)
-                if is_packed and n_bytes > MOST_UNPACKED_BYTES:
-                    raise Unusable(f"it unpacks to more than {MOST_UNPACKED_BYTES:,} bytes; unpack it with gunzip")
+                if is_packed and n_bytes > MAX_UNPACKED_BYTES:
+                    raise UnusableFile(f"it unpacks to more than {MAX_UNPACKED_BYTES:,} bytes; unpack it with gunzip")
                 yield block
     except (gzip.BadGzipFile, EOFError, zlib.error) as error:
-        raise Unusable("the file cannot be unpacked: it is cut off, or was not compressed with gzip") from error
+        raise UnusableFile("the file cannot be unpacked: it is cut off, or was not compressed with gzip") from error
     except OSError as error:
-        raise Unusable(f"the file cannot be opened: {error.strerror or error}") from error
+        raise UnusableFile(f"the file cannot be opened: {error.strerror or error}") from error
 
 
 def check_regular(path: Path) -> None:
     """Raise Unusable if the path is not a regular file, for example if it is a folder or a pipe."""
     try:
         if not path.is_file():
-            raise Unusable("this is not a file")
+            raise UnusableFile("this is not a file")
     except OSError as error:
-        raise Unusable(f"the file cannot be opened: {error.strerror or error}") from error
+        raise UnusableFile(f"the file cannot be opened: {error.strerror or error}") from error
 
 
 def read_object(path: Path) -> dict[str, JsonValue]:
@@ -155,7 +155,7 @@ def read_object(path: Path) -> dict[str, JsonValue]:
     """
     document = read_document(path)
     if not isinstance(document, dict):
-        raise Unusable(f"line 1: this is {_kind(document)}, not a JSON object")
+        raise UnusableFile(f"line 1: this is {_kind(document)}, not a JSON object")
     return document
 
 
@@ -169,11 +169,11 @@ def read_document(path: Path) -> JsonValue:
     try:
         document: JsonValue = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise Unusable(_why_no_json(error, text, 0)) from error
+        raise UnusableFile(_why_no_json(error, text, 0)) from error
     return document
 
 
-def read_entries(path: Path, skipped: Skipped) -> Iterator[Entry]:
+def read_entries(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
     """Yield the objects in a JSON array, or in the arrays of a JSON object.
 
     If the file is invalid, the objects before the error are still yielded.
@@ -184,18 +184,18 @@ def read_entries(path: Path, skipped: Skipped) -> Iterator[Entry]:
         if text[start] == "[":
             yield from _elements(text, start, skipped)
         else:
-            yield from _wrapped(read_object(path), skipped)
-    except Unusable as error:
+            yield from _unwrap_entries(read_object(path), skipped)
+    except UnusableFile as error:
         skipped.break_off(error)
 
 
-def read_lines(path: Path, skipped: Skipped) -> Iterator[Entry]:
+def read_lines(path: Path, skipped: Skipped) -> Iterator[CaseFileEntry]:
     """Yield the objects in an NDJSON file, skipping invalid lines. A JSON array is also accepted."""
     try:
         content = read_bytes(path)
         if not content.strip():
-            raise Unusable("the file is empty")
-    except Unusable as error:
+            raise UnusableFile("the file is empty")
+    except UnusableFile as error:
         skipped.break_off(error)
         return
     if content.lstrip().startswith(b"["):
@@ -211,12 +211,12 @@ def read_lines(path: Path, skipped: Skipped) -> Iterator[Entry]:
             skipped.skip(place, _short_reason(error))
             continue
         if isinstance(value, dict):
-            yield Entry(place, value)
+            yield CaseFileEntry(place, value)
         else:
             skipped.skip(place, f"this is {_kind(value)}, not a JSON object")
 
 
-def _elements(text: str, start: int, skipped: Skipped) -> Iterator[Entry]:
+def _elements(text: str, start: int, skipped: Skipped) -> Iterator[CaseFileEntry]:
     """Yield the objects of the array that begins at `start`. They are decoded one by one to track line numbers."""
     position, line, counted = _after_space(text, start + 1), 1, 0
     if text[position : position + 1] == "]":
@@ -226,9 +226,9 @@ def _elements(text: str, start: int, skipped: Skipped) -> Iterator[Entry]:
         try:
             value, position = _DECODER.raw_decode(text, position)
         except (ValueError, RecursionError) as error:
-            raise Unusable(_why_no_json(error, text, position)) from error
+            raise UnusableFile(_why_no_json(error, text, position)) from error
         if isinstance(value, dict):
-            yield Entry(f"line {line}", value)
+            yield CaseFileEntry(f"line {line}", value)
         else:
             skipped.skip(f"line {line}", f"this is {_kind(value)}, not a JSON object")
         position = _after_space(text, position)
@@ -238,19 +238,19 @@ def _elements(text: str, start: int, skipped: Skipped) -> Iterator[Entry]:
     if text[position : position + 1] != "]":
         line += text.count("\n", counted, position)
         end = "ends before its array does" if position >= len(text) else "has something else where a comma belongs"
-        raise Unusable(f"line {line}: the file {end}; everything before that was read")
+        raise UnusableFile(f"line {line}: the file {end}; everything before that was read")
 
 
-def _wrapped(document: dict[str, JsonValue], skipped: Skipped) -> Iterator[Entry]:
+def _unwrap_entries(document: dict[str, JsonValue], skipped: Skipped) -> Iterator[CaseFileEntry]:
     """Yield the objects in the arrays of a JSON object, such as `{"commits": [...]}`."""
     arrays = {name: value for name, value in document.items() if isinstance(value, list)}
     if not arrays:
-        raise Unusable("line 1: this is an object without a list; give a JSON array")
+        raise UnusableFile("line 1: this is an object without a list; give a JSON array")
     for name, values in arrays.items():
         for number, value in enumerate(values, 1):
             place = f"entry {number} of {name!r}"
             if isinstance(value, dict):
-                yield Entry(place, value)
+                yield CaseFileEntry(place, value)
             else:
                 skipped.skip(place, f"this is {_kind(value)}, not a JSON object")
 

@@ -12,16 +12,16 @@ from typing import Literal, Self, TypeVar
 import numpy as np
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
-from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.base import ServiceName, UtcDatetime, Value
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Topology, Window
 
-from ..fields import Fields, others, seconds, shown, text
-from ..log_parsing.levels import stated_level
+from ..fields import Fields, coerce_text, format_field_value, list_unused_fields, parse_unix_seconds
+from ..log_parsing.levels import read_stated_level
 from .context import SOURCE
-from .documents import Skipped, Unusable, read_document, read_lines, read_object
+from .documents import Skipped, UnusableFile, read_document, read_lines, read_object
 
 VERBATIM = "verbatim"
 """The key that marks an exported log line as already parsed. Parsing the line again could change its content."""
@@ -83,7 +83,11 @@ class StoredSeries(Described):
     def _has_a_time_for_each_value(self) -> Self:
         times = self.series().timestamps
         ends = (*times[:1].tolist(), *times[-1:].tolist())
-        if times.size != len(self.values) or (np.diff(times) <= 0).any() or any(seconds(at) != at for at in ends):
+        if (
+            times.size != len(self.values)
+            or (np.diff(times) <= 0).any()
+            or any(parse_unix_seconds(at) != at for at in ends)
+        ):
             raise ValueError("each value needs one time, in seconds since the epoch and in ascending order")
         return self
 
@@ -94,7 +98,7 @@ class GroupedSeries(StoredSeries):
     group: Literal["instances", "discovered", "constant"] = "discovered"
 
 
-class StoredAlert(_Stored):
+class ExportedAlert(_Stored):
     """A line of alert_signals.ndjson. The fields match those of `AlertSignal`."""
 
     name: str
@@ -165,51 +169,51 @@ def read_reading(path: Path) -> tuple[tuple[ReadingFile, ...], Skipped]:
     skipped = Skipped(path.name, "alerts", "entries")
     try:
         return (ReadingFile.model_validate(read_object(path)),), skipped
-    except Unusable as error:
+    except UnusableFile as error:
         skipped.break_off(error)
     except ValidationError as error:
-        skipped.break_off(Unusable(_first_mistake(error)))
+        skipped.break_off(UnusableFile(_first_mistake(error)))
     return (), skipped
 
 
-def read_accounts(path: Path) -> tuple[tuple[AccountState, ...], Skipped]:
+def read_accounts(path: Path) -> tuple[tuple[AccountSnapshot, ...], Skipped]:
     """Read the state of AWS resources in aws.json. The result is empty if the file is invalid."""
     skipped = Skipped(path.name, "account", "resources")
     try:
-        return TypeAdapter(tuple[AccountState, ...]).validate_python(read_document(path)), skipped
-    except Unusable as error:
+        return TypeAdapter(tuple[AccountSnapshot, ...]).validate_python(read_document(path)), skipped
+    except UnusableFile as error:
         skipped.break_off(error)
     except ValidationError as error:
-        skipped.break_off(Unusable(_first_mistake(error)))
+        skipped.break_off(UnusableFile(_first_mistake(error)))
     return (), skipped
 
 
-def accounts_text(states: tuple[AccountState, ...]) -> str:
+def format_aws_accounts(states: tuple[AccountSnapshot, ...]) -> str:
     """Return the content of aws.json, or an empty string if no account was read."""
-    return TypeAdapter(tuple[AccountState, ...]).dump_json(states, exclude_defaults=True).decode() if states else ""
+    return TypeAdapter(tuple[AccountSnapshot, ...]).dump_json(states, exclude_defaults=True).decode() if states else ""
 
 
 def read_signals(path: Path) -> tuple[tuple[AlertSignal, ...], Skipped]:
     """Return the firing alerts with their rules and signals, and a record of the skipped lines."""
     skipped = Skipped(path.name, "alerts", "lines")
-    return tuple(alert.signal() for alert in valid_lines(path, StoredAlert, skipped)), skipped
+    return tuple(alert.signal() for alert in read_valid_lines(path, ExportedAlert, skipped)), skipped
 
 
 def read_series(path: Path) -> tuple[tuple[GroupedSeries, ...], Skipped]:
     """Return the per-instance and discovered series, and a record of the skipped lines."""
     skipped = Skipped(path.name, "metrics", "lines")
-    return tuple(each for each in valid_lines(path, GroupedSeries, skipped) if each.values), skipped
+    return tuple(each for each in read_valid_lines(path, GroupedSeries, skipped) if each.values), skipped
 
 
-def verbatim_record(fields: Fields, at: datetime, service: ServiceName) -> LogRecord:
+def restore_log_record(fields: Fields, at: datetime, service: ServiceName) -> LogRecord:
     """Restore the log record of an exported line without parsing its message again."""
-    attributes = others({"attributes": fields.get("attributes") or {}}, ())
-    level = stated_level(fields) or "INFO"
-    message, source = text(fields.get("msg")), text(fields.get(SOURCE))
+    attributes = list_unused_fields({"attributes": fields.get("attributes") or {}}, ())
+    level = read_stated_level(fields) or "INFO"
+    message, source = coerce_text(fields.get("msg")), coerce_text(fields.get(SOURCE))
     return LogRecord(at, service, level, message, attributes, source, is_sampled=fields.get(SAMPLED) is True).masked()
 
 
-def valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:
+def read_valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:
     """Yield the lines of a file that fit a model, and count the others as skipped."""
     for entry in read_lines(path, skipped):
         try:
@@ -221,4 +225,4 @@ def valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Lin
 def _first_mistake(error: ValidationError) -> str:
     first = error.errors()[0]
     field, mistake = ".".join(map(str, first["loc"])), first["msg"].removeprefix("Value error, ")
-    return f"{shown(field)} is not valid ({mistake})" if field else mistake
+    return f"{format_field_value(field)} is not valid ({mistake})" if field else mistake

@@ -19,7 +19,7 @@ from incident_commander.core.telemetry import (
     Span,
     Topology,
     Window,
-    from_epoch,
+    convert_epoch_to_utc,
 )
 from incident_commander.core.texts.missing_data import UNKNOWN_FILE_NAME
 
@@ -28,10 +28,10 @@ from .alert import CaseAlert, read_alert
 from .aws_lookups import read_lookups
 from .context import read_commits, read_deploys, read_flags, read_topology
 from .documents import COMPRESSED, CaseFolderError, Skipped
-from .dump.files import NAMES, dump_files
+from .dump.files import NAMES, find_dump_files
 from .exact_export import ReadingFile, read_accounts, read_reading, read_series, read_signals
 from .hosts import read_hosts
-from .instances import by_service
+from .instances import combine_series_by_service
 from .logs import read_logs, read_patterns
 from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
 from .status import read_status
@@ -97,7 +97,7 @@ def read_case(folder: Path) -> CaseFolder:
     traces = files.read(TRACES, lambda path: _near(read_traces(path), fired_at, lambda span: span.start))
     providers = files.read(STATUS, read_status)
     changes = (*files.read(DEPLOYS, read_deploys), *files.read(COMMITS, read_commits), *files.read(FLAGS, read_flags))
-    metrics, instances = by_service(series, changes)
+    metrics, instances = combine_series_by_service(series, changes)
     topologies = [reading.completed(each) if reading else each for each in files.read(TOPOLOGY, read_topology)]
     signals, more = files.read(SIGNALS, read_signals), files.read(SERIES, read_series)
     accounts, dump = files.read(ACCOUNTS, read_accounts), files.dump()
@@ -126,19 +126,19 @@ def read_case(folder: Path) -> CaseFolder:
         constant=tuple(each.series() for each in more if each.group == "constant"),
     )
     if dump:
-        from .cluster import with_clusters  # it imports the live source, which imports this package
+        from .cluster import add_cluster_dump  # it imports the live source, which imports this package
 
-        observations = with_clusters(observations, dump, folder)
+        observations = add_cluster_dump(observations, dump, folder)
     if reading is None:
         return CaseFolder(alert, observations)
     return CaseFolder(alert, _as_exported(observations, reading), reading.impact, reading.diagnosed_at)
 
 
-def dump_alone(path: Path) -> list[Path]:
+def find_standalone_dump(path: Path) -> list[Path]:
     """If the path is a cluster dump without an alert, return its files. Otherwise, return an empty list."""
     try:
         if path.is_dir():
-            return [] if (path / ALERT).exists() else dump_files(path)
+            return [] if (path / ALERT).exists() else find_dump_files(path)
         return [path] if path.exists() and path.name != ALERT else []
     except (OSError, ValueError):
         return []  # `read_case` says why it cannot be opened
@@ -178,7 +178,7 @@ class _Files:
     def dump(self) -> list[Path]:
         """Return the files of the cluster dump, and exclude them from the report of unknown files."""
         try:
-            found = dump_files(self._folder)
+            found = find_dump_files(self._folder)
         except OSError as error:
             self.gaps.append(Gap(signal="cluster", reason=f"the dump cannot be listed: {error}", remedy=_PERMISSIONS))
             return []
@@ -264,8 +264,8 @@ def _window(fired_at: datetime, metrics: tuple[MetricSeries, ...], others: tuple
     If the metrics cover the time of the alert, the window ends with the last metric sample. Extending it to later log
     lines would make it look as if the metrics had stopped.
     """
-    firsts = [from_epoch(float(series.timestamps[0])) for series in metrics]
-    lasts = [from_epoch(float(series.timestamps[-1])) for series in metrics]
+    firsts = [convert_epoch_to_utc(float(series.timestamps[0])) for series in metrics]
+    lasts = [convert_epoch_to_utc(float(series.timestamps[-1])) for series in metrics]
     end = max(lasts, default=fired_at)
     if not metrics or end < fired_at - _LAG:
         end = max((fired_at, end, *others))

@@ -8,7 +8,7 @@ from pydantic import ConfigDict
 from incident_commander.core.hosts import HostState
 
 from .documents import Skipped
-from .exact_export import valid_lines
+from .exact_export import read_valid_lines
 
 MAX_HOSTS = 200
 """The number of hosts that are read from a case. It is ten times as many as a live diagnosis contacts."""
@@ -24,7 +24,7 @@ def read_hosts(path: Path) -> tuple[tuple[HostState, ...], Skipped]:
     """Return the hosts, and a record of the skipped lines. A report has the same limits as a probe's answer."""
     skipped = Skipped(path.name, "host", "lines")
     hosts: dict[str, HostState] = {}
-    for host in valid_lines(path, _StoredHost, skipped):
+    for host in read_valid_lines(path, _StoredHost, skipped):
         if host.name in hosts:
             skipped.skip(f"the host {host.name[:80]!a}", "it is listed twice")
         elif len(hosts) >= MAX_HOSTS:
@@ -34,6 +34,6 @@ def read_hosts(path: Path) -> tuple[tuple[HostState, ...], Skipped]:
     return tuple(hosts.values()), skipped
 
 
-def hosts_text(hosts: Sequence[HostState]) -> str:
+def format_hosts_file(hosts: Sequence[HostState]) -> str:
     """Return the content of the file, or an empty string if no host was read."""
     return "".join(f"{host.model_dump_json(exclude_defaults=True)}\n" for host in hosts)

@@ -13,7 +13,7 @@ _ADDS_UP = re.compile(r"(^|[_.])(total|count|requests|errors|throughput|request_
 """A pattern for metrics that count events. They are summed across instances. Other metrics are averaged."""
 
 
-def by_service(
+def combine_series_by_service(
     series: Sequence[MetricSeries], changes: Sequence[Change] = ()
 ) -> tuple[tuple[MetricSeries, ...], tuple[MetricSeries, ...]]:
     """Return one series for each service and metric, and the per-instance series of services with several instances.
@@ -30,12 +30,12 @@ def by_service(
     instances: list[MetricSeries] = []
     for group in groups.values():
         named = [each for each in group if each.instance]
-        whole.append(next((each for each in group if not each.instance), None) or _combined(named))
+        whole.append(next((each for each in group if not each.instance), None) or _combine_instances(named))
         instances.extend(named if len(named) > 1 or group[0].service in released else ())
     return tuple(whole), tuple(instances)
 
 
-def _combined(instances: Sequence[MetricSeries]) -> MetricSeries:
+def _combine_instances(instances: Sequence[MetricSeries]) -> MetricSeries:
     """Sum or average the values of the instances at each time. The instances need not have the same timestamps."""
     first = replace(instances[0], instance="")
     if len(instances) == 1:

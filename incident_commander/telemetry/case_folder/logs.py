@@ -6,15 +6,15 @@ from pathlib import Path
 
 from pydantic import JsonValue
 
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import LogRecord, LogSummary
 
-from ..fields import SERVICES, Fields, number, pick, service, shown, text
+from ..fields import SERVICES, Fields, coerce_number, coerce_text, format_field_value, parse_service_field, pick_field
 from ..log_parsing.field_names import LOGGERS
-from ..log_parsing.records import layers, read_fields, service_in, time_in
-from ..log_parsing.split_lines import whole_documents
+from ..log_parsing.records import find_service_field, find_time_field, read_fields, unwrap_nested_lines
+from ..log_parsing.split_lines import join_split_documents
 from .documents import Skipped, read_entries, read_lines
-from .exact_export import VERBATIM, verbatim_record
+from .exact_export import VERBATIM, restore_log_record
 
 _TEMPLATES = ("signature", "template", "pattern", "message")
 _NEGATIVE = frozenset(("negative", "bad", "error", "warn", "warning", "critical"))
@@ -25,16 +25,16 @@ def read_logs(path: Path) -> tuple[tuple[LogRecord, ...], Skipped]:
     """Return the log lines of a file in time order, and a record of the skipped lines."""
     skipped = Skipped(path.name, "logs", "lines")
     records: list[LogRecord] = []
-    lines = ((entry.place, fields) for entry in read_lines(path, skipped) for fields in _unbatched(entry.fields))
-    for place, fields in whole_documents(lines):
-        (clock, at), (owner, named) = time_in(fields), service_in(fields, LOGGERS)
+    lines = ((entry.place, fields) for entry in read_lines(path, skipped) for fields in _unpack_batch(entry.fields))
+    for place, fields in join_split_documents(lines):
+        (clock, at), (owner, named) = find_time_field(fields), find_service_field(fields, LOGGERS)
         if at is None:
-            written = next((each[clock] for _, each in layers(fields) if clock in each), None)
-            skipped.skip(place, f"the time {shown(written)} cannot be read")
+            written = next((each[clock] for _, each in unwrap_nested_lines(fields) if clock in each), None)
+            skipped.skip(place, f"the time {format_field_value(written)} cannot be read")
         elif named is None:
             skipped.skip(place, "the line names no service")
         elif fields.get(VERBATIM) is True:
-            records.append(verbatim_record(fields, at, named))
+            records.append(restore_log_record(fields, at, named))
         else:
             records.append(read_fields(fields, at, named, used=(owner, clock)))
     return tuple(sorted(records, key=lambda record: record.at)), skipped
@@ -45,20 +45,20 @@ def read_patterns(path: Path) -> tuple[tuple[LogSummary, ...], Skipped]:
     skipped = Skipped(path.name, "logs", "entries")
     summaries: list[LogSummary] = []
     for entry in read_entries(path, skipped):
-        named, count = service(pick(entry.fields, SERVICES)), number(entry.fields.get("count"))
-        template = text(pick(entry.fields, _TEMPLATES))
+        named, count = parse_service_field(pick_field(entry.fields, SERVICES)), coerce_number(entry.fields.get("count"))
+        template = coerce_text(pick_field(entry.fields, _TEMPLATES))
         if named is None or not template:
             skipped.skip(entry.place, "it names no service, or no template")
         elif count is None or count < 0:
-            skipped.skip(entry.place, f"its count is {shown(entry.fields.get('count'))}")
+            skipped.skip(entry.place, f"its count is {format_field_value(entry.fields.get('count'))}")
         else:
-            mood = text(pick(entry.fields, ("sentiment", "severity", "level"))).lower()
-            usual = _usual(count, entry.fields.get("delta_vs_baseline"), number(entry.fields.get("baseline")))
-            summaries.append(LogSummary(named, redact(template), round(count), round(usual), mood in _NEGATIVE))
+            mood = coerce_text(pick_field(entry.fields, ("sentiment", "severity", "level"))).lower()
+            usual = _usual(count, entry.fields.get("delta_vs_baseline"), coerce_number(entry.fields.get("baseline")))
+            summaries.append(LogSummary(named, redact_text(template), round(count), round(usual), mood in _NEGATIVE))
     return tuple(summaries), skipped
 
 
-def _unbatched(fields: Fields) -> Iterator[Fields]:
+def _unpack_batch(fields: Fields) -> Iterator[Fields]:
     """Yield the log lines in an entry, which may be a single line, an OpenSearch hit or an OTLP/JSON batch."""
     if "resourceLogs" not in fields:
         yield document if isinstance(document := fields.get("_source"), dict) else fields
@@ -72,7 +72,7 @@ def _unbatched(fields: Fields) -> Iterator[Fields]:
 
 
 def _attributes(owner: Fields) -> Fields:
-    return {text(each.get("key")): _plain(each.get("value")) for each in _objects(owner.get("attributes"))}
+    return {coerce_text(each.get("key")): _plain(each.get("value")) for each in _objects(owner.get("attributes"))}
 
 
 def _plain(value: JsonValue) -> JsonValue:
@@ -92,13 +92,13 @@ def _usual(count: float, delta: JsonValue, baseline: float | None) -> float:
     if baseline is not None:
         return max(0.0, baseline)
     if isinstance(delta, (int, float)) and not isinstance(delta, bool):
-        return max(0.0, count - (number(delta) or 0.0))
-    written = text(delta)
+        return max(0.0, count - (coerce_number(delta) or 0.0))
+    written = coerce_text(delta)
     found = _DELTA.match(written)
     if found is None:
         return 0.0 if "new" in written.lower() else count
     sign, size, kind = found.groups()
-    amount = (number(size.replace(",", "").replace("_", "")) or 0.0) * (-1.0 if sign == "-" else 1.0)
+    amount = (coerce_number(size.replace(",", "").replace("_", "")) or 0.0) * (-1.0 if sign == "-" else 1.0)
     if kind == "%":
         return count / (1.0 + amount / 100.0) if amount > -100.0 else count
     if kind == "x":

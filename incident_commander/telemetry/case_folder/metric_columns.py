@@ -9,11 +9,11 @@ import numpy as np
 import pyarrow as pa
 from pyarrow import csv
 
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.spreadsheet.header import clean_cell
 
-from ..fields import service
-from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name, with_instance
+from ..fields import parse_service_field
+from .metric_rows import MISSING, Layout, LineBlock, PlaceArray, Rows, add_instance_name, parse_metric_name
 
 _NO_SAMPLE = sorted({spelling for word in MISSING for spelling in (word, word.upper(), word.title())} | {"NaN", "N/a"})
 _PARSE_BYTES = 2 * 2**20
@@ -22,7 +22,7 @@ _POOL = pa.system_memory_pool()
 """
 
 
-def read_columns(block: Block, layout: Layout) -> Rows | None:
+def read_columns(block: LineBlock, layout: Layout) -> Rows | None:
     """Return the same rows as `read_row_by_row`, or None if the block must be checked row by row."""
     header, notation = layout.header, layout.notation
     columns = [str(place) for place in range(len(header.cells))]
@@ -61,14 +61,14 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
         times = [notation.time(text) for text in clocks]
     except ValueError:
         return None
-    services = [each for text in owners if (each := service(text)) is not None]
-    metrics = [metric for text in names if (metric := metric_name(text)) is not None]
+    services = [each for text in owners if (each := parse_service_field(text)) is not None]
+    metrics = [metric for text in names if (metric := parse_metric_name(text)) is not None]
     if len(services) + len(metrics) < len(owners) + len(names):
         return None
     if instances is not None:
         cells, of_instance = instances
         pairs, places = np.unique(of_metric.astype(np.int64) * len(cells) + of_instance, return_inverse=True)
-        metrics = [with_instance(metrics[pair // len(cells)], cells[pair % len(cells)]) for pair in pairs.tolist()]
+        metrics = [add_instance_name(metrics[pair // len(cells)], cells[pair % len(cells)]) for pair in pairs.tolist()]
         of_metric = places.astype(np.int32)
     there = slice(None) if not missing.any() else ~missing
     return Rows(
@@ -85,7 +85,7 @@ def read_columns(block: Block, layout: Layout) -> Rows | None:
 @lru_cache(maxsize=16_384)
 def _text(cell: bytes) -> str:
     """Decode a cell. The result is cached, because every block of a file has the same names."""
-    return clean_cell(plain_text(cell))
+    return clean_cell(decode_and_clean_text(cell))
 
 
 def _column(column: pa.ChunkedArray) -> tuple[list[str], PlaceArray]:

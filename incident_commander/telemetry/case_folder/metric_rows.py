@@ -10,11 +10,11 @@ import numpy as np
 import numpy.typing as npt
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.spreadsheet.header import Header, clean_cell
 from incident_commander.core.telemetry import FloatArray
 
-from ..fields import service
+from ..fields import parse_service_field
 from .documents import Skipped
 from .metric_cells import Notation
 
@@ -24,7 +24,7 @@ MISSING = frozenset(("", "nan", "null", "none", "na", "n/a", "#n/a", "-", "\u201
 """The values that mean "no sample" in a CSV file."""
 OF_INSTANCE = "\0"
 """The separator between a metric name and an instance name. Files that contain this character are rejected."""
-_MOST_LINES_OF_A_ROW = 20
+_MAX_LINES_PER_ROW = 20
 _PLAIN = re.compile(rb"[!#-&(-~]*")
 
 
@@ -37,7 +37,7 @@ class Layout:
 
 
 @dataclass(frozen=True, slots=True)
-class Block:
+class LineBlock:
     """A run of complete lines from the file. `line` is the number of the first line, and `lines` is the line count."""
 
     content: bytes
@@ -65,7 +65,7 @@ class Rows:
     values: FloatArray
 
 
-def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
+def read_row_by_row(block: LineBlock, layout: Layout, skipped: Skipped) -> Rows:
     """Parse the rows of a block, and record each invalid row with its line number."""
     times: dict[float, int] = {}
     services: dict[ServiceName, int] = {}
@@ -83,7 +83,7 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
             clock, owner, kind, value = wanted(cells)
             if clock not in clocks:
                 clocks[clock] = notation.time(clock)
-            of_service, of_metric = service(owner), metric_name(kind)
+            of_service, of_metric = parse_service_field(owner), parse_metric_name(kind)
             if of_service is None or of_metric is None:
                 raise ValueError("the service or the metric is empty")
             if value.lower() in MISSING:
@@ -93,7 +93,7 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
             skipped.skip(f"line {line}", str(error))
             continue
         if instance is not None:
-            of_metric = with_instance(of_metric, cells[instance])
+            of_metric = add_instance_name(of_metric, cells[instance])
         places = (times.setdefault(clocks[clock], len(times)), services.setdefault(of_service, len(services)))
         found.append((*places, metrics.setdefault(of_metric, len(metrics))))
     columns = np.array(found, dtype=np.int32).reshape(-1, 3)
@@ -108,38 +108,38 @@ def read_row_by_row(block: Block, layout: Layout, skipped: Skipped) -> Rows:
     )
 
 
-def cells_of(row: bytes, separator: str) -> list[str]:
+def split_csv_row(row: bytes, separator: str) -> list[str]:
     """Split a row into cells. A row that is not valid CSV is returned as a single cell."""
     plain = row.rstrip(b"\r")
     # Most rows need neither decoding nor unquoting, which take most of the time.
     if _PLAIN.fullmatch(plain):
         return plain.decode().split(separator)
-    text = plain_text(plain)
+    text = decode_and_clean_text(plain)
     try:
         return [clean_cell(cell) for cell in next(csv.reader([text], delimiter=separator, skipinitialspace=True))]
     except csv.Error:
         return [text]
 
 
-def with_instance(metric: str, cell: str) -> str:
+def add_instance_name(metric: str, cell: str) -> str:
     """Append the instance name in a cell to a metric name, unless the cell is empty."""
-    return f"{metric}{OF_INSTANCE}{instance}" if (instance := metric_name(cell)) else metric
+    return f"{metric}{OF_INSTANCE}{instance}" if (instance := parse_metric_name(cell)) else metric
 
 
-def metric_name(cell: str) -> str | None:
+def parse_metric_name(cell: str) -> str | None:
     """Return the metric name in a cell, or None if the cell is empty."""
     return cell.strip()[:256] or None
 
 
-def _records(block: Block, header: Header) -> Iterator[tuple[int, list[str]]]:
+def _records(block: LineBlock, header: Header) -> Iterator[tuple[int, list[str]]]:
     """Yield each data row with the number of its first line. A quoted cell may span several lines."""
     lines, at = block.content.split(b"\n"), 0
     while at < len(lines):
-        cells, end = cells_of(lines[at], header.separator), at + 1
+        cells, end = split_csv_row(lines[at], header.separator), at + 1
         if lines[at].count(b'"') % 2:
-            following = range(end, min(len(lines), at + _MOST_LINES_OF_A_ROW))
+            following = range(end, min(len(lines), at + _MAX_LINES_PER_ROW))
             closed = next((each + 1 for each in following if lines[each].count(b'"') % 2), end)
-            if len(joined := cells_of(b"\n".join(lines[at:closed]), header.separator)) == len(header.cells):
+            if len(joined := split_csv_row(b"\n".join(lines[at:closed]), header.separator)) == len(header.cells):
                 cells, end = joined, closed
         if header.is_data(cells):
             yield block.line + at, cells

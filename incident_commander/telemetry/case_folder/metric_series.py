@@ -16,7 +16,7 @@ from .metric_rows import OF_INSTANCE, PlaceArray, Rows
 IntArray = npt.NDArray[np.int64]
 Name = TypeVar("Name", bound=str)
 
-_SPARSEST = 8
+_MAX_CELLS_PER_SAMPLE = 8
 """The threshold for building series with a [series, time] matrix instead of by sorting.
 
 The matrix is faster as long as it has at most this many cells for each sample.
@@ -91,8 +91,8 @@ class SeriesBuilder:
         self._blocks.clear()
         n_cells = len(self._services) * len(self._metrics) * times.size
         names = _Names(list(self._services), list(self._metrics))
-        dense = n_cells <= _SPARSEST * sum(block.values.size for block in samples)
-        found = _laid_out(samples, times, names) if dense else _sorted(samples, times, names)
+        dense = n_cells <= _MAX_CELLS_PER_SAMPLE * sum(block.values.size for block in samples)
+        found = _laid_out(samples, times, names) if dense else _build_series_by_sorting(samples, times, names)
         return tuple(sorted(found, key=lambda series: (series.service, series.metric, series.instance))), n_outside
 
 
@@ -109,7 +109,7 @@ def _laid_out(samples: Sequence[_Samples], times: FloatArray, names: _Names) -> 
             yield names.series(of, times[there], row[there])
 
 
-def _sorted(samples: Sequence[_Samples], times: FloatArray, names: _Names) -> Iterator[MetricSeries]:
+def _build_series_by_sorting(samples: Sequence[_Samples], times: FloatArray, names: _Names) -> Iterator[MetricSeries]:
     """Build series by sorting the samples. This is used if there are few series, or if their times differ."""
     at = np.concatenate([block.at for block in samples])
     of = np.concatenate([block.of for block in samples])

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import numpy as np
 
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.spreadsheet.header import WORKBOOKS, BadSheet, Column, find_header
 from incident_commander.core.telemetry import MetricSeries
 
 from ..fields import TIMES
-from .documents import Skipped, Unusable, read_blocks
-from .metric_cells import Notation, decimal_mark
-from .metric_rows import Block, Layout, Rows, cells_of, read_row_by_row
+from .documents import Skipped, UnusableFile, read_blocks
+from .metric_cells import Notation, infer_decimal_mark
+from .metric_rows import Layout, LineBlock, Rows, read_row_by_row, split_csv_row
 from .metric_series import SeriesBuilder
 
 COLUMNS = (
@@ -36,7 +36,7 @@ Other samples are skipped, because a timestamp from an incorrectly set clock wou
 SMALL_BYTES = 2**20
 """Below this size, reading row by row is faster than importing Arrow."""
 _BLOCK_BYTES = 8 * 2**20
-_LONGEST_LINE = 2**20
+_MAX_LINE_BYTES = 2**20
 _FIRST_LINES = 2_000
 """The number of lines that are inspected to find the header and the decimal mark."""
 _DAY = 86400.0
@@ -53,14 +53,14 @@ def read_metrics(path: Path, fired_at: float) -> tuple[tuple[MetricSeries, ...],
     try:
         for rows in _read(path, fired_at, skipped):
             builder.add(rows)
-    except Unusable as error:
+    except UnusableFile as error:
         skipped.break_off(error)
     series, n_outside = builder.build(fired_at - DAYS_BEFORE * _DAY, fired_at + DAYS_AFTER * _DAY)
     if n_outside:
         reason = f"the time is more than {DAYS_BEFORE} days before the alert, or more than {DAYS_AFTER} day after it"
         skipped.skip("some line", reason, n_outside)
     if not series and not skipped.gaps and not skipped.count:
-        skipped.break_off(Unusable("it has no samples"))
+        skipped.break_off(UnusableFile("it has no samples"))
     return series, skipped
 
 
@@ -71,12 +71,12 @@ def _read(path: Path, fired_at: float, skipped: Skipped) -> Iterator[Rows]:
         if layout is None:
             layout = _layout(block, fired_at)
             above = layout.header.line
-            lines = Block(block.content.split(b"\n", above)[-1], block.line + above, block.lines - above)
+            lines = LineBlock(block.content.split(b"\n", above)[-1], block.line + above, block.lines - above)
         if lines.content and not lines.content.isspace():
             yield _rows(lines, layout, skipped)
 
 
-def _rows(block: Block, layout: Layout, skipped: Skipped) -> Rows:
+def _rows(block: LineBlock, layout: Layout, skipped: Skipped) -> Rows:
     if len(block.content) >= SMALL_BYTES and layout.notation.mark and find_spec("pyarrow"):
         from .metric_columns import read_columns
 
@@ -85,7 +85,7 @@ def _rows(block: Block, layout: Layout, skipped: Skipped) -> Rows:
     return read_row_by_row(block, layout, skipped)
 
 
-def _blocks(path: Path) -> Iterator[Block]:
+def _blocks(path: Path) -> Iterator[LineBlock]:
     """Yield the file in blocks of complete lines. The first block includes the header.
 
     Raises:
@@ -95,36 +95,36 @@ def _blocks(path: Path) -> Iterator[Block]:
     for number, more in enumerate(read_blocks(path, _BLOCK_BYTES)):
         if not number:
             if more.startswith(WORKBOOKS):
-                raise Unusable("this is a workbook; save it as CSV")
+                raise UnusableFile("this is a workbook; save it as CSV")
             returns_only = b"\n" not in more
         content = rest + (more.replace(b"\r", b"\n") if returns_only else more)
         if not number and content.isspace() and len(more) < _BLOCK_BYTES:
             break
         if b"\0" in content:
             at = line + content.count(b"\n", 0, content.index(b"\0"))
-            raise Unusable(f"line {at} holds a NUL byte: the file is binary, or was cut off by a crash")
+            raise UnusableFile(f"line {at} holds a NUL byte: the file is binary, or was cut off by a crash")
         end = content.rfind(b"\n") + 1
         rest = content[end:]
-        if len(rest) > _LONGEST_LINE:
+        if len(rest) > _MAX_LINE_BYTES:
             at = line + content.count(b"\n")
-            raise Unusable(f"line {at} is longer than {_LONGEST_LINE:,} bytes, so this is not a CSV file")
+            raise UnusableFile(f"line {at} is longer than {_MAX_LINE_BYTES:,} bytes, so this is not a CSV file")
         if end:
             lines = int(np.count_nonzero(np.frombuffer(content, np.uint8) == ord("\n")))  # faster than count
-            yield Block(content[:end], line, lines)
+            yield LineBlock(content[:end], line, lines)
             line += lines
     if rest.strip():
-        yield Block(rest + b"\n", line, 1)
+        yield LineBlock(rest + b"\n", line, 1)
     elif line == 1:
-        raise Unusable("the file is empty")
+        raise UnusableFile("the file is empty")
 
 
-def _layout(first: Block, fired_at: float) -> Layout:
+def _layout(first: LineBlock, fired_at: float) -> Layout:
     lines = first.content.split(b"\n", _FIRST_LINES)[:_FIRST_LINES]
     try:
-        header = find_header("\n".join(plain_text(line).replace("\n", "") for line in lines), COLUMNS)
+        header = find_header("\n".join(decode_and_clean_text(line).replace("\n", "") for line in lines), COLUMNS)
         zone = header.zone("timestamp")
     except BadSheet as error:
-        raise Unusable(str(error)) from error
-    rows = (cells_of(line, header.separator) for line in lines[header.line :])
+        raise UnusableFile(str(error)) from error
+    rows = (split_csv_row(line, header.separator) for line in lines[header.line :])
     values = {cells[header.places["value"]] for cells in rows if len(cells) >= header.width}
-    return Layout(header, Notation(decimal_mark(values, header.separator), zone, fired_at))
+    return Layout(header, Notation(infer_decimal_mark(values, header.separator), zone, fired_at))

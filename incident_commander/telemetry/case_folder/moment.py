@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from functools import partial
 
 from incident_commander.core.telemetry import MetricSeries, Observations, Window
-from incident_commander.diagnosis.anomalies.deviations import deviation_of_each, deviations_in
+from incident_commander.diagnosis.anomalies.deviations import find_deviation_per_series, find_deviations
 
 from .folder import CaseFolder
 
@@ -21,7 +21,7 @@ _AS_CLEAR = 0.7
 """A later moment is preferred if its total anomaly score is at least this fraction of the highest total."""
 
 
-def at_one_moment(case: CaseFolder) -> Observations:
+def cut_at_diagnosis_time(case: CaseFolder) -> Observations:
     """Return the observations that a live incident would have read at the moment of diagnosis.
 
     An exported case records that moment. For other cases, the candidates are the alert, five minutes after the alert,
@@ -42,9 +42,9 @@ def clearest(seen: Observations, fired_at: datetime) -> Observations:
     if not moments or not seen.metrics:
         return seen
     since = fired_at - _COMPARED
-    moved = [d.series for d in deviations_in(seen.metrics, end.timestamp(), seen.onset_hint.timestamp())]
+    moved = [d.series for d in find_deviations(seen.metrics, end.timestamp(), seen.onset_hint.timestamp())]
     cuts = (tuple(_cut(series, moment, since) for series in moved) for moment in (end, *moments))
-    clearness = [sum(d.score for d in deviation_of_each(cut) if d and d.harmful_now) for cut in cuts]
+    clearness = [sum(d.score for d in find_deviation_per_series(cut) if d and d.harmful_now) for cut in cuts]
     chosen = next(i for i, clear in enumerate(clearness) if clear >= _AS_CLEAR * max(clearness))
     return _until(seen, moments[chosen - 1]) if chosen else seen
 

@@ -8,8 +8,8 @@ from pydantic import JsonValue
 
 from incident_commander.core.telemetry import ProviderIncident
 
-from ..fields import Fields, moment, pick, service, shown, text
-from .documents import Skipped, Unusable, read_document
+from ..fields import Fields, coerce_text, format_field_value, parse_service_field, parse_time_field, pick_field
+from .documents import Skipped, UnusableFile, read_document
 
 _STARTS = ("started_at", "startedAt", "created_at", "start", "timestamp", "time")
 _ENDS = ("resolved_at", "ended_at", "endedAt", "end")
@@ -24,7 +24,7 @@ def read_status(path: Path) -> tuple[tuple[ProviderIncident, ...], Skipped]:
         document = read_document(path)
         pages = document if isinstance(document, list) else [document]
         incidents = tuple(incident for page in pages for incident in _incidents(page, skipped))
-    except Unusable as error:
+    except UnusableFile as error:
         skipped.break_off(error)
         return (), skipped
     return incidents, skipped
@@ -32,25 +32,25 @@ def read_status(path: Path) -> tuple[tuple[ProviderIncident, ...], Skipped]:
 
 def _incidents(page: JsonValue, skipped: Skipped) -> Iterator[ProviderIncident]:
     if not isinstance(page, dict):
-        raise Unusable("line 1: this is not a JSON object; give a status page with its incidents")
+        raise UnusableFile("line 1: this is not a JSON object; give a status page with its incidents")
     listed = page.get("incidents")
     provider = _provider(page)
     for place, each in enumerate(listed if isinstance(listed, list) else [page], 1):
-        started_at = moment(pick(each, _STARTS)) if isinstance(each, dict) else None
+        started_at = parse_time_field(pick_field(each, _STARTS)) if isinstance(each, dict) else None
         if not isinstance(each, dict) or started_at is None:
             skipped.skip(f"incident {place}", "it does not say when it started")
             continue
         name = _provider(each) or provider
         if not name:
-            skipped.skip(f"incident {place}", f"the provider is {shown(page.get('provider'))}")
+            skipped.skip(f"incident {place}", f"the provider is {format_field_value(page.get('provider'))}")
             continue
         yield ProviderIncident(
             provider=name,
-            summary=_told((text(pick(each, _NAMES)), *_updates(each))),
-            impact=text(pick(each, ("impact", "severity", "status"))),
+            summary=_told((coerce_text(pick_field(each, _NAMES)), *_updates(each))),
+            impact=coerce_text(pick_field(each, ("impact", "severity", "status"))),
             endpoints=_endpoints(each) or _endpoints(page),
             started_at=started_at,
-            ended_at=_ended(each, started_at),
+            ended_at=_read_end_time(each, started_at),
         )
 
 
@@ -61,29 +61,29 @@ def _told(said: Sequence[str]) -> str:
 
 
 def _provider(fields: Fields) -> str:
-    given = pick(fields, ("provider", "vendor", "page"))
-    return service(pick(given, ("name", "id")) if isinstance(given, dict) else given) or ""
+    given = pick_field(fields, ("provider", "vendor", "page"))
+    return parse_service_field(pick_field(given, ("name", "id")) if isinstance(given, dict) else given) or ""
 
 
-def _ended(incident: Fields, started_at: datetime) -> datetime | None:
-    ended_at = moment(pick(incident, _ENDS))
+def _read_end_time(incident: Fields, started_at: datetime) -> datetime | None:
+    ended_at = parse_time_field(pick_field(incident, _ENDS))
     return ended_at if ended_at is not None and ended_at >= started_at else None
 
 
 def _updates(incident: Fields) -> Iterator[str]:
-    updates = pick(incident, ("updates", "incident_updates"))
+    updates = pick_field(incident, ("updates", "incident_updates"))
     for update in updates if isinstance(updates, list) else ():
-        if isinstance(update, dict) and (said := text(pick(update, ("body", "message", "text")))):
+        if isinstance(update, dict) and (said := coerce_text(pick_field(update, ("body", "message", "text")))):
             yield said
 
 
 def _endpoints(fields: Fields) -> tuple[str, ...]:
     """Return the hosts and paths of the affected components."""
     found = []
-    listed = pick(fields, ("components", "affected", "endpoints"))
+    listed = pick_field(fields, ("components", "affected", "endpoints"))
     for each in listed if isinstance(listed, list) else ():
         if isinstance(each, str):
-            found.append(text(each))
-        elif isinstance(each, dict) and text(each.get("status")).strip().lower() not in _HEALTHY:
-            found.append(text(pick(each, ("endpoint", "url", "host", "name"))))
+            found.append(coerce_text(each))
+        elif isinstance(each, dict) and coerce_text(each.get("status")).strip().lower() not in _HEALTHY:
+            found.append(coerce_text(pick_field(each, ("endpoint", "url", "host", "name"))))
     return tuple(dict.fromkeys(name for name in found if name))

@@ -6,8 +6,17 @@ from pydantic import JsonValue
 
 from incident_commander.core.telemetry import Span
 
-from ..fields import SERVICES, moment, number, others, pick, service, shown, text
-from .documents import Entry, Skipped, read_entries, read_lines
+from ..fields import (
+    SERVICES,
+    coerce_number,
+    coerce_text,
+    format_field_value,
+    list_unused_fields,
+    parse_service_field,
+    parse_time_field,
+    pick_field,
+)
+from .documents import CaseFileEntry, Skipped, read_entries, read_lines
 
 _TRACES = ("trace_id", "traceId", "traceID")
 _SPANS = ("span_id", "spanId", "spanID", "id")
@@ -30,35 +39,37 @@ def read_traces(path: Path) -> tuple[tuple[Span, ...], Skipped]:
     return tuple(sorted(spans, key=lambda span: span.start)), skipped
 
 
-def _span(entry: Entry, skipped: Skipped) -> Span | None:
+def _span(entry: CaseFileEntry, skipped: Skipped) -> Span | None:
     fields = entry.fields
-    named, start = service(pick(fields, SERVICES)), moment(pick(fields, _STARTS))
-    span_id = text(pick(fields, _SPANS))
-    duration = next((ms * unit for key, unit in _DURATIONS if (ms := number(fields.get(key))) is not None), None)
+    named, start = parse_service_field(pick_field(fields, SERVICES)), parse_time_field(pick_field(fields, _STARTS))
+    span_id = coerce_text(pick_field(fields, _SPANS))
+    duration = next((ms * unit for key, unit in _DURATIONS if (ms := coerce_number(fields.get(key))) is not None), None)
     if named is None or not span_id:
         skipped.skip(entry.place, "the span names no service, or has no id")
     elif start is None:
-        skipped.skip(entry.place, f"the start {shown(pick(fields, _STARTS))} cannot be read")
+        skipped.skip(entry.place, f"the start {format_field_value(pick_field(fields, _STARTS))} cannot be read")
     elif duration is None or duration < 0:
-        skipped.skip(entry.place, f"the duration {shown(fields.get('duration_ms'))} is not a number of milliseconds")
+        skipped.skip(
+            entry.place, f"the duration {format_field_value(fields.get('duration_ms'))} is not a number of milliseconds"
+        )
     else:
-        parent = text(pick(fields, _PARENTS))
+        parent = coerce_text(pick_field(fields, _PARENTS))
         read = (*_TRACES, *_SPANS, *_PARENTS, *_NAMES, *_STARTS, *(key for key, _ in _DURATIONS), "service", "status")
         return Span(
-            trace_id=text(pick(fields, _TRACES)),
+            trace_id=coerce_text(pick_field(fields, _TRACES)),
             span_id=span_id,
             parent_id=parent or None,
             service=named,
-            name=text(pick(fields, _NAMES)),
+            name=coerce_text(pick_field(fields, _NAMES)),
             start=start,
             duration_ms=duration,
-            error=_failed(pick(fields, _STATUS), fields.get("error")),
-            attributes=others(fields, read),
+            error=_has_failed(pick_field(fields, _STATUS), fields.get("error")),
+            attributes=list_unused_fields(fields, read),
         ).masked()
     return None
 
 
-def _failed(status: JsonValue, error: JsonValue) -> bool:
+def _has_failed(status: JsonValue, error: JsonValue) -> bool:
     if isinstance(status, dict):
-        status = pick(status, ("code", "status_code"))
-    return text(status).strip().lower() in _FAILED or (status is None and error not in (None, False, "", 0))
+        status = pick_field(status, ("code", "status_code"))
+    return coerce_text(status).strip().lower() in _FAILED or (status is None and error not in (None, False, "", 0))

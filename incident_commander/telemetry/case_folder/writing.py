@@ -9,16 +9,16 @@ from pathlib import Path
 from pydantic import JsonValue
 
 from incident_commander.core.base import Value
-from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Observations, Span, from_epoch
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Observations, Span, convert_epoch_to_utc
 
 from ..fields import Fields
 from .alert import FILE as ALERT
 from .alert import CaseAlert
-from .aws_lookups import lookups_text
+from .aws_lookups import format_aws_lookups
 from .context import FAILURE, SOURCE
 from .documents import COMPRESSED
-from .dump.files import dump_text
-from .exact_export import SAMPLED, VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
+from .dump.files import format_cluster_dump
+from .exact_export import SAMPLED, VERBATIM, Described, ExportedAlert, ReadingFile, StoredSeries, format_aws_accounts
 from .folder import (
     ACCOUNTS,
     CLUSTER,
@@ -39,7 +39,7 @@ from .folder import (
     TRACES,
     CaseFolder,
 )
-from .hosts import hosts_text
+from .hosts import format_hosts_file
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
@@ -60,14 +60,17 @@ def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> Non
         METRICS: "".join(_rows(observed.metrics)) if any(each.values.size for each in observed.metrics) else "",
         LOGS: _lines(_line(record) for record in observed.logs),
         TRACES: "[\n" + ",\n".join(json.dumps(_span(span)) for span in observed.traces) + "\n]\n",
-        SIGNALS: _lines(_stated(StoredAlert.of(alert)) for alert in observed.alerts),
+        SIGNALS: _lines(_dump_without_defaults(ExportedAlert.of(alert)) for alert in observed.alerts),
         SERIES: _lines(_series(observed)),
     }
     reading = _reading(case, empty=tuple(name for name, content in large.items() if not content))
-    more = {READING: json.dumps(_stated(reading), indent=1) + "\n", CLUSTER: dump_text(observed.clusters)}
-    more[ACCOUNTS] = accounts_text(observed.accounts)
-    more[HOSTS] = hosts_text(observed.hosts)
-    more[LOOKUPS] = lookups_text(observed.aws_lookups)
+    more = {
+        READING: json.dumps(_dump_without_defaults(reading), indent=1) + "\n",
+        CLUSTER: format_cluster_dump(observed.clusters),
+    }
+    more[ACCOUNTS] = format_aws_accounts(observed.accounts)
+    more[HOSTS] = format_hosts_file(observed.hosts)
+    more[LOOKUPS] = format_aws_lookups(observed.aws_lookups)
     for name, content in (large | more).items():
         _write_large(folder / name, content, compress)
     for name, kinds, entry in (
@@ -102,7 +105,7 @@ def _lines(entries: Iterable[Fields]) -> str:
     return "".join(json.dumps(entry, separators=(",", ":")) + "\n" for entry in entries)
 
 
-def _stated(value: Value) -> Fields:
+def _dump_without_defaults(value: Value) -> Fields:
     return value.model_dump(mode="json", exclude_defaults=True)
 
 
@@ -125,7 +128,7 @@ def _reading(case: CaseFolder, empty: tuple[str, ...]) -> ReadingFile:
 def _series(observed: Observations) -> Iterator[Fields]:
     groups = {"instances": observed.instances, "discovered": observed.discovered, "constant": observed.constant}
     for group, members in groups.items():
-        yield from ({"group": group, **_stated(StoredSeries.of(each))} for each in members)
+        yield from ({"group": group, **_dump_without_defaults(StoredSeries.of(each))} for each in members)
 
 
 def _origin(change: Change) -> Fields:
@@ -148,7 +151,7 @@ def _rows(metrics: Iterable[MetricSeries]) -> Iterator[str]:
         for time, value in zip(each.timestamps.tolist(), each.values.tolist(), strict=True)
     )
     for time, service, metric, value in sorted(samples):
-        yield f"{_stamp(from_epoch(time))},{service},{metric},{value!r}\n"
+        yield f"{_stamp(convert_epoch_to_utc(time))},{service},{metric},{value!r}\n"
 
 
 def _cell(text: str) -> str:

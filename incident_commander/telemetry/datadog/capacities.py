@@ -13,27 +13,29 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, MetricSeries, Window
 
 from ..json_api import ApiError
-from .client import DatadogClient, QueriedSeries
-from .metrics import CHECK_SECONDS, Span
-from .readings import MetricDefinition, Readings, chosen
-from .series import by_service
+from .client import DatadogClient, DatadogQueryResult
+from .metrics import CHECK_SECONDS, QuerySpan
+from .readings import DatadogMetricDefinition, DatadogReadings, choose_metric_definitions
+from .series import convert_to_service_series
 
 NAME = "Datadog"
 _PARTS = {"system.disk.": "device", "kubernetes.": "kube_namespace"}  # a full disk must not hide one that is filling
 
 
-class Scan:
+class DatadogCapacityScan:
     """Reads each definition of a utilisation with one request. A locator is the name of its metric in Datadog."""
 
-    def __init__(self, client: DatadogClient, readings: Readings, env: str) -> None:
+    def __init__(self, client: DatadogClient, readings: DatadogReadings, env: str) -> None:
         self._client, self._env = client, env
         shares = (each for each in readings.readings if each.unit == "percent" and _kind(each) in UTILIZATIONS)
-        self._readings = Readings(readings=tuple(shares))
+        self._readings = DatadogReadings(readings=tuple(shares))
 
     async def capacities(self, window: Window, most_queries: int, cursor: str) -> Capacities:
         """Read the metrics from the cursor on, until the budget is spent. See `CapacityPort`."""
         try:
-            active = chosen(self._readings, await self._client.active_metrics(int(time.time()) - 3600)).readings
+            active = choose_metric_definitions(
+                self._readings, await self._client.active_metrics(int(time.time()) - 3600)
+            ).readings
         except ApiError as error:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
         names, most = sorted({each.name for each in active if each.name >= cursor}), most_queries - 1
@@ -49,7 +51,7 @@ class Scan:
 
     async def capacities_of(self, locators: Sequence[str], window: Window) -> tuple[Capacity, ...]:
         """Read all resources of some metrics. See `CapacityPort`."""
-        found, span = list[Capacity](), Span.of(window, time.time())
+        found, span = list[Capacity](), QuerySpan.of(window, time.time())
         for reading in {each.name: each for each in self._readings.readings[::-1] if each.name in locators}.values():
             part = next((tag for start, tag in _PARTS.items() if reading.name.startswith(start)), "")
             split = reading.updated({"tags": tuple(dict.fromkeys(filter(None, (*reading.tags, part))))})
@@ -64,12 +66,12 @@ class Scan:
         return tuple(found)
 
     def _capacities(
-        self, reading: MetricDefinition, part: str, answer: QueriedSeries, span: Span
+        self, reading: DatadogMetricDefinition, part: str, answer: DatadogQueryResult, span: QuerySpan
     ) -> Iterator[Capacity]:
         for subject in sorted({each.tags.get(part, "") for each in answer.groups}):
             own = replace(answer, groups=tuple(each for each in answer.groups if each.tags.get(part, "") == subject))
             labels = {"environment": self._env, "namespace": subject if part == "kube_namespace" else ""}
-            for service, (times, values, reach) in by_service((reading,), own, span.step).items():
+            for service, (times, values, reach) in convert_to_service_series((reading,), own, span.step).items():
                 known = np.isfinite(values) & (times <= span.end)
                 if known.any() and times[known][-1] >= span.end - max(reach, CHECK_SECONDS):
                     yield Capacity(
@@ -79,5 +81,5 @@ class Scan:
                     )  # fmt: skip
 
 
-def _kind(reading: MetricDefinition) -> str:
+def _kind(reading: DatadogMetricDefinition) -> str:
     return reading.metric.removeprefix("node_")

@@ -17,7 +17,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.core.utilities.breaker import Breaker
 
-from ..http_answers import HttpResponse, asked_pause
+from ..http_answers import HttpResponse, parse_retry_delay
 from ..json_api import ApiError, RateLimitedApi, Remedies
 
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
@@ -27,7 +27,7 @@ _SITE = re.compile(r"api\.(?:(?P<region>[a-z0-9]+)\.)?(?P<domain>datadoghq\.(?:c
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Group:
+class DatadogSeries:
     """One series in a Datadog response. Instances are compared by identity.
 
     `tags` omits any grouping tag that the series lacks.
@@ -45,11 +45,11 @@ class Group:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class QueriedSeries:
+class DatadogQueryResult:
     """The series of several queries. `times` are the starts of the intervals, in Unix seconds."""
 
     times: FloatArray
-    groups: tuple[Group, ...]
+    groups: tuple[DatadogSeries, ...]
 
 
 class DatadogClient(RateLimitedApi):
@@ -75,7 +75,7 @@ class DatadogClient(RateLimitedApi):
         answer = await self.ask(_Names, "GET", "/api/v1/metrics", query={"from": str(since)})
         return frozenset(answer.metrics)
 
-    async def timeseries(self, queries: Sequence[str], start: int, end: int, step: int) -> QueriedSeries:
+    async def timeseries(self, queries: Sequence[str], start: int, end: int, step: int) -> DatadogQueryResult:
         """Run several queries from `start` to `end` (Unix seconds), with intervals of `step` seconds.
 
         Datadog may use longer steps.
@@ -100,10 +100,10 @@ class DatadogClient(RateLimitedApi):
         lengths = {len(values) for values in found.values}
         if len(found.series) != len(found.values) or lengths - {len(found.times)}:
             raise ApiError(f"{self.name} gave series that do not match their times", REACH)
-        return QueriedSeries(
+        return DatadogQueryResult(
             np.array(found.times, dtype=np.float64) / 1000.0,
             tuple(
-                Group(
+                DatadogSeries(
                     series.query_index,
                     _tags(series.group_tags),
                     np.array(values, dtype=np.float64),
@@ -158,7 +158,7 @@ class ScanClient(DatadogClient):
         await asyncio.sleep(max(pause, 0.0))
         answer = await super()._send(request)
         names = ("x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset")
-        limit, left, reset = (asked_pause(answer.headers, name) for name in names)
+        limit, left, reset = (parse_retry_delay(answer.headers, name) for name in names)
         if limit and left is not None and 2 * left <= limit:
             self._reserved_until = time.monotonic() + (reset or 0.0)
         return answer

@@ -10,8 +10,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.source_links import DatadogLogsLink
 from incident_commander.core.telemetry import Gap, LogRecord
 
-from ..fields import Fields, moment, pick, text
-from ..log_pages import A_PAGE, LogPages, Page
+from ..fields import Fields, coerce_text, parse_time_field, pick_field
+from ..log_pages import A_PAGE, LogLinePage, LogPages
 from ..log_parsing.field_names import MESSAGES
 from ..log_parsing.records import read_fields
 from ..log_parsing.search_words import BEGINNINGS, INSIDE, PHRASES
@@ -45,7 +45,7 @@ class DatadogLogs(LogPages[str]):
         self._in_env = f"env:{json.dumps(env)} " if env else ""
         self._query = self._in_env + QUERY
 
-    async def _page(self, start: int, end: int, cursor: str | None) -> Page[str]:
+    async def _page(self, start: int, end: int, cursor: str | None) -> LogLinePage[str]:
         page = await self._client.logs(self._query, start, end, A_PAGE, cursor or "")
         records, unreadable = await asyncio.to_thread(self._records, [each.attributes for each in page.data])
         gaps = []
@@ -55,7 +55,7 @@ class DatadogLogs(LogPages[str]):
         if unreadable:
             reason = f"{self.name}: {unreadable} lines have no time or no service"
             gaps.append(Gap(signal="logs", reason=reason, remedy="set the tag `service` where the lines are collected"))
-        return Page(records, page.cursor or None, tuple(gaps))
+        return LogLinePage(records, page.cursor or None, tuple(gaps))
 
     def _records(self, events: Sequence[LogAttributes]) -> tuple[tuple[LogRecord, ...], int]:
         read = [(record_of(event, self.name), event) for event in events]
@@ -70,10 +70,10 @@ class DatadogLogs(LogPages[str]):
 
 def record_of(event: LogAttributes, source: str) -> LogRecord | None:
     """Convert a log event to a record. Return None if it has no time or its service cannot be identified."""
-    at, service = moment(event.timestamp), _service(event)
+    at, service = parse_time_field(event.timestamp), _service(event)
     if at is None or service is None:
         return None
-    message = event.message or text(pick(event.attributes, MESSAGES)) or text(event.attributes)
+    message = event.message or coerce_text(pick_field(event.attributes, MESSAGES)) or coerce_text(event.attributes)
     status = None if (event.status or "").lower() in _UNKNOWN else event.status
     fields: Fields = {"host": event.host or "", **event.attributes, "severity_text": status, "msg": message}
     return read_fields(fields, at, service, source, ("message", "severity_text"))

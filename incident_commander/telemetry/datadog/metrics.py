@@ -15,19 +15,19 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.source_links import DatadogMetricLink
-from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window, convert_epoch_to_utc
+from incident_commander.core.texts.messages import format_shortened_list
 
 from ..json_api import ApiError
-from ..source import metric_gaps
+from ..source import build_metric_gaps
 from ..ttl_cache import TtlCache
-from .client import DatadogClient, QueriedSeries
-from .readings import Choice, MetricDefinition, Readings, chosen
-from .series import by_service, service_tags
+from .client import DatadogClient, DatadogQueryResult
+from .readings import AvailableDefinitions, DatadogMetricDefinition, DatadogReadings, choose_metric_definitions
+from .series import convert_to_service_series, find_service_tags
 
-MOST_SERVICES = 2000
+MAX_SERVICES = 2000
 """The maximum number of services for which a metric is read."""
-MOST_POINTS = 240
+MAX_POINTS = 240
 SETTLED_SECONDS = 30.0
 """The minimum age of an interval before it is read. Newer data is still arriving and would look like a drop."""
 KNOWN_SECONDS = 300.0
@@ -44,7 +44,7 @@ _NAMED = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Span:
+class QuerySpan:
     """The time span to query, aligned to whole steps. Times are Unix seconds."""
 
     start: int
@@ -52,9 +52,9 @@ class Span:
     step: int
 
     @classmethod
-    def of(cls, window: Window, now: float) -> "Span":
+    def of(cls, window: Window, now: float) -> "QuerySpan":
         """Return the span to query for a window. Its last interval is complete and ends inside the window."""
-        step = next((each for each in _STEPS if window.seconds / each <= MOST_POINTS), _STEPS[-1])
+        step = next((each for each in _STEPS if window.seconds / each <= MAX_POINTS), _STEPS[-1])
         start = math.floor(window.start.timestamp() / step) * step
         end = min(math.ceil(window.end.timestamp() / step) - 1, math.floor((now - SETTLED_SECONDS) / step)) * step
         return cls(start, max(start, end), step)
@@ -68,14 +68,14 @@ class DatadogMetrics:
     """
 
     def __init__(
-        self, client: DatadogClient, readings: Readings, scope: str, now: Callable[[], float] = time.time
+        self, client: DatadogClient, readings: DatadogReadings, scope: str, now: Callable[[], float] = time.time
     ) -> None:
         self._client = client
         self._readings = readings
         self._scope = scope
         self._now = now
-        self._choice = TtlCache[None, Choice](KNOWN_SECONDS)
-        self._cache = TtlCache[Span, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
+        self._choice = TtlCache[None, AvailableDefinitions](KNOWN_SECONDS)
+        self._cache = TtlCache[QuerySpan, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
         self._recent = TtlCache[None, tuple[MetricSeries, ...]](KNOWN_SECONDS, lacking=lambda found: not found)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -84,7 +84,7 @@ class DatadogMetrics:
         Raises:
             SourceUnavailable: Nothing could be read.
         """
-        span = Span.of(window, self._now())
+        span = QuerySpan.of(window, self._now())
         return await self._cache.get(span, lambda: self._read(span))
 
     async def recent(self) -> tuple[MetricSeries, ...]:
@@ -95,7 +95,7 @@ class DatadogMetrics:
         Raises:
             SourceUnavailable: Nothing could be read.
         """
-        window = Window(start=from_epoch(self._now() - CHECK_SECONDS), end=from_epoch(self._now()))
+        window = Window(start=convert_epoch_to_utc(self._now() - CHECK_SECONDS), end=convert_epoch_to_utc(self._now()))
         return await self._recent.get(None, lambda: self.metrics(window))
 
     def close(self) -> None:
@@ -104,11 +104,11 @@ class DatadogMetrics:
         self._cache.close()
         self._recent.close()
 
-    async def _choose(self) -> Choice:
+    async def _choose(self) -> AvailableDefinitions:
         names = await self._client.active_metrics(int(self._now()) - 3600)
-        return await asyncio.to_thread(chosen, self._readings, names)
+        return await asyncio.to_thread(choose_metric_definitions, self._readings, names)
 
-    async def _read(self, span: Span) -> tuple[MetricSeries, ...]:
+    async def _read(self, span: QuerySpan) -> tuple[MetricSeries, ...]:
         try:
             choice = await self._choice.get(None, self._choose)
         except ApiError as error:
@@ -118,7 +118,7 @@ class DatadogMetrics:
             raise SourceUnavailable(Gap(signal="metrics", reason=reason, remedy="add yours with IC_DATADOG_METRICS"))
         if span.end <= span.start:
             return ()
-        metrics: dict[str, list[MetricDefinition]] = {}
+        metrics: dict[str, list[DatadogMetricDefinition]] = {}
         for reading in choice.readings:
             metrics.setdefault(reading.metric, []).append(reading)
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
@@ -130,15 +130,15 @@ class DatadogMetrics:
             if isinstance(answer, ApiError):
                 failures.append((metric, answer.reason, answer.remedy))
                 continue
-            found = await asyncio.to_thread(by_service, readings, answer, span.step)
-            if len(found) > MOST_SERVICES:
+            found = await asyncio.to_thread(convert_to_service_series, readings, answer, span.step)
+            if len(found) > MAX_SERVICES:
                 reason = (
                     f"{metric}: {self._client.name} has this metric for {len(found):,} services, and only "
-                    f"{MOST_SERVICES:,} are read"
+                    f"{MAX_SERVICES:,} are read"
                 )
                 gaps.append(Gap(signal="metrics", reason=reason, remedy="restrict it with IC_DATADOG_ENV"))
             links = self._links(readings, answer)
-            for service, (times, values, reach) in islice(found.items(), MOST_SERVICES):
+            for service, (times, values, reach) in islice(found.items(), MAX_SERVICES):
                 inside = np.isfinite(values) & (times <= span.end)
                 if inside.any():
                     unit, name = readings[0].unit, self._client.name
@@ -147,20 +147,24 @@ class DatadogMetrics:
                     series.append(
                         MetricSeries(ServiceName(service), metric, unit, times, values, name, reach, link=link)
                     )
-        gaps += [*metric_gaps(failures), *self._left_out(choice)]
+        gaps += [*build_metric_gaps(failures), *self._left_out(choice)]
         if len(failures) == len(metrics):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else tuple(series)
 
-    def _links(self, readings: Sequence[MetricDefinition], answer: QueriedSeries) -> dict[str, DatadogMetricLink]:
+    def _links(
+        self, readings: Sequence[DatadogMetricDefinition], answer: DatadogQueryResult
+    ) -> dict[str, DatadogMetricLink]:
         """Return the link of each service. It shows the numerator of a ratio, and the mean for a percentile."""
         address, in_env = self._client.app_url, "" if self._scope == "*" else f"{self._scope},"
         return {
             service: DatadogMetricLink(address, each.name, in_env + tag, "avg" if each.by.startswith("p") else each.by)
-            for service, (each, tag) in (service_tags(readings, answer) if address else {}).items()
+            for service, (each, tag) in (find_service_tags(readings, answer) if address else {}).items()
         }
 
-    async def _ask(self, readings: Sequence[MetricDefinition], span: Span, deadline: float) -> QueriedSeries | ApiError:
+    async def _ask(
+        self, readings: Sequence[DatadogMetricDefinition], span: QuerySpan, deadline: float
+    ) -> DatadogQueryResult | ApiError:
         queries = [query for reading in readings for query in reading.queries(self._scope)]
         try:
             async with asyncio.timeout_at(deadline):
@@ -171,11 +175,11 @@ class DatadogMetrics:
         except ApiError as error:
             return error
 
-    def _left_out(self, choice: Choice) -> Iterator[Gap]:
+    def _left_out(self, choice: AvailableDefinitions) -> Iterator[Gap]:
         if choice.left_out:
             yield Gap(
                 signal="metrics",
                 reason=f"{self._client.name} has more traced operations than are read; "
-                f"{some_of(choice.left_out, _NAMED)} are left out",
+                f"{format_shortened_list(choice.left_out, _NAMED)} are left out",
                 remedy="list yours as `operations` in IC_DATADOG_METRICS, the most important first",
             )

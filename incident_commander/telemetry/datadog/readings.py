@@ -9,13 +9,13 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, ValidationError, model_validator
 
 from incident_commander.core.base import Value
-from incident_commander.core.files.toml import TomlFile, explained, load_toml
+from incident_commander.core.files.toml import TomlFile, explain_validation_error, load_toml
 
 from ..source import SourceMisconfigured
 
 OPERATION = "{operation}"
 """A placeholder in metric names that stands for any traced operation, such as `flask.request`."""
-MOST_OPERATIONS = 12
+MAX_OPERATIONS = 12
 """The maximum number of traced operations that are read."""
 
 _FILE = Path(__file__).with_name("metrics.toml")
@@ -25,11 +25,11 @@ Tag = Annotated[str, Field(pattern=r"^[a-z][\w./-]*$")]
 Unit = Literal["ms", "ratio", "percent", "count", "per_second", "bytes", "bytes_per_second", "seconds"]
 
 
-class ReadingsError(SourceMisconfigured):
+class DatadogReadingsError(SourceMisconfigured):
     """A Datadog metrics file is invalid. The message gives the file and the key, and says what to do."""
 
 
-class MetricDefinition(Value):
+class DatadogMetricDefinition(Value):
     """A definition of how to read one metric for every service.
 
     Attributes:
@@ -69,7 +69,7 @@ class MetricDefinition(Value):
         return tuple(f"{self.by}:{name}{{{scope}}} by {{{by}}}{function}" for name in (self.name, self.of) if name)
 
 
-class Readings(Value):
+class DatadogReadings(Value):
     """The definitions of all Datadog metrics to read.
 
     Attributes:
@@ -82,7 +82,7 @@ class Readings(Value):
 
     operations: tuple[str, ...] = ()
     outgoing: tuple[str, ...] = ()
-    readings: tuple[MetricDefinition, ...] = ()
+    readings: tuple[DatadogMetricDefinition, ...] = ()
 
     @model_validator(mode="after")
     def _one_unit(self) -> Self:
@@ -95,18 +95,18 @@ class Readings(Value):
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class AvailableDefinitions:
     """The definitions whose metrics exist in Datadog, in order of preference.
 
     Attributes:
-        left_out: Traced operations that match a pattern but are skipped because they exceed `MOST_OPERATIONS`.
+        left_out: Traced operations that match a pattern but are skipped because they exceed `MAX_OPERATIONS`.
     """
 
-    readings: tuple[MetricDefinition, ...]
+    readings: tuple[DatadogMetricDefinition, ...]
     left_out: tuple[str, ...] = ()
 
 
-def chosen(readings: Readings, names: Collection[str]) -> Choice:
+def choose_metric_definitions(readings: DatadogReadings, names: Collection[str]) -> AvailableDefinitions:
     """Choose the definitions to read, given the names of the metrics that exist."""
     traced = {name[len("trace.") : -len(".hits")] for name in names if name.startswith("trace.")}
     outgoing = {name for name in traced if any(fnmatchcase(name, pattern) for pattern in readings.outgoing)}
@@ -119,11 +119,13 @@ def chosen(readings: Readings, names: Collection[str]) -> Choice:
             and (operation == pattern if operation in outgoing else fnmatchcase(operation, pattern))
         )
     ]
-    found = tuple(_existing(readings, frozenset(names), operations[:MOST_OPERATIONS]))
-    return Choice(found, tuple(operations[MOST_OPERATIONS:]))
+    found = tuple(_existing(readings, frozenset(names), operations[:MAX_OPERATIONS]))
+    return AvailableDefinitions(found, tuple(operations[MAX_OPERATIONS:]))
 
 
-def _existing(readings: Readings, names: frozenset[str], operations: list[str]) -> Iterator[MetricDefinition]:
+def _existing(
+    readings: DatadogReadings, names: frozenset[str], operations: list[str]
+) -> Iterator[DatadogMetricDefinition]:
     for reading in readings.readings:
         if OPERATION in reading.name:
             for operation in operations:
@@ -133,22 +135,22 @@ def _existing(readings: Readings, names: frozenset[str], operations: list[str]) 
             yield reading
 
 
-def load_readings(path: Path | None = None) -> Readings:
+def load_readings(path: Path | None = None) -> DatadogReadings:
     """Load the built-in and user-supplied definitions. The user's definitions take precedence.
 
     Raises:
         ReadingsError: The file cannot be read, is not TOML, or has an invalid key or value.
     """
-    shipped = load_toml(_FILE, Readings)
+    shipped = load_toml(_FILE, DatadogReadings)
     if path is None:
         return shipped
-    file = TomlFile.read(path, ReadingsError, setting="IC_DATADOG_METRICS", docs="docs/integrations/datadog.md")
-    own = file.validated(Readings)
+    file = TomlFile.read(path, DatadogReadingsError, setting="IC_DATADOG_METRICS", docs="docs/integrations/datadog.md")
+    own = file.validated(DatadogReadings)
     try:
-        return Readings(
+        return DatadogReadings(
             operations=own.operations or shipped.operations,
             outgoing=own.outgoing or shipped.outgoing,
             readings=(*own.readings, *shipped.readings),
         )
     except ValidationError as error:
-        raise file.mistake(*explained(error, Readings, file.content)) from None
+        raise file.mistake(*explain_validation_error(error, DatadogReadings, file.content)) from None

@@ -7,15 +7,15 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .client import Group, QueriedSeries
-from .readings import MetricDefinition
+from .client import DatadogQueryResult, DatadogSeries
+from .readings import DatadogMetricDefinition
 
 Points = tuple[FloatArray, FloatArray, float]
 """The end times of the intervals (Unix seconds), the values, and the length of an interval in seconds."""
 
-_REGULAR = 5
+_MIN_REGULAR_INTERVALS = 5
 """The minimum number of intervals needed to conclude that Datadog used a longer interval than requested."""
-_LONGEST_STEPS = 5
+_MAX_STEPS_PER_INTERVAL = 5
 """The longest interval that is accepted, as a multiple of the requested step.
 
 AWS metrics arrive every five minutes. Samples that are further apart are treated as a series with missing values.
@@ -24,7 +24,9 @@ _OF_AWS = re.compile(r"^(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]+$")
 """A pattern that extracts the name from the identifier of a load balancer or target group."""
 
 
-def by_service(readings: Sequence[MetricDefinition], answer: QueriedSeries, step: int) -> dict[str, Points]:
+def convert_to_service_series(
+    readings: Sequence[DatadogMetricDefinition], answer: DatadogQueryResult, step: int
+) -> dict[str, Points]:
     """Return the series of one metric for each service.
 
     If several definitions have data for a service, the first is used. A definition is skipped if it has less than half
@@ -41,15 +43,15 @@ def by_service(readings: Sequence[MetricDefinition], answer: QueriedSeries, step
         for service, values in _of_reading(reading, answer, first):
             found.setdefault(service, []).append(values)
         first += 2 if reading.of else 1
-    return {service: (answer.times + interval, _preferred(several), interval) for service, several in found.items()}
+    return {service: (answer.times + interval, _choose_values(several), interval) for service, several in found.items()}
 
 
-def service_tags(
-    readings: Sequence[MetricDefinition], answer: QueriedSeries
-) -> dict[str, tuple[MetricDefinition, str]]:
+def find_service_tags(
+    readings: Sequence[DatadogMetricDefinition], answer: DatadogQueryResult
+) -> dict[str, tuple[DatadogMetricDefinition, str]]:
     """Return the first definition that has data for each service, and the tag that selects it, as `name:value`."""
     of_query = [reading for reading in readings for _ in reading.queries("*")]
-    found: dict[str, tuple[MetricDefinition, str]] = {}
+    found: dict[str, tuple[DatadogMetricDefinition, str]] = {}
     for group in sorted(
         (each for each in answer.groups if 0 <= each.query < len(of_query)), key=lambda each: each.query
     ):
@@ -68,14 +70,18 @@ def _interval(times: FloatArray, step: int) -> float:
     if not distances.size:
         return float(step)
     shortest = float(distances.min())
-    is_regular = distances.size >= _REGULAR and 2 * np.count_nonzero(distances == shortest) > distances.size
-    return shortest if shortest <= step or (is_regular and shortest <= _LONGEST_STEPS * step) else float(step)
+    is_regular = (
+        distances.size >= _MIN_REGULAR_INTERVALS and 2 * np.count_nonzero(distances == shortest) > distances.size
+    )
+    return shortest if shortest <= step or (is_regular and shortest <= _MAX_STEPS_PER_INTERVAL * step) else float(step)
 
 
-def _of_reading(reading: MetricDefinition, answer: QueriedSeries, first: int) -> Iterator[tuple[str, FloatArray]]:
-    parts = _combined(reading, answer, first, _factor)
+def _of_reading(
+    reading: DatadogMetricDefinition, answer: DatadogQueryResult, first: int
+) -> Iterator[tuple[str, FloatArray]]:
+    parts = _combine_groups(reading, answer, first, _factor)
     if reading.of:
-        wholes = _combined(reading, answer, first + 1)
+        wholes = _combine_groups(reading, answer, first + 1)
         parts = {service: _ratio(parts.get(service), whole, reading) for service, whole in wholes.items()}
     for service, values in parts.items():
         if reading.over == "increase":
@@ -83,11 +89,11 @@ def _of_reading(reading: MetricDefinition, answer: QueriedSeries, first: int) ->
         yield service, 100.0 - values if reading.free else values
 
 
-def _combined(
-    reading: MetricDefinition,
-    answer: QueriedSeries,
+def _combine_groups(
+    reading: DatadogMetricDefinition,
+    answer: DatadogQueryResult,
     query: int,
-    factor: Callable[[MetricDefinition, Group], float] = lambda *_: 1.0,
+    factor: Callable[[DatadogMetricDefinition, DatadogSeries], float] = lambda *_: 1.0,
 ) -> dict[str, FloatArray]:
     """Return the values of each service. Groups with the same service are combined using the query's aggregator."""
     groups: dict[str, list[FloatArray]] = {}
@@ -98,7 +104,7 @@ def _combined(
     return {service: _together(several, reading.by) for service, several in groups.items()}
 
 
-def _factor(reading: MetricDefinition, group: Group) -> float:
+def _factor(reading: DatadogMetricDefinition, group: DatadogSeries) -> float:
     """Return the factor that converts a series to the unit of its definition.
 
     For a duration, the factor is derived from the unit that Datadog reports. Otherwise, the definition's own factor is
@@ -131,7 +137,7 @@ def _together(several: Sequence[FloatArray], by: str) -> FloatArray:
     return np.where(seen.any(axis=0), combined, np.nan)
 
 
-def _ratio(part: FloatArray | None, whole: FloatArray, reading: MetricDefinition) -> FloatArray:
+def _ratio(part: FloatArray | None, whole: FloatArray, reading: DatadogMetricDefinition) -> FloatArray:
     """Divide `part` by `whole`, with NaN where `whole` is 0. If `part` is a rate, its missing values count as 0."""
     if part is None:
         part = np.full(whole.size, np.nan)
@@ -141,6 +147,6 @@ def _ratio(part: FloatArray | None, whole: FloatArray, reading: MetricDefinition
         return np.where(whole > 0, part / whole, np.nan)
 
 
-def _preferred(several: Sequence[FloatArray]) -> FloatArray:
+def _choose_values(several: Sequence[FloatArray]) -> FloatArray:
     sizes = [int(np.isfinite(values).sum()) for values in several]
     return next(values for values, size in zip(several, sizes, strict=True) if 2 * size >= max(sizes))

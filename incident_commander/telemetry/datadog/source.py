@@ -10,14 +10,14 @@ from typing import TypeVar
 
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, gaps_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, get_result_gaps
+from incident_commander.core.texts.wording import format_count
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_source import HttpSource
-from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
-from ..source import SourceMisconfigured, SourceState, told
-from .capacities import NAME, Scan
+from ..json_api import REQUEST_SECONDS, ApiError, validate_secret_setting, validate_url_setting
+from ..source import SourceMisconfigured, SourceState, summarise_gaps
+from .capacities import NAME, DatadogCapacityScan
 from .client import DatadogClient, ScanClient
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
@@ -66,14 +66,18 @@ class DatadogSource(HttpSource):
         self._env = env = at.env.strip().strip("\"'").removeprefix("env:")
         if at.env and not _ENV.match(env):
             raise SourceMisconfigured(f"IC_DATADOG_ENV is {at.env!r}; give one value of the tag env, such as prod")
-        url = checked_url("IC_DATADOG_URL", at.url, "https://api.datadoghq.eu") if at.url else address_of(at.site)
+        url = (
+            validate_url_setting("IC_DATADOG_URL", at.url, "https://api.datadoghq.eu")
+            if at.url
+            else address_of(at.site)
+        )
         headers = {
-            "DD-API-KEY": checked_secret("IC_DATADOG_API_KEY", at.api_key),
-            "DD-APPLICATION-KEY": checked_secret("IC_DATADOG_APP_KEY", at.app_key),
+            "DD-API-KEY": validate_secret_setting("IC_DATADOG_API_KEY", at.api_key),
+            "DD-APPLICATION-KEY": validate_secret_setting("IC_DATADOG_APP_KEY", at.app_key),
         }
         self._client = DatadogClient(url, headers, seconds, breaker)
         self._scan_client, readings = ScanClient(url, headers, 3 * seconds, None), load_readings(at.metrics)
-        self._scan = Scan(self._scan_client, readings, env)
+        self._scan = DatadogCapacityScan(self._scan_client, readings, env)
         self._metrics = DatadogMetrics(self._client, readings, f"env:{env}" if env else "*")
         self._logs = DatadogLogs(self._client, env)
         super().__init__(self._client, self._metrics.close, self._logs.close)
@@ -114,17 +118,17 @@ class DatadogSource(HttpSource):
             series = await self._metrics.recent()
         except SourceUnavailable as error:
             if trouble:
-                return self._last.note("down", told(error.gaps))
-            return self._last.note("degraded", f"logs can be read, but metrics cannot: {told(error.gaps)}")
+                return self._last.note("down", summarise_gaps(error.gaps))
+            return self._last.note("degraded", f"logs can be read, but metrics cannot: {summarise_gaps(error.gaps)}")
         if trouble:
             return self._last.note("degraded", f"metrics can be read, but logs cannot: {trouble}")
         if isinstance(series, Incomplete):
-            return self._last.note("degraded", told(series.gaps))
+            return self._last.note("degraded", summarise_gaps(series.gaps))
         if not series:
             remedy = "check the tag in IC_DATADOG_ENV" if self._env else "add yours with IC_DATADOG_METRICS"
             return self._last.note("degraded", f"its queries returned no metrics for the last half hour; {remedy}")
         services, metrics = {each.service for each in series}, {each.metric for each in series}
-        found = f"queries for {counted(len(services), 'service')} returned {counted(len(metrics), 'metric')}"
+        found = f"queries for {format_count(len(services), 'service')} returned {format_count(len(metrics), 'metric')}"
         return self._last.note("ok", f"{found}; logs can be read")
 
     async def _noted(self, signal: Signal, reading: Awaitable[tuple[T, ...]]) -> tuple[T, ...]:
@@ -135,7 +139,7 @@ class DatadogSource(HttpSource):
             self._down.add(signal)
             self._note(signal, error.gaps)
             raise
-        self._note(signal, gaps_of(found))
+        self._note(signal, get_result_gaps(found))
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:

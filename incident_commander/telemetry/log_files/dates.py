@@ -6,9 +6,9 @@ from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from functools import lru_cache
 from typing import Literal, NamedTuple
 
-from ..fields import seconds
-from .time_formats import is_afternoon, is_weekday, month_named
-from .time_zones import zone_of
+from ..fields import parse_unix_seconds
+from .time_formats import is_afternoon, is_weekday, parse_month_name
+from .time_zones import resolve_timestamp_zone
 
 DateOrder = Literal["dmy", "mdy", "ymd"]
 DATE_ORDERS: tuple[DateOrder, ...] = ("dmy", "mdy", "ymd")
@@ -56,19 +56,19 @@ class _Minute(NamedTuple):
     early_period: str | None
 
 
-def unix_time(found: re.Match[str], near: float, style: TimeStyle) -> float | None:
+def compute_unix_time(found: re.Match[str], near: float, style: TimeStyle) -> float | None:
     """Return the Unix time of a match of a time format, or None if it is no valid time. `near` is the window's end."""
     parts = found.groupdict()
     if epoch := parts.get("epoch"):
-        return seconds(epoch)
+        return parse_unix_seconds(epoch)
     if epoch := parts.get("hexadecimal_epoch"):
         return int(epoch, 16)
-    minute = minute_start(tuple(map(parts.get, _Minute._fields)), written_zone(found), near, style)
+    minute = minute_start(tuple(map(parts.get, _Minute._fields)), get_written_zone(found), near, style)
     fraction = parts.get("fraction") or parts.get("late_fraction") or 0
     return None if minute is None else minute + float(f"{parts.get('second') or 0}.{fraction}")
 
 
-def written_zone(found: re.Match[str]) -> str:
+def get_written_zone(found: re.Match[str]) -> str:
     """Return the zone that a match of a time format states, or an empty string. A Unix time is in UTC."""
     known = found.re.groupindex
     if "hour" not in known:
@@ -85,13 +85,15 @@ def minute_start(parts: tuple[str, ...], zone: str, near: float, style: TimeStyl
         return None
     clock = time(hour, int(written.minute))
     if written.day or written.day_of_year or written.numeric_date:
-        moments = [_placed(datetime.combine(day, clock), zone, near, style) for day in _days(written, near, style)]
-        return seconds(min(moments, key=lambda at: abs(at - near), default=None))
+        moments = [
+            _convert_local_time(datetime.combine(day, clock), zone, near, style) for day in _days(written, near, style)
+        ]
+        return parse_unix_seconds(min(moments, key=lambda at: abs(at - near), default=None))
     if style.last_written is None:
         return None
     latest = style.last_written + MAX_CLOCK_SKEW_SECONDS
     days = (_utc_day(latest + days * _DAY_SECONDS) for days in (1, 0, -1, -2))
-    moments = [_placed(datetime.combine(day, clock), zone, latest, style) for day in days]
+    moments = [_convert_local_time(datetime.combine(day, clock), zone, latest, style) for day in days]
     return max(at for at in moments if at <= latest)
 
 
@@ -102,9 +104,9 @@ def _hour(written: _Minute) -> int | None:
     return hour if hour < 24 else None
 
 
-def _placed(local: datetime, zone: str, near: float, style: TimeStyle) -> float:
+def _convert_local_time(local: datetime, zone: str, near: float, style: TimeStyle) -> float:
     """Return the Unix time of a local time. Of an hour that occurs twice, the second is meant once it is reached."""
-    aware = local.replace(tzinfo=zone_of(zone, local, style.zone))
+    aware = local.replace(tzinfo=resolve_timestamp_zone(zone, local, style.zone))
     repeated = aware.replace(fold=1).timestamp()
     return repeated if repeated <= near else aware.timestamp()
 
@@ -118,7 +120,7 @@ def _days(written: _Minute, near: float, style: TimeStyle) -> Iterator[date]:
         new_year = _day(written.year, 1, 1, near)
         days = [new_year and new_year + timedelta(days=int(written.day_of_year) - 1)]
     else:
-        month = month_named(written.month_name) if written.month_name else int(written.month or 0)
+        month = parse_month_name(written.month_name) if written.month_name else int(written.month or 0)
         days = [_day(written.year, month or 0, int(written.day or 0), near)]
     return filter(None, days)
 

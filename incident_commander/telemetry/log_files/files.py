@@ -20,13 +20,13 @@ from typing import BinaryIO
 from .dates import USUAL_STYLE, TimeStyle
 from .seeking import DISORDER_SECONDS, Log
 
-MOST_UNPACKED_BYTES = 64 * 2**20  # of the window, in one compressed file
+MAX_UNPACKED_BYTES = 64 * 2**20  # of the window, in one compressed file
 _BLOCK = 2**18
 _UNPACKERS: dict[str, Callable[[BinaryIO], BufferedIOBase]] = {".gz": gzip.open, ".bz2": bz2.open, ".xz": lzma.open}
 _ROTATED = re.compile(r"(?:\.\d{1,4}|[.-](\d{4}-?\d\d-?\d\d)(?:[-_.]?\d{1,10})?)?(\.(?:gz|bz2|xz|zst))?$")
 
 
-def listed(pattern: str) -> list[tuple[str, str]]:
+def find_log_files(pattern: str) -> list[tuple[str, str]]:
     """Return the regular files that match a pattern or are rotated copies of a match, with their original names."""
     rotated = [path for path in glob.glob(f"{pattern}[.-]*") if fnmatchcase(_ROTATED.sub("", path), pattern)]
     return [(path, _ROTATED.sub("", path)) for path in sorted({*glob.glob(pattern), *rotated}) if os.path.isfile(path)]
@@ -45,7 +45,7 @@ def is_compressed(path: str) -> bool:
     return os.path.splitext(path)[1] in _UNPACKERS
 
 
-def content(
+def read_log_content(
     file: BinaryIO, start: float, end: float, most_seconds: float, style: TimeStyle = USUAL_STYLE
 ) -> tuple[Log, str]:
     """Return a file's content, and the reason if a part is lost. Of a compressed file, only the window is kept."""
@@ -69,7 +69,7 @@ class _UnpackedWindow:
 
     def __init__(self, log: Log, start: float, deadline: float) -> None:
         self._log, self._start, self._deadline = log, start, deadline
-        self._blocks = deque([b""], MOST_UNPACKED_BYTES // _BLOCK)
+        self._blocks = deque([b""], MAX_UNPACKED_BYTES // _BLOCK)
         self._has_header = False
 
     def fill(self, stream: BufferedIOBase) -> str:

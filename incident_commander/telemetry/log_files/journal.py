@@ -6,14 +6,14 @@ import threading
 from collections.abc import Sequence
 from subprocess import DEVNULL, PIPE, Popen
 
-from ..fields import Fields, seconds, text
-from ..log_parsing.levels import stated_level
-from .lines import Line, parse
+from ..fields import Fields, coerce_text, parse_unix_seconds
+from ..log_parsing.levels import read_stated_level
+from .lines import ParsedLine, parse_log_line
 
 _COMMAND = ("journalctl", "--output=json", "--all", "--reverse", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER")
 
 
-def journal(options: Sequence[str], most_bytes: int, most_seconds: float) -> tuple[list[Line], bool]:
+def read_journal(options: Sequence[str], most_bytes: int, most_seconds: float) -> tuple[list[ParsedLine], bool]:
     """Return the newest entries in time order, and whether there are more. Raises OSError or ValueError on failure."""
     environment = {"PATH": os.environ.get("PATH", os.defpath), "LC_ALL": "C"}  # the other variables hold secrets
     with Popen([*_COMMAND, *options], stdin=DEVNULL, stdout=PIPE, stderr=PIPE, env=environment) as process:
@@ -25,13 +25,15 @@ def journal(options: Sequence[str], most_bytes: int, most_seconds: float) -> tup
         timer.cancel()
     if process.returncode and not has_more:
         raise OSError(said or "journalctl failed or did not finish in time")
-    return [journal_line(json.loads(entry)) for entry in printed.split(b"\n")[-2::-1]], has_more
+    return [parse_journal_entry(json.loads(entry)) for entry in printed.split(b"\n")[-2::-1]], has_more
 
 
-def journal_line(fields: Fields) -> Line:
+def parse_journal_entry(fields: Fields) -> ParsedLine:
     """Return the line for an entry that `journalctl` has printed as JSON."""
-    at, message = seconds(fields.get("__REALTIME_TIMESTAMP")), fields.get("MESSAGE")
+    at, message = parse_unix_seconds(fields.get("__REALTIME_TIMESTAMP")), fields.get("MESSAGE")
     if isinstance(message, list) and (codes := [each for each in message if isinstance(each, int)]):
         message = bytes(codes).decode("utf-8", "replace")  # a message that is not printable text is a list of bytes
-    line = parse(text(message), at or 0.0)
-    return Line(at, line.text, text(fields.get("SYSLOG_IDENTIFIER") or "-"), line.stated or stated_level(fields))
+    line = parse_log_line(coerce_text(message), at or 0.0)
+    return ParsedLine(
+        at, line.text, coerce_text(fields.get("SYSLOG_IDENTIFIER") or "-"), line.stated or read_stated_level(fields)
+    )

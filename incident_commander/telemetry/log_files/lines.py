@@ -4,14 +4,14 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from ..fields import Fields, flat
-from ..log_parsing.levels import Level, level_of, stated_level
-from ..log_parsing.long_lines import shortened
-from ..log_parsing.records import fields_in
+from ..fields import Fields, flatten_fields
+from ..log_parsing.levels import Level, normalise_level, read_stated_level
+from ..log_parsing.long_lines import shorten_log_text
+from ..log_parsing.records import parse_line_fields
 from .dates import USUAL_STYLE, TimeStyle
-from .timestamps import Timestamp, timestamp_in, timestamp_of_fields
+from .timestamps import Timestamp, find_field_timestamp, find_text_timestamp
 
-LONGEST_ENTRY = 65_536  # characters in a line, and in an entry of several lines
+MAX_ENTRY_LENGTH = 65_536  # characters in a line, and in an entry of several lines
 _NOISE = re.compile(r"\x1b\[[\d;]{0,20}m|[\x00\ufeff]+")
 _STREAM = re.compile(r" std(?:out|err) [FP](?: |$)")
 _PRIORITY = re.compile(r"<(\d{1,3})>(1 )?")
@@ -21,7 +21,7 @@ _KLOG_LEVELS = frozenset("IWEF")
 _OMITTED_LEAD = re.compile(r"[IWEF]|<.*|\d+:[MSCX] ")  # of klog, syslog and Redis
 
 
-class Line(NamedTuple):
+class ParsedLine(NamedTuple):
     """A line without its header. `at` (in Unix seconds) and `stated` are None if it has no time or no level there."""
 
     at: float | None
@@ -30,30 +30,30 @@ class Line(NamedTuple):
     stated: Level | None = None
     stamp: Timestamp | None = None
 
-    def stamped(self, stamp: Timestamp | None) -> "Line":
+    def stamped(self, stamp: Timestamp | None) -> "ParsedLine":
         """Return this line with the time of a timestamp."""
         return self._replace(at=stamp.at if stamp else None, stamp=stamp)
 
 
-def parse(line: str, near: float, style: TimeStyle = USUAL_STYLE) -> Line:
+def parse_log_line(line: str, near: float, style: TimeStyle = USUAL_STYLE) -> ParsedLine:
     """Parse a line in any format. `near` is the end of the window in Unix seconds."""
-    line = shortened(line if line.isprintable() else _NOISE.sub("", line), LONGEST_ENTRY).rstrip()
+    line = shorten_log_text(line if line.isprintable() else _NOISE.sub("", line), MAX_ENTRY_LENGTH).rstrip()
     line = line.removeprefix(style.indent)
-    if line.startswith("{") and (fields := fields_in(line)):
+    if line.startswith("{") and (fields := parse_line_fields(line)):
         return _of_json(line, fields, near, style)
-    stamp = timestamp_in(line, near, style)
+    stamp = find_text_timestamp(line, near, style)
     if stamp is None:
-        return Line(None, line)
+        return ParsedLine(None, line)
     lead, rest = line[: stamp.start], line[stamp.end :]
     if lead.endswith(("=", '"', '":')):  # logfmt is parsed later
-        return Line(stamp.at, line, stamp=stamp)
+        return ParsedLine(stamp.at, line, stamp=stamp)
     if (stream := _STREAM.match(rest)) and not _STREAM.search(rest, stream.end()):  # the CRI format
-        return parse(rest[stream.end() :], near, style).stamped(stamp)
+        return parse_log_line(rest[stream.end() :], near, style).stamped(stamp)
     may_be_syslog = line[stamp.start].isalpha() or ":" in stamp.zone
     return _without_header(lead, rest, stamp, may_be_syslog=may_be_syslog)
 
 
-def with_carried_times(lines: Iterable[Line]) -> Iterator[Line]:
+def carry_timestamps_forward(lines: Iterable[ParsedLine]) -> Iterator[ParsedLine]:
     """Give a timestamp that is on a line of its own, as in Oracle's alert log, to the text that follows it."""
     waiting = None
     for line in lines:
@@ -65,19 +65,19 @@ def with_carried_times(lines: Iterable[Line]) -> Iterator[Line]:
             yield line
 
 
-def _of_json(line: str, fields: Fields, near: float, style: TimeStyle) -> Line:
-    stamp = timestamp_of_fields(line, dict(flat(fields)), near, style)
+def _of_json(line: str, fields: Fields, near: float, style: TimeStyle) -> ParsedLine:
+    stamp = find_field_timestamp(line, dict(flatten_fields(fields)), near, style)
     output = fields.get("log") if "stream" in fields else None  # in Docker's format
-    return (parse(output, near, style) if isinstance(output, str) else Line(None, line)).stamped(stamp)
+    return (parse_log_line(output, near, style) if isinstance(output, str) else ParsedLine(None, line)).stamped(stamp)
 
 
-def _without_header(lead: str, rest: str, stamp: Timestamp, *, may_be_syslog: bool) -> Line:
+def _without_header(lead: str, rest: str, stamp: Timestamp, *, may_be_syslog: bool) -> ParsedLine:
     """Return a line from the text before its timestamp and the text after it."""
-    stated = level_of(lead) if lead in _KLOG_LEVELS else None
+    stated = normalise_level(lead) if lead in _KLOG_LEVELS else None
     if priority := _PRIORITY.fullmatch(lead):
-        stated = stated_level({"PRIORITY": int(priority[1]) % 8})
+        stated = read_stated_level({"PRIORITY": int(priority[1]) % 8})
     syslog_header = _SYSLOG_5424 if priority and priority[2] else _SYSLOG
     if (priority or may_be_syslog) and (header := syslog_header.match(rest)):
-        return Line(stamp.at, rest[header.end() :], header[1], stated, stamp)
+        return ParsedLine(stamp.at, rest[header.end() :], header[1], stated, stamp)
     kept = "" if _OMITTED_LEAD.fullmatch(lead) else lead.removesuffix("[")
-    return Line(stamp.at, kept + rest.lstrip("]:|, \t").removeprefix("- "), "", stated, stamp)
+    return ParsedLine(stamp.at, kept + rest.lstrip("]:|, \t").removeprefix("- "), "", stated, stamp)

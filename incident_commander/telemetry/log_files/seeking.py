@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 from ..log_parsing.continuations import CONTINUATION
 from .dates import USUAL_STYLE, TimeStyle
-from .headers import encoding_of, zone_in_header
-from .lines import Line, parse, with_carried_times
-from .span_lines import span_lines
+from .headers import detect_log_encoding, find_header_zone
+from .lines import ParsedLine, carry_timestamps_forward, parse_log_line
+from .span_lines import read_span_lines
 
-MOST_BYTES = 8 * 2**20  # of the window, in one file or in the journal of one service
+MAX_WINDOW_BYTES = 8 * 2**20  # of the window, in one file or in the journal of one service
 PARTS = 12  # the equal periods that share those bytes if the window has more
 DISORDER_SECONDS = 300  # an access log is out of order, because it has the times at which the requests began
 _PROBED = 5  # so many entries decide a step of the search, so that a stray time does not mislead it
@@ -32,8 +32,8 @@ class Log(NamedTuple):
     def with_header(self) -> "Log":
         """Return this log with the encoding, and unless it has a zone, the zone, that its beginning shows."""
         head = self.read(_BLOCK, 0)
-        encoding = encoding_of(head)
-        zone = self.style.zone or zone_in_header(head.decode(encoding, "replace"))
+        encoding = detect_log_encoding(head)
+        zone = self.style.zone or find_header_zone(head.decode(encoding, "replace"))
         return self._replace(style=self.style._replace(zone=zone), encoding=encoding)
 
     def after(self, first: int) -> "Log":
@@ -43,27 +43,29 @@ class Log(NamedTuple):
     def spans(self, start: float, end: float) -> tuple[list[tuple[int, int]], bool]:
         """Return the byte ranges to read for a window, newest first, and whether they are only samples of it."""
         wanted = [(self._before(start - DISORDER_SECONDS), self._after(end + DISORDER_SECONDS))]
-        if is_sampled := wanted[0][1] - wanted[0][0] > MOST_BYTES:
+        if is_sampled := wanted[0][1] - wanted[0][0] > MAX_WINDOW_BYTES:
             # Every period is sampled, because an error that is missing from the earlier ones would appear to be new.
             edges = [*(self._before(start + (end - start) * part / PARTS) for part in range(PARTS)), self._after(end)]
-            wanted, half = [], MOST_BYTES // PARTS // 2
+            wanted, half = [], MAX_WINDOW_BYTES // PARTS // 2
             for first, last in pairwise(sorted(edges)):
                 wanted += [(first, first + half), (last - half, last)] if last - first > 2 * half else [(first, last)]
         cuts = (map(self._next_entry, (*range(first, last, _SPAN), last)) for first, last in wanted)
         return sorted((span for each in cuts for span in pairwise(each)), reverse=True), is_sampled
 
-    def lines(self, first: int, last: int) -> Iterator[Line]:
+    def lines(self, first: int, last: int) -> Iterator[ParsedLine]:
         """Yield the lines between two offsets."""
         first = self._aligned(first)
         last = min(last, first + 2 * _CHUNK)
-        return with_carried_times(span_lines(self._text, first, last, self._parsed, is_end=last >= self.size))
+        return carry_timestamps_forward(
+            read_span_lines(self._text, first, last, self._parsed, is_end=last >= self.size)
+        )
 
-    def head(self, length: int) -> list[Line]:
+    def head(self, length: int) -> list[ParsedLine]:
         """Return the lines in the first bytes."""
         first = self._past_nuls(0)
         return list(self.lines(first, min(self.size, first + length)))
 
-    def tail(self, length: int) -> list[Line]:
+    def tail(self, length: int) -> list[ParsedLine]:
         """Return the whole lines in the last bytes."""
         first = max(0, self.size - length)
         return list(self.lines(first, self.size))[1 if first else 0 :]
@@ -76,8 +78,8 @@ class Log(NamedTuple):
     def _text(self, first: int, last: int) -> str:
         return self.read(max(0, last - first), first).decode(self.encoding, "replace")
 
-    def _parsed(self, line: str) -> Line:
-        return parse(line, self.near, self.style)
+    def _parsed(self, line: str) -> ParsedLine:
+        return parse_log_line(line, self.near, self.style)
 
     def _before(self, moment: float) -> int:
         later = bisect_left(range(0, self.size, _BLOCK), moment, key=lambda offset: self.times(offset)[1])
@@ -97,7 +99,7 @@ class Log(NamedTuple):
         while length < _CHUNK and (block := self.read(length, offset + len(pending))):
             *whole, pending = (pending + block + newline * (len(block) < length)).split(newline)
             for raw in whole:
-                line = parse("" if is_partial else raw.decode(self.encoding, "replace"), self.near, self.style)
+                line = parse_log_line("" if is_partial else raw.decode(self.encoding, "replace"), self.near, self.style)
                 if line.at is not None and not CONTINUATION.match(line.text):
                     yield offset, line.at
                 offset, is_partial = offset + len(raw) + len(newline), False

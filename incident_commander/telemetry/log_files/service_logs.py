@@ -19,17 +19,20 @@ from ..log_parsing.lines import read_line
 from ..source import SourceState, State
 from ..topology_file import LogPattern
 from .dates import TimeStyle
-from .entries import Entry, entries_of, sample_with_matches
-from .files import content, is_compressed, is_old_archive, listed
-from .journal import journal
-from .seeking import MOST_BYTES, PARTS, Log
-from .survey import LogFile, Survey, described, survey
+from .entries import LogEntry, group_log_entries, sample_log_entries
+from .files import find_log_files, is_compressed, is_old_archive, read_log_content
+from .journal import read_journal
+from .seeking import MAX_WINDOW_BYTES, PARTS, Log
+from .survey import LogFile, LogSurvey, describe_newest_entry, survey_log_file
 from .time_doubts import LineTally
-from .time_style import last_day_of
-from .time_zones import named_zone
+from .time_style import select_last_day
+from .time_zones import find_named_zone
 
-MOST_HELD = 300_000  # once so many entries of a service are in memory, its remaining files are not read
-MOST_COMPLAINTS, MOST_OTHERS = 5000, 1000  # the warnings and errors, and the other entries, kept for a service
+MAX_ENTRIES_IN_MEMORY = 300_000  # once so many entries of a service are in memory, its remaining files are not read
+MAX_WARNINGS_AND_ERRORS, MAX_OTHER_ENTRIES = (
+    5000,
+    1000,
+)  # the warnings and errors, and the other entries, kept for a service
 _NARROW = "list fewer or smaller logs in the topology file, or connect a log server"
 _PERMIT = "correct the topology file, or give the server's user read access"
 _JOURNAL = (
@@ -56,7 +59,7 @@ class LogScan:
         search: LogSearch | None = None,
     ) -> None:
         self._search = search
-        self._matches: set[Entry] = set()
+        self._matches: set[LogEntry] = set()
         self._service, self._units, self._deadline = service, units, deadline
         # A file that matches several patterns is read once, so those that state a zone or a format come first.
         self._patterns = sorted(patterns, key=lambda pattern: not (pattern.time_zone or pattern.time_format))
@@ -77,7 +80,7 @@ class LogScan:
         """Examine the times of each file, and look for an entry of each unit."""
         now = datetime.now(UTC).timestamp()
         for pattern, path, name in self._listed():
-            with self._guarded(path, _PERMIT), _opened(path) as file:
+            with self._guarded(path, _PERMIT), _open_without_blocking(path) as file:
                 surveyed = self._survey(file, name, pattern, None, now)
                 if surveyed and path == name:
                     self._note_newest(path, surveyed.newest_entry(), "degraded" if surveyed.gaps else "ok")
@@ -87,18 +90,18 @@ class LogScan:
     def _listed(self) -> Iterator[tuple[LogPattern, str, str]]:
         """Yield each file with its pattern and its name before rotation. A current file precedes its copies."""
         for pattern in self._patterns:
-            if not (paths := listed(pattern.path)):
+            if not (paths := find_log_files(pattern.path)):
                 self._gap(f"the pattern {pattern.path} of {self._service} matches no regular file", _PERMIT)
             yield from ((pattern, path, name) for path, name in paths)
 
-    def _files(self, start: float, end: float) -> Generator[None, None, list[Entry]]:
-        logs = defaultdict[str, Counter[Entry]](Counter)
+    def _files(self, start: float, end: float) -> Generator[None, None, list[LogEntry]]:
+        logs = defaultdict[str, Counter[LogEntry]](Counter)
         # The second listing finds the files that a rotation created or renamed during the first pass.
         for pattern, path, name in chain(self._listed(), self._listed()):
-            if sum(map(len, logs.values())) >= MOST_HELD:
+            if sum(map(len, logs.values())) >= MAX_ENTRIES_IN_MEMORY:
                 self._gap(f"{self._service} logged too many lines to read all of its files", _NARROW)
                 break
-            found = Counter[Entry]()
+            found = Counter[LogEntry]()
             for entry in self._file(path, name, pattern, start, end):
                 found[entry] += 1
                 self._note_match(entry)
@@ -106,28 +109,30 @@ class LogScan:
             logs[name] |= found  # a file that is being copied or compressed exists twice, but counts once
         return [entry for entries in logs.values() for entry in entries.elements()]
 
-    def _file(self, path: str, name: str, pattern: LogPattern, start: float, end: float) -> Iterator[Entry]:
+    def _file(self, path: str, name: str, pattern: LogPattern, start: float, end: float) -> Iterator[LogEntry]:
         with self._guarded(path, _PERMIT):
             if is_old_archive(path, start):
                 return
-            with _opened(path) as file:
+            with _open_without_blocking(path) as file:
                 surveyed = self._survey(file, name, pattern, start, end)
                 if surveyed and surveyed.has_times:
                     yield from self._entries(path, surveyed.log, start, end)
 
-    def _survey(self, file: BinaryIO, name: str, pattern: LogPattern, start: float | None, end: float) -> Survey | None:
+    def _survey(
+        self, file: BinaryIO, name: str, pattern: LogPattern, start: float | None, end: float
+    ) -> LogSurvey | None:
         """Find out how to read a file's times, and record the doubts. Return None if the file was read already."""
         path, status = file.name, os.fstat(file.fileno())
         if (status.st_dev, status.st_ino) in self._opened:
             return None
         self._opened.add((status.st_dev, status.st_ino))
-        stated = TimeStyle(named_zone(pattern.time_zone or ""), pattern.time_format or "")
+        stated = TimeStyle(find_named_zone(pattern.time_zone or ""), pattern.time_format or "")
         seconds = self._seconds_left() / 2  # the other half is for the other logs
-        log, lost = content(file, start or end, end, seconds, self._styles.get(name, stated))
+        log, lost = read_log_content(file, start or end, end, seconds, self._styles.get(name, stated))
         if lost:
             self._gap(f"{path} was read only in part, because {lost}", "look at the file itself for the rest")
         is_comparable = name not in self._styles and not is_compressed(path)
-        surveyed = survey(log, LogFile(path, status.st_mtime, path != name, is_comparable), start)
+        surveyed = survey_log_file(log, LogFile(path, status.st_mtime, path != name, is_comparable), start)
         self.gaps += surveyed.gaps
         if surveyed.has_times:
             self._styles.setdefault(name, surveyed.log.style._replace(last_written=None))
@@ -135,33 +140,35 @@ class LogScan:
             self.readable.add(path)
         return surveyed
 
-    def _entries(self, path: str, log: Log, start: float, end: float) -> Iterator[Entry]:
+    def _entries(self, path: str, log: Log, start: float, end: float) -> Iterator[LogEntry]:
         if log.style.last_written is not None:
-            log = last_day_of(log, start)
+            log = select_last_day(log, start)
         spans, is_sampled = log.spans(start, end)
         if is_sampled:
             self._has_skipped = True
-            self._gap(f"{path} has more than {MOST_BYTES >> 20} MiB in the time range, so it was sampled", _NARROW)
+            self._gap(
+                f"{path} has more than {MAX_WINDOW_BYTES >> 20} MiB in the time range, so it was sampled", _NARROW
+            )
         tally = LineTally()
         while spans:  # new and old ranges alternate, so that both are represented if the time runs out
             spans.reverse()
             self._seconds_left()
-            yield from entries_of(tally.counted(log.lines(*spans.pop())), start, end)
+            yield from group_log_entries(tally.counted(log.lines(*spans.pop())), start, end)
         self.gaps += tally.gaps(path)
 
-    def _journal(self, start: float, end: float) -> Generator[None, None, list[Entry]]:
-        found: list[Entry] = []
+    def _journal(self, start: float, end: float) -> Generator[None, None, list[LogEntry]]:
+        found: list[LogEntry] = []
         name, units = f"the journal of {', '.join(self._units)}", [f"--unit={unit}" for unit in self._units]
         with self._guarded(name, _JOURNAL):
             for last, first in pairwise(end - (end - start) * part / PARTS for part in range(PARTS + 1) if units):
                 options = [*units, f"--since=@{math.floor(first)}", f"--until=@{math.ceil(last)}"]
-                lines, has_more = journal(options, MOST_BYTES // PARTS, self._seconds_left() / 2)
+                lines, has_more = read_journal(options, MAX_WINDOW_BYTES // PARTS, self._seconds_left() / 2)
                 if lines:
                     self.readable.update(self._units)
                 if has_more:
                     self._has_skipped = True
                     self._gap(f"{name} has too many entries in the time range, so it was sampled", _NARROW)
-                for entry in entries_of(lines, first, last):
+                for entry in group_log_entries(lines, first, last):
                     found.append(entry)
                     self._note_match(entry)
                     yield
@@ -173,33 +180,33 @@ class LogScan:
         for unit in self._units:
             name = f"the journal of {unit}"
             with self._guarded(name, _JOURNAL):
-                lines, _ = journal([f"--unit={unit}", "--lines=1"], MOST_BYTES, self._seconds_left() / 2)
+                lines, _ = read_journal([f"--unit={unit}", "--lines=1"], MAX_WINDOW_BYTES, self._seconds_left() / 2)
                 if not lines:
                     raise OSError("it has no entries")
                 self.readable.add(unit)
-                for entry in entries_of(lines, 0, math.inf):
-                    self._note_newest(name, described(entry, "set by the journal"), "ok")
+                for entry in group_log_entries(lines, 0, math.inf):
+                    self._note_newest(name, describe_newest_entry(entry, "set by the journal"), "ok")
 
     def _note_newest(self, name: str, description: str, state: State) -> None:
         self.newest.append(SourceState("log", state, f"{name} ({self._service}): {description}"))
 
-    def _note_match(self, entry: Entry) -> None:
+    def _note_match(self, entry: LogEntry) -> None:
         """Search an entry as soon as it is read, so that the deadline also limits the search."""
         if self._search and self._search(self._record(entry)):
             self._matches.add(entry)
 
-    def _keep(self, source: str, found: list[Entry]) -> None:
+    def _keep(self, source: str, found: list[LogEntry]) -> None:
         complaints = [each for each in found if each.level in COMPLAINTS]
         others = [each for each in found if each.level not in COMPLAINTS]
         is_match = self._matches.__contains__ if self._search else None
-        for entries, most in ((complaints, MOST_COMPLAINTS), (others, MOST_OTHERS)):
-            kept, is_cut = sample_with_matches(entries, most, is_match)
+        for entries, most in ((complaints, MAX_WARNINGS_AND_ERRORS), (others, MAX_OTHER_ENTRIES)):
+            kept, is_cut = sample_log_entries(entries, most, is_match)
             if is_cut and entries is complaints:
                 reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
                 self._gap(reason, "look at the log itself for exact counts")
             self.records += (self._record(each, source, is_sampled=self._has_skipped or is_cut) for each in kept)
 
-    def _record(self, entry: Entry, source: str = "", *, is_sampled: bool = False) -> LogRecord:
+    def _record(self, entry: LogEntry, source: str = "", *, is_sampled: bool = False) -> LogRecord:
         read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
         return replace(read, level=entry.level, source=source, is_sampled=is_sampled)
 
@@ -224,6 +231,6 @@ class LogScan:
         self.gaps.append(Gap(signal="logs", reason=reason, remedy=remedy))
 
 
-def _opened(path: str) -> BinaryIO:
+def _open_without_blocking(path: str) -> BinaryIO:
     # Without O_NONBLOCK, opening would hang if a named pipe had replaced the file since it was listed.
     return open(path, "rb", opener=lambda name, how: os.open(name, how | os.O_NONBLOCK))

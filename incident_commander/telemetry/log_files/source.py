@@ -15,8 +15,8 @@ from typing import Self
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, LogSearch, Window
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 
 from ..source import LastSeen, SourceState, State
 from ..topology_file import LogPattern, ServiceFacts
@@ -92,7 +92,10 @@ class LogFilesSource:
             late.append(Gap(signal="logs", reason="reading the log files did not finish", remedy="check their disk"))
         gaps = list(dict.fromkeys((*late, *(gap for reading in readings for gap in reading.gaps))))
         readable = len(set[str]().union(*(reading.readable for reading in readings)))
-        detail = some_of([f"{gap.reason} ({gap.remedy})" for gap in gaps], 10) or f"read {counted(readable, 'log')}"
+        detail = (
+            format_shortened_list([f"{gap.reason} ({gap.remedy})" for gap in gaps], 10)
+            or f"read {format_count(readable, 'log')}"
+        )
         state_with_gaps: State = "degraded" if readable else "down"
         self._last.note(state_with_gaps if gaps else "ok", detail)
         if gaps and not readable:

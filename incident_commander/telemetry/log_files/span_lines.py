@@ -2,9 +2,9 @@
 
 from collections.abc import Callable, Iterator
 
-from ..log_parsing.columns import FIELDS_DIRECTIVE, columns_in, row_as_json
-from ..log_parsing.split_lines import is_container_line, whole_lines
-from .lines import Line
+from ..log_parsing.columns import FIELDS_DIRECTIVE, convert_row_to_json, parse_column_names
+from ..log_parsing.split_lines import is_container_line, join_split_lines
+from .lines import ParsedLine
 
 MAX_SPLIT_LINE_BYTES = 2**20
 """The beginning of a split line is looked for this far back."""
@@ -18,7 +18,9 @@ ReadText = Callable[[int, int], str]
 """Returns the text between two offsets of a file."""
 
 
-def span_lines(read: ReadText, first: int, last: int, parse: Callable[[str], Line], *, is_end: bool) -> Iterator[Line]:
+def read_span_lines(
+    read: ReadText, first: int, last: int, parse: Callable[[str], ParsedLine], *, is_end: bool
+) -> Iterator[ParsedLine]:
     """Yield the lines between two offsets. A split line belongs to the span in which it ends.
 
     Args:
@@ -27,7 +29,7 @@ def span_lines(read: ReadText, first: int, last: int, parse: Callable[[str], Lin
     lines = read(first, last).split("\n")
     if any(map(is_container_line, lines[:2])):
         earlier = read(max(0, first - MAX_SPLIT_LINE_BYTES), first).split("\n")[-MAX_SPLIT_LINE_PARTS:]
-        return map(parse, whole_lines(lines, earlier=earlier, is_end=is_end))
+        return map(parse, join_split_lines(lines, earlier=earlier, is_end=is_end))
     head = read(0, _HEAD_BYTES)
     if head.lstrip("\ufeff").startswith("#") and FIELDS_DIRECTIVE in head:
         earlier_text = read(max(0, first - MAX_HEADER_DISTANCE_BYTES), first)
@@ -35,15 +37,15 @@ def span_lines(read: ReadText, first: int, last: int, parse: Callable[[str], Lin
     return map(parse, lines)
 
 
-def _rows(lines: list[str], columns: list[str], parse: Callable[[str], Line]) -> Iterator[Line]:
+def _rows(lines: list[str], columns: list[str], parse: Callable[[str], ParsedLine]) -> Iterator[ParsedLine]:
     for written in lines:
         if written.lstrip("\ufeff").startswith("#"):
             columns = _last_columns(written) or columns
             continue
         line = parse(written)
-        yield line._replace(text=row_as_json(written, columns) or line.text)
+        yield line._replace(text=convert_row_to_json(written, columns) or line.text)
 
 
 def _last_columns(text: str) -> list[str]:
     _, directive, rest = text.rpartition(FIELDS_DIRECTIVE)
-    return columns_in(rest.partition("\n")[0]) if directive else []
+    return parse_column_names(rest.partition("\n")[0]) if directive else []

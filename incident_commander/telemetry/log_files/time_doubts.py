@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 
 from incident_commander.core.telemetry import Gap
 
-from .lines import Line
+from .lines import ParsedLine
 from .time_shifts import MIN_SHIFT_SECONDS
 
 MAX_MESSAGE_LINES = 8  # unindented lines without a time that one entry is expected to have, apart from its stack trace
@@ -29,7 +29,7 @@ class LineTally:
         self._unread = 0
         self._steps_back = 0
 
-    def counted(self, lines: Iterable[Line]) -> Iterator[Line]:
+    def counted(self, lines: Iterable[ParsedLine]) -> Iterator[ParsedLine]:
         """Yield consecutive lines unchanged, and count them."""
         previous, message_lines = None, 0
         for line in lines:

@@ -90,7 +90,7 @@ _PARTS = re.compile(r"%.?| +|.", re.DOTALL)
 
 
 @cache
-def compiled(time_format: str) -> re.Pattern[str]:
+def compile_time_format(time_format: str) -> re.Pattern[str]:
     """Return the regular expression for a format in the notation of strftime. Raises ValueError if it is invalid."""
     parts = _PARTS.findall(time_format)
     neighbours = zip(["", *parts], parts, [*parts[1:], ""], strict=False)
@@ -121,7 +121,7 @@ def _pattern_of(before: str, part: str, after: str) -> str:
 
 
 def _valid(time_format: str) -> str:
-    compiled(time_format)
+    compile_time_format(time_format)
     return time_format
 
 
@@ -141,12 +141,12 @@ class _Table(Value):
 
 
 @cache
-def known_formats() -> tuple[KnownFormat, ...]:
+def load_time_formats() -> tuple[KnownFormat, ...]:
     """Return the built-in formats, in order of preference. They are compiled on first use, which takes a moment."""
     return load_toml(Path(__file__).with_name("time_formats.toml"), _Table).formats
 
 
-def month_named(name: str) -> int | None:
+def parse_month_name(name: str) -> int | None:
     """Return the number of a month from its name in any known language."""
     return _MONTHS.get(_comparable(name))
 

@@ -9,11 +9,17 @@ from datetime import UTC, datetime, tzinfo
 from typing import NamedTuple
 
 from incident_commander.core.telemetry import Gap
-from incident_commander.core.texts.wording import duration
+from incident_commander.core.texts.wording import format_duration
 
 from .dates import MAX_CLOCK_SKEW_SECONDS, TimeStyle
 from .time_style import MAX_ZONE_DIFFERENCE_SECONDS
-from .time_zones import ABBREVIATIONS, ZONES_IN_USE, known_meaning, offset_at, zone_of
+from .time_zones import (
+    ABBREVIATIONS,
+    ZONES_IN_USE,
+    compute_utc_offset,
+    resolve_timestamp_zone,
+    resolve_zone_abbreviation,
+)
 from .timestamps import Timestamp
 
 MAX_WRITE_DELAY_SECONDS = 300  # by which a buffer or a slow request makes a line older than its file
@@ -33,7 +39,7 @@ class Verdict(NamedTuple):
     gap: Gap | None = None
 
 
-class Comparison(NamedTuple):
+class TimestampComparison(NamedTuple):
     """A log's last timestamps, and what is known about its file. Times are in Unix seconds.
 
     Attributes:
@@ -89,7 +95,7 @@ class Comparison(NamedTuple):
 
     def _of_abbreviation(self, meanings: Sequence[tzinfo]) -> Verdict:
         name = self._newest.zone
-        is_known = known_meaning(name, self._local_time, self.style.zone) is not None
+        is_known = resolve_zone_abbreviation(name, self._local_time, self.style.zone) is not None
         if is_known and (self.style.zone or self.is_rotated or _agrees(self._lag)):
             return Verdict(self.style.zone, self._shift(None))
         if self.style.zone is None and (fitting := self._fitting(meanings)):
@@ -102,8 +108,8 @@ class Comparison(NamedTuple):
     def _fitting(self, zones: Iterable[tzinfo]) -> tzinfo | None:
         """Return the zone in which the newest line was written when the file was modified, if there is one."""
         at = self._newest.at
-        used = offset_at(at, zone_of(self._newest.zone, self._local_time, self.style.zone))
-        lags = {zone: self._lag + offset_at(at, zone) - used for zone in zones}
+        used = compute_utc_offset(at, resolve_timestamp_zone(self._newest.zone, self._local_time, self.style.zone))
+        lags = {zone: self._lag + compute_utc_offset(at, zone) - used for zone in zones}
         if self.style.last_written is not None:  # the date was assumed, and may be a day too early
             lags = {zone: min(lag, lag - _DAY_SECONDS, key=abs) for zone, lag in lags.items()}
         return next((zone for zone, lag in lags.items() if _agrees(lag)), None)
@@ -112,7 +118,7 @@ class Comparison(NamedTuple):
         """Return the gap for a newest line that does not match the modification time, unless that is to be expected."""
         if not self._is_suspicious(fits_a_zone=fitting is not None):
             return None
-        rounded = duration(round(abs(self._lag) / MAX_WRITE_DELAY_SECONDS) * MAX_WRITE_DELAY_SECONDS)
+        rounded = format_duration(round(abs(self._lag) / MAX_WRITE_DELAY_SECONDS) * MAX_WRITE_DELAY_SECONDS)
         direction = "before" if self._lag > 0 else "after"
         reason = (
             f"the times in {self.path} may be wrong: its newest line is {rounded} {direction} its last modification"
@@ -133,9 +139,9 @@ class Comparison(NamedTuple):
         return changed_without_new_lines or may_be_another_zone or fits_a_zone
 
 
-def repeated_hour(path: str, zone: tzinfo | None, start: float, end: float) -> Gap | None:
+def find_repeated_hour_gap(path: str, zone: tzinfo | None, start: float, end: float) -> Gap | None:
     """Return a gap if the window touches the local hour that occurs twice when daylight saving time ends."""
-    if offset_at(start - _HOUR_SECONDS, zone) <= offset_at(end + _HOUR_SECONDS, zone):
+    if compute_utc_offset(start - _HOUR_SECONDS, zone) <= compute_utc_offset(end + _HOUR_SECONDS, zone):
         return None
     reason = f"the times in {path} may be wrong by an hour, because daylight saving time ended and they have no offset"
     return _gap(reason, "make the program log in UTC, or with an offset")

@@ -5,8 +5,8 @@ from collections import Counter
 from itertools import takewhile
 
 from .dates import DATE_ORDERS, TimeStyle
-from .lines import Line
-from .seeking import DISORDER_SECONDS, MOST_BYTES, Log
+from .lines import ParsedLine
+from .seeking import DISORDER_SECONDS, MAX_WINDOW_BYTES, Log
 
 SAMPLE_BYTES = 2**14  # at each end of a file; about a hundred lines
 MAX_SAMPLE_BYTES = 2**20  # at the end of a file, if a long stack trace fills the usual sample
@@ -15,7 +15,7 @@ MAX_TRIED_INDENTS = 3  # stack traces may have more lines than the entries that 
 MAX_ZONE_DIFFERENCE_SECONDS = 26 * 3600  # between UTC-12 and UTC+14
 
 
-def with_learned_style(log: Log, modified: float) -> Log:
+def learn_time_style(log: Log, modified: float) -> Log:
     """Return the log with the style that explains its first and last lines. `modified` is its modification time."""
     log = _with_learned_indent(log)
     lines = _sample(log)
@@ -33,16 +33,16 @@ def with_learned_style(log: Log, modified: float) -> Log:
     return min(orders, key=lambda each: _implausibility(each, modified))
 
 
-def last_lines(log: Log) -> list[Line]:
+def read_last_lines(log: Log) -> list[ParsedLine]:
     """Return the last lines of a log. They include a timestamp unless there is none near the end."""
     lines = log.tail(SAMPLE_BYTES)
     return lines if _times(lines) else log.tail(MAX_SAMPLE_BYTES)
 
 
-def last_day_of(log: Log, start: float) -> Log:
+def select_last_day(log: Log, start: float) -> Log:
     """Return the end of a log whose times have no date, back to `start` or to the line that is a day old."""
     first, later = log.size, math.inf
-    for block in range(log.size, max(0, log.size - MOST_BYTES), -SAMPLE_BYTES):
+    for block in range(log.size, max(0, log.size - MAX_WINDOW_BYTES), -SAMPLE_BYTES):
         for offset, at in reversed(_entries_between(log, max(0, block - SAMPLE_BYTES), block)):
             is_previous_day = at > later + DISORDER_SECONDS
             if is_previous_day or at < start - DISORDER_SECONDS:
@@ -82,11 +82,11 @@ def _implausibility(log: Log, modified: float) -> tuple[float, ...]:
     return -len(times), ends_on_another_day, abs(times[-1] - log.near), max(times) - min(times)
 
 
-def _sample(log: Log) -> list[Line]:
+def _sample(log: Log) -> list[ParsedLine]:
     if log.size <= 2 * SAMPLE_BYTES:
         return log.tail(log.size)
     return log.head(SAMPLE_BYTES) + log.tail(SAMPLE_BYTES)
 
 
-def _times(lines: list[Line]) -> list[float]:
+def _times(lines: list[ParsedLine]) -> list[float]:
     return [line.at for line in lines if line.at is not None]

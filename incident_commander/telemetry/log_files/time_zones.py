@@ -37,7 +37,7 @@ ZONE_PATTERN = (
 """A pattern for an offset, a name such as Europe/Berlin, or an abbreviation."""
 
 
-def zone_of(written: str, local: datetime, own: tzinfo | None) -> tzinfo | None:
+def resolve_timestamp_zone(written: str, local: datetime, own: tzinfo | None) -> tzinfo | None:
     """Return the zone of a timestamp.
 
     Args:
@@ -46,16 +46,16 @@ def zone_of(written: str, local: datetime, own: tzinfo | None) -> tzinfo | None:
         own: The zone of the log.
     """
     if written in ABBREVIATIONS:
-        return known_meaning(written, local, own) or ABBREVIATIONS[written][0]
+        return resolve_zone_abbreviation(written, local, own) or ABBREVIATIONS[written][0]
     if written in ("Z", "UTC", "GMT"):
         return UTC
     if offset := _OFFSET.fullmatch(written):
         ahead = timedelta(hours=int(offset[2]), minutes=int(offset[3] or 0))
         return timezone(ahead if offset[1] == "+" else -ahead)
-    return named_zone(written) or own
+    return find_named_zone(written) or own
 
 
-def known_meaning(abbreviation: str, local: datetime, own: tzinfo | None) -> tzinfo | None:
+def resolve_zone_abbreviation(abbreviation: str, local: datetime, own: tzinfo | None) -> tzinfo | None:
     """Return what an abbreviation means, if it has only one meaning or if the log's or the server's zone uses it."""
     meanings = ABBREVIATIONS[abbreviation]
     if len(meanings) == 1:
@@ -70,7 +70,7 @@ def known_meaning(abbreviation: str, local: datetime, own: tzinfo | None) -> tzi
     return None
 
 
-def named_zone(name: str) -> tzinfo | None:
+def find_named_zone(name: str) -> tzinfo | None:
     """Return the zone with a name such as Europe/Berlin, or None if there is no such zone."""
     try:
         return ZoneInfo(name) if name else None
@@ -78,7 +78,7 @@ def named_zone(name: str) -> tzinfo | None:
         return None
 
 
-def offset_at(moment: float, zone: tzinfo | None) -> float:
+def compute_utc_offset(moment: float, zone: tzinfo | None) -> float:
     """Return the seconds by which a zone is ahead of UTC at a Unix time."""
     offset = datetime.fromtimestamp(moment, UTC).astimezone(zone).utcoffset()
     return offset.total_seconds() if offset else 0.0

@@ -6,10 +6,10 @@ from datetime import UTC
 from functools import cache, lru_cache
 from typing import NamedTuple
 
-from ..fields import Fields, seconds, text
+from ..fields import Fields, coerce_text, parse_unix_seconds
 from ..log_parsing.field_names import LOG_TIMES
-from .dates import TimeStyle, unix_time, written_zone
-from .time_formats import compiled, known_formats
+from .dates import TimeStyle, compute_unix_time, get_written_zone
+from .time_formats import compile_time_format, load_time_formats
 
 MAX_SEARCHED_CHARACTERS = 1000  # at the beginning of a line; logfmt may have its time after a long message
 MAX_HEADER_CHARACTERS = 160  # before a timestamp; enough for a level, a thread and a logger
@@ -61,11 +61,11 @@ class Timestamp(NamedTuple):
     end: int = 0
 
 
-def timestamp_in(line: str, near: float, style: TimeStyle) -> Timestamp | None:
+def find_text_timestamp(line: str, near: float, style: TimeStyle) -> Timestamp | None:
     """Return the timestamp in a line's text. `near` is the end of the window in Unix seconds."""
     if stated := _in_stated_format(line, near, style):
         return stated
-    if usual := _converted(_expressions()[0].match(line), near, style):  # most lines begin with ISO 8601
+    if usual := _convert_match(_expressions()[0].match(line), near, style):  # most lines begin with ISO 8601
         return usual
     if _STACK_TRACE.match(line) or not _HINT.search(line, 0, MAX_SEARCHED_CHARACTERS):
         return None
@@ -76,7 +76,7 @@ def timestamp_in(line: str, near: float, style: TimeStyle) -> Timestamp | None:
     return None
 
 
-def timestamp_of_fields(line: str, fields: Fields, near: float, style: TimeStyle) -> Timestamp | None:
+def find_field_timestamp(line: str, fields: Fields, near: float, style: TimeStyle) -> Timestamp | None:
     """Return the timestamp of a JSON line. `fields` are its fields, flattened to dotted names."""
     if stated := _in_stated_format(line, near, style):
         return stated
@@ -84,29 +84,29 @@ def timestamp_of_fields(line: str, fields: Fields, near: float, style: TimeStyle
         zone = UTC if {"utc", "gmt"} & set(_words(name)) else style.zone
         if found := _of_value(value, near, style._replace(zone=zone)):
             return found
-    return timestamp_in(line, near, style) if style.is_anywhere else None
+    return find_text_timestamp(line, near, style) if style.is_anywhere else None
 
 
 def _time_values(fields: Fields) -> Iterator[tuple[str, str]]:
     """Yield the names and values of the fields that may have a line's time, with the most likely first."""
     if "date" in fields and "time" in fields:
-        yield "time", f"{text(fields['date'])} {text(fields['time'])}"
-    yield from ((name, text(fields[name])) for name in _TIME_FIELDS if name in fields)
-    yield from ((name, text(value)) for name, value in fields.items() if _is_time_key(name))
+        yield "time", f"{coerce_text(fields['date'])} {coerce_text(fields['time'])}"
+    yield from ((name, coerce_text(fields[name])) for name in _TIME_FIELDS if name in fields)
+    yield from ((name, coerce_text(value)) for name, value in fields.items() if _is_time_key(name))
 
 
 def _of_value(value: str, near: float, style: TimeStyle) -> Timestamp | None:
     if (candidate := _any_format().match(value)) and (found := _timestamp_at(candidate, near, style)):
         return found._replace(end=0)
     is_number = value.replace(".", "", 1).replace("e+", "", 1).isdigit()
-    at = seconds(value) if is_number else None
+    at = parse_unix_seconds(value) if is_number else None
     return Timestamp(at, "UTC") if at and at >= MIN_EPOCH_SECONDS else None
 
 
 def _in_stated_format(line: str, near: float, style: TimeStyle) -> Timestamp | None:
     if not style.format or _STACK_TRACE.match(line):
         return None
-    return _converted(compiled(style.format).search(line, 0, MAX_SEARCHED_CHARACTERS), near, style)
+    return _convert_match(compile_time_format(style.format).search(line, 0, MAX_SEARCHED_CHARACTERS), near, style)
 
 
 def _candidates(line: str) -> Iterator[re.Match[str]]:
@@ -130,22 +130,22 @@ def _any_format() -> re.Pattern[str]:
 
 @cache
 def _expressions() -> tuple[re.Pattern[str], ...]:
-    return tuple(compiled(known.format) for known in known_formats())
+    return tuple(compile_time_format(known.format) for known in load_time_formats())
 
 
 def _timestamp_at(candidate: re.Match[str], near: float, style: TimeStyle) -> Timestamp | None:
     """Return the first valid time that a format finds at a match of `_any_format`."""
     first_format = (candidate.lastindex or 1) - 1
     for expression in _expressions()[first_format:]:
-        if found := _converted(expression.match(candidate.string, candidate.start()), near, style):
+        if found := _convert_match(expression.match(candidate.string, candidate.start()), near, style):
             return found
     return None
 
 
-def _converted(match: re.Match[str] | None, near: float, style: TimeStyle) -> Timestamp | None:
-    if match is None or (at := unix_time(match, near, style)) is None:
+def _convert_match(match: re.Match[str] | None, near: float, style: TimeStyle) -> Timestamp | None:
+    if match is None or (at := compute_unix_time(match, near, style)) is None:
         return None
-    return Timestamp(at, written_zone(match), "numeric_date" in match.re.groupindex, *match.span())
+    return Timestamp(at, get_written_zone(match), "numeric_date" in match.re.groupindex, *match.span())
 
 
 def _may_precede(lead: str) -> bool:

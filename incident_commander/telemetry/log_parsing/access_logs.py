@@ -11,7 +11,7 @@ from pydantic import field_validator
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 
-from ..fields import Fields, text
+from ..fields import Fields, coerce_text
 from .level_table import Level
 
 MAX_REQUEST_CHARACTERS = 10_000
@@ -33,7 +33,7 @@ _NO_RESPONSE = ("0", "-1")
 _Role = Literal["status", "vague_status", "method", "path", "request_line", "grpc_status", "grpc_method"]
 
 
-class Request(NamedTuple):
+class LoggedRequest(NamedTuple):
     """A request in a log line.
 
     Attributes:
@@ -65,37 +65,39 @@ class _Table(Value):
         return {key: name for name, code in self.grpc_errors.items() for key in (str(code), _plain(name))}
 
 
-def request_in_text(line: str) -> Request | None:
+def find_request_in_text(line: str) -> LoggedRequest | None:
     """Return the request that a plain text line describes, or None if it has no status."""
     line = line[:MAX_REQUEST_CHARACTERS].partition("\n")[0]
     for pattern in _table().formats if _MAY_HAVE_STATUS.search(line) else ():
         if found := pattern.search(line):
             is_refused = found[1] in _NO_RESPONSE or "_DENIED" in found[0].partition("/")[0]
-            return Request("WARN" if is_refused else _level(found[1]), start=found.start())
+            return LoggedRequest("WARN" if is_refused else _level(found[1]), start=found.start())
     return _request_in_pairs(line) if _STATUS_PAIR.search(line) else None
 
 
-def request_in_fields(named: Fields) -> Request | None:
+def find_request_in_fields(named: Fields) -> LoggedRequest | None:
     """Return the request that flattened fields describe, or None if they have no status."""
     values: dict[_Role, list[str]] = {}
     candidates = [(rank, role, name) for name in named for rank, role in _roles(name)]
     for _, role, name in sorted(candidates):
-        values.setdefault(role, []).append(text(named[name]))
+        values.setdefault(role, []).append(coerce_text(named[name]))
     if not values:
         return None
-    return _grpc_failure(values) or _http_request(values) or (Request("INFO") if "grpc_status" in values else None)
+    return (
+        _grpc_failure(values) or _http_request(values) or (LoggedRequest("INFO") if "grpc_status" in values else None)
+    )
 
 
-def _request_in_pairs(line: str) -> Request | None:
+def _request_in_pairs(line: str) -> LoggedRequest | None:
     """Read pairs such as `method=GET status=502` among other text. A status alone may be that of anything."""
     pairs = list(_PAIR.finditer(line))
-    request = request_in_fields({pair[1]: pair[2] or pair[3] for pair in pairs})
+    request = find_request_in_fields({pair[1]: pair[2] or pair[3] for pair in pairs})
     if request is None or not request.summary:
         return None
     return request._replace(start=next(pair.start() for pair in pairs if _roles(pair[1])))
 
 
-def _http_request(values: dict[_Role, list[str]]) -> Request | None:
+def _http_request(values: dict[_Role, list[str]]) -> LoggedRequest | None:
     method, path = _method_and_path(values)
     written = [*values.get("status", ()), *(values.get("vague_status", ()) if method else ())]
     status = next((found[1] for each in written if (found := _STATUS.fullmatch(each))), None)
@@ -104,7 +106,7 @@ def _http_request(values: dict[_Role, list[str]]) -> Request | None:
     if status is None:
         return None
     summary = " ".join(filter(None, (method, path, status))) if method or path else ""
-    return Request("WARN" if status in _NO_RESPONSE else _level(status), summary)
+    return LoggedRequest("WARN" if status in _NO_RESPONSE else _level(status), summary)
 
 
 def _method_and_path(values: dict[_Role, list[str]]) -> tuple[str, str]:
@@ -116,13 +118,13 @@ def _method_and_path(values: dict[_Role, list[str]]) -> tuple[str, str]:
     return method, path.partition("?")[0][:MAX_PATH_CHARACTERS]
 
 
-def _grpc_failure(values: dict[_Role, list[str]]) -> Request | None:
+def _grpc_failure(values: dict[_Role, list[str]]) -> LoggedRequest | None:
     errors = _table().grpc_error_names
     error = next((errors[key] for key in map(_plain, values.get("grpc_status", ())) if key in errors), None)
     if error is None:
         return None
     method = values.get("grpc_method", ["gRPC"])[0][:MAX_PATH_CHARACTERS]
-    return Request("ERROR", f"{method} {error}")
+    return LoggedRequest("ERROR", f"{method} {error}")
 
 
 def _level(status: str) -> Level:

@@ -4,12 +4,12 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
-from .level_table import level_table
-from .text_levels import marker_in
+from .level_table import load_level_table
+from .text_levels import find_level_marker
 
 Stamp = TypeVar("Stamp")
 
-_POSTGRESQL_DETAILS = "|".join(level_table().details)
+_POSTGRESQL_DETAILS = "|".join(load_level_table().details)
 CONTINUATION = re.compile(
     r'(?:\s|#011)+(?:at \S|File "|from \S+:\d|\.\.\. \d|Suppressed: |---> |--- End of )'
     r"|(?:\s|#011)*Caused by: |Traceback \(most|During handling of the above|The above exception was"
@@ -33,10 +33,10 @@ def is_header_of(line: str, following: str) -> bool:
     if following[:1].isspace():
         return _DOTNET_HEADER.search(line) is not None
     level = _JAVA_LEVEL.match(following)
-    return bool(level and marker_in(level[0]) and _JAVA_HEADER.search(line) and not marker_in(line))
+    return bool(level and find_level_marker(level[0]) and _JAVA_HEADER.search(line) and not find_level_marker(line))
 
 
-def with_headers_joined(lines: Iterable[tuple[Stamp, str]]) -> Iterator[tuple[Stamp, str]]:
+def join_header_lines(lines: Iterable[tuple[Stamp, str]]) -> Iterator[tuple[Stamp, str]]:
     """Yield consecutive lines of one program, and join each header to the message that follows it."""
     previous: tuple[Stamp, str] | None = None
     for stamp, line in lines:

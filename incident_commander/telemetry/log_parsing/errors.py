@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from pydantic import JsonValue
 
-from ..fields import Fields, flat, pick, text
-from .stack_traces import cause_first, led_by, root_causes, summary
+from ..fields import Fields, coerce_text, flatten_fields, pick_field
+from .stack_traces import find_innermost_exceptions, prepend_causes, prepend_root_cause, summarise_stack_trace
 
 _ERROR = re.compile(
     r"(?:(?:attr(?:ibutes)?|fields|context|extra|meta(?:data)?|data|details|payload|properties|record|log)\.){0,2}_?"
@@ -36,7 +36,7 @@ MAX_REASONS = 3
 _NO_ERROR = frozenset(("", "-", "0", "false", "true", "none", "null", "nil", "<nil>", "nonetype: none", "[]", "{}"))
 _RAISED = re.compile(r": |(?:Error|Exception)$")
 _TYPES, _MESSAGES = ("exc_type", "type", "Type", "name", "class"), ("exc_value", "message", "Message", "msg", "value")
-_MOST_LISTED = 8
+_MAX_LISTED_ERRORS = 8
 
 
 class _Role(NamedTuple):
@@ -50,7 +50,7 @@ class _Role(NamedTuple):
     is_trace: bool
 
 
-def errors_in(named: Fields) -> Iterator[str]:
+def extract_errors(named: Fields) -> Iterator[str]:
     """Yield the text of a line's error fields, without stack frames."""
     found = [(role, value) for name, value in named.items() if value and (role := _role(name))]
     for role, value in sorted(found, key=lambda each: each[0]):
@@ -58,26 +58,26 @@ def errors_in(named: Fields) -> Iterator[str]:
             if written.strip().lower() in _NO_ERROR:
                 continue
             # A trace may begin with its exception, or have only frames (zap).
-            if (said := summary(written)) and (not role.is_trace or _RAISED.search(said)):
+            if (said := summarise_stack_trace(written)) and (not role.is_trace or _RAISED.search(said)):
                 yield said
-            yield from root_causes(written)
+            yield from find_innermost_exceptions(written)
 
 
-def reasons_in(named: Fields, message_field: str) -> Iterator[str]:
+def extract_failure_reasons(named: Fields, message_field: str) -> Iterator[str]:
     """Yield the text of other fields that may explain a failure, such as MongoDB's `attr.message`.
 
     These fields have such common names that they count only in a line that is known to report a problem.
     """
-    fields = ((name, value) for name, value in _unpacked(named, message_field) if _is_reason(name))
-    texts = (each for _, value in fields for each in errors_in({"error": value}))
+    fields = ((name, value) for name, value in _unpack_other_fields(named, message_field) if _is_reason(name))
+    texts = (each for _, value in fields for each in extract_errors({"error": value}))
     return islice(texts, MAX_REASONS)
 
 
-def with_errors(said: str, errors: tuple[str, ...]) -> str:
+def append_errors(said: str, errors: tuple[str, ...]) -> str:
     """Append errors to the first line of a message, unless the message already contains them."""
     if not errors:
-        return cause_first(said)
-    first, newline, rest = cause_first(said).partition("\n")
+        return prepend_root_cause(said)
+    first, newline, rest = prepend_root_cause(said).partition("\n")
     parts = [first.rstrip()] if first else []
     for error in errors:
         # The first line of a trace repeats the type and the message.
@@ -86,7 +86,7 @@ def with_errors(said: str, errors: tuple[str, ...]) -> str:
         is_repeated = message and message in known and (kind == "Error" or kind.rpartition(".")[2] in known)
         if error not in known and error not in rest and not is_repeated:
             parts.append(error)
-    return led_by(parts[:0:-1], ": ".join(parts) + newline + rest)
+    return prepend_causes(parts[:0:-1], ": ".join(parts) + newline + rest)
 
 
 def is_error(name: str) -> bool:
@@ -94,13 +94,13 @@ def is_error(name: str) -> bool:
     return _role(name) is not None
 
 
-def _unpacked(named: Fields, message_field: str) -> Iterator[tuple[str, JsonValue]]:
-    """Yield the fields that `errors_in` does not read, including those of JSON objects inside strings."""
+def _unpack_other_fields(named: Fields, message_field: str) -> Iterator[tuple[str, JsonValue]]:
+    """Yield the fields that `extract_errors` does not read, including those of JSON objects inside strings."""
     for name, value in named.items():
         if name == message_field:
             continue
         if inner := _object_in(value):
-            yield from flat(inner, f"{name}.")
+            yield from flatten_fields(inner, f"{name}.")
         elif not is_error(name):
             yield name, value
 
@@ -132,7 +132,13 @@ def _texts(value: JsonValue, role: _Role) -> list[str]:
         # An exported record has the error in its message already, and the error's object as JSON in an attribute.
         return [value] if isinstance(value, str) and not value.startswith(('{"', '[{"', '["')) else []
     lines = [each for each in value if isinstance(each, str)]
-    if role.is_trace or len(lines) > _MOST_LISTED:
+    if role.is_trace or len(lines) > _MAX_LISTED_ERRORS:
         return ["\n".join(lines)]
-    raised = (each for each in value[:_MOST_LISTED] if isinstance(each, dict) and pick(each, _MESSAGES))
-    return [*lines, *(": ".join(filter(None, (text(pick(e, _TYPES)), text(pick(e, _MESSAGES))))) for e in raised)]
+    raised = (each for each in value[:_MAX_LISTED_ERRORS] if isinstance(each, dict) and pick_field(each, _MESSAGES))
+    return [
+        *lines,
+        *(
+            ": ".join(filter(None, (coerce_text(pick_field(e, _TYPES)), coerce_text(pick_field(e, _MESSAGES)))))
+            for e in raised
+        ),
+    ]

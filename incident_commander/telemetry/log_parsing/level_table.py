@@ -69,7 +69,7 @@ class LevelTable(Value):
 
 
 @cache
-def level_table() -> LevelTable:
+def load_level_table() -> LevelTable:
     """Return the validated table."""
     return load_toml(Path(__file__).with_name("levels.toml"), LevelTable)
 

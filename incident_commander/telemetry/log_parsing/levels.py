@@ -6,11 +6,18 @@ from functools import lru_cache
 
 from pydantic import JsonValue
 
-from ..fields import Fields, number
+from ..fields import Fields, coerce_number
 from .field_names import LEVELS, OPENTELEMETRY_NUMBERS, SYSLOG_NUMBERS
-from .level_table import Level, level_table
+from .level_table import Level, load_level_table
 
-__all__ = ["COMPLAINTS", "Level", "level_of", "more_severe", "stated_level", "syslog_level"]
+__all__ = [
+    "COMPLAINTS",
+    "Level",
+    "convert_syslog_severity",
+    "normalise_level",
+    "pick_higher_level",
+    "read_stated_level",
+]
 
 COMPLAINTS = frozenset(("WARN", "ERROR", "FATAL"))
 """The levels of the lines that report a problem."""
@@ -36,7 +43,7 @@ _MIN_PREFIX_CHARACTERS = 3
 """A name of this length also stands for longer words, as `ERR` does for `ERRORS`. A single letter does not."""
 
 
-def stated_level(fields: Fields) -> Level | None:
+def read_stated_level(fields: Fields) -> Level | None:
     """Return the level in a line's fields. Return None if the level is missing or uses an unknown numeric scale.
 
     Only the first level field that is set is used. For example, if a line has a `severity` field, its `level` field may
@@ -45,25 +52,25 @@ def stated_level(fields: Fields) -> Level | None:
     name = next((each for each in LEVELS if each in fields and not _is_unset(fields[each])), None)
     if name is None:
         is_mongodb = "s" in fields and "ctx" in fields
-        return level_of(fields["s"]) if is_mongodb else None
+        return normalise_level(fields["s"]) if is_mongodb else None
     given = fields[name]
     if isinstance(given, str) and not given.isdigit():
-        return level_of(given)
-    value = number(given)
+        return normalise_level(given)
+    value = coerce_number(given)
     return None if value is None else _numeric_level(name, value, fields)
 
 
-def level_of(given: JsonValue) -> Level:
+def normalise_level(given: JsonValue) -> Level:
     """Normalize a log level in any spelling. Return INFO if it is not recognized."""
     return _level_named(given) if isinstance(given, str) else "INFO"
 
 
-def syslog_level(severity: float) -> Level:
+def convert_syslog_severity(severity: float) -> Level:
     """Return the level for one of syslog's severities, from 0 to 7."""
     return _RISING[bisect_right(_SYSLOG, -severity)]
 
 
-def more_severe(first: Level, second: Level) -> Level:
+def pick_higher_level(first: Level, second: Level) -> Level:
     """Return the higher of two levels."""
     return max(first, second, key=_RISING.index)
 
@@ -74,7 +81,7 @@ def _numeric_level(name: str, value: float, fields: Fields) -> Level | None:
     if name == "levelno":
         return _RISING[bisect_right(_PYTHON, value)]
     if name in SYSLOG_NUMBERS or any(each in fields for each in _SYSLOG_SCALE_FIELDS):
-        return syslog_level(value)
+        return convert_syslog_severity(value)
     scale = next((scale for lowest, scale in _SCALES_BY_LOWEST_NUMBER if value >= lowest), None)
     if scale == _MONOLOG and name == "severity":
         scale = _GOOGLE
@@ -87,7 +94,7 @@ def _is_unset(given: JsonValue) -> bool:
 
 @lru_cache(maxsize=256)
 def _level_named(written: str) -> Level:
-    levels = level_table().by_field_value
+    levels = load_level_table().by_field_value
     letters = _LETTERS.match(_DECORATION.sub("", written).strip().upper())
     word = letters[0] if letters else ""
     if word in levels:

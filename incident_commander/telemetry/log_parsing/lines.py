@@ -8,8 +8,8 @@ from pydantic import JsonValue
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
 
-from ..fields import SERVICES, TIMES, Fields, name_of
-from .records import fields_in, read_fields
+from ..fields import SERVICES, TIMES, Fields, find_field_name
+from .records import parse_line_fields, read_fields
 
 
 def read_line(
@@ -20,8 +20,8 @@ def read_line(
     Args:
         around: The fields that a collector stored with the line. They may contain its level and its error.
     """
-    fields: Fields = fields_in(line) or {"message": line.strip()}
-    used = (name_of(fields, SERVICES), name_of(fields, TIMES))
+    fields: Fields = parse_line_fields(line) or {"message": line.strip()}
+    used = (find_field_name(fields, SERVICES), find_field_name(fields, TIMES))
     record = read_fields(fields, at, service, source, used, around)
     if record.message:
         return record

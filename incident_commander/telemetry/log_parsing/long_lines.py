@@ -6,7 +6,7 @@ from pydantic import JsonValue
 
 from incident_commander.diagnosis.meaning.exception_lines import is_exception_line
 
-from .stack_traces import TRACEBACK, with_line_breaks
+from .stack_traces import TRACEBACK, unescape_line_breaks
 
 MAX_VALUE_CHARACTERS = 16_000
 """The length to which a text in a long JSON line is shortened. A line has room for a message and a few traces."""
@@ -15,7 +15,7 @@ MAX_PREFIX_CHARACTERS = 120
 _MAX_DEPTH = 8
 
 
-def shortened(text: str, max_characters: int) -> str:
+def shorten_log_text(text: str, max_characters: int) -> str:
     """Return at most `max_characters` of a text.
 
     JSON stays valid if shortening its texts is enough. Other text keeps its beginning, its end, and the exceptions in
@@ -54,7 +54,7 @@ def _shortened_text(text: str, max_characters: int) -> str:
 
     Text is cut between words if possible, because half of a secret would not be recognised and redacted.
     """
-    text = with_line_breaks(text)
+    text = unescape_line_breaks(text)
     if len(text) <= max_characters:
         return text
     third = max_characters // 3 - 1

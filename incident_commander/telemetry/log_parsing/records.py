@@ -12,19 +12,28 @@ from pydantic_core import from_json
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
 
-from ..fields import Fields, flat, moment, name_of, others, pick, service, text
-from .access_logs import Request, request_in_fields, request_in_text
-from .errors import errors_in, is_error, reasons_in, with_errors
+from ..fields import (
+    Fields,
+    coerce_text,
+    find_field_name,
+    flatten_fields,
+    list_unused_fields,
+    parse_service_field,
+    parse_time_field,
+    pick_field,
+)
+from .access_logs import LoggedRequest, find_request_in_fields, find_request_in_text
+from .errors import append_errors, extract_errors, extract_failure_reasons, is_error
 from .field_names import LEVELS, LOG_SERVICES, LOG_TIMES, MESSAGES, PARSED, RAW
-from .levels import COMPLAINTS, Level, more_severe, stated_level
+from .levels import COMPLAINTS, Level, pick_higher_level, read_stated_level
 from .long_lines import MAX_PREFIX_CHARACTERS
 from .split_lines import CRI_PREFIX
-from .stack_traces import without_syslog_escapes
-from .text_levels import is_crash, level_in
+from .stack_traces import decode_syslog_escapes
+from .text_levels import infer_text_level, is_crash
 
 MIN_CUT_LINE_CHARACTERS = 1000
 """Incomplete JSON of this length was cut off by a runtime or by syslog, so the fields before the cut are read."""
-_MOST_WRAPPED, _MOST_PAIRS = 3, 100
+_MAX_WRAPPING_DEPTH, _MAX_PAIRS = 3, 100
 # Possessive, because lines are untrusted and may be long.
 _PAIR = re.compile(r'([\w.@/-]++)=("(?:[^"\\]++|\\.)*+"|[^\s"]*+)(?:\s++|$)')
 _COLOUR = re.compile(r"\x1b\[[\d;]{0,20}m")
@@ -36,7 +45,7 @@ _PLACEHOLDER = re.compile(
 Other placeholders are not filled in. Secrets are recognized by their field names, so a secret that was copied into the
 message would not be redacted.
 """
-_MOST_PLACEHOLDERS = 20
+_MAX_PLACEHOLDERS = 20
 _RUNTIME = re.compile(r"(?:java|node|npm|python|gunicorn|uvicorn|celery|ruby|bundle|php|dotnet|env|bash|sh)[\d.]*")
 """A pattern for generic program names such as `java`. In the systemd journal, they do not identify the service."""
 
@@ -53,7 +62,7 @@ class _Content:
     message: str = ""
     stated_level: Level | None = None
     errors: list[str] = field(default_factory=list)
-    request: Request | None = None
+    request: LoggedRequest | None = None
 
 
 def read_fields(
@@ -75,31 +84,31 @@ def read_fields(
     content = _content(fields, around)
     level = _level(content)
     errors = [*content.errors, *_reasons(content)] if level in COMPLAINTS else content.errors
-    message = with_errors(_message(content), tuple(dict.fromkeys(errors)))
-    return LogRecord(at, service, level, text(message), _attributes(content, used, around), source).masked()
+    message = append_errors(_message(content), tuple(dict.fromkeys(errors)))
+    return LogRecord(at, service, level, coerce_text(message), _attributes(content, used, around), source).masked()
 
 
-def level_of_fields(fields: Fields, *, warns_of_trouble: bool = False) -> Level:
-    """Return the level that `read_fields` gives a line. `level_in` explains the argument."""
+def infer_level_from_fields(fields: Fields, *, warns_of_trouble: bool = False) -> Level:
+    """Return the level that `read_fields` gives a line. `infer_text_level` explains the argument."""
     return _level(_content(fields, None), warns_of_trouble=warns_of_trouble)
 
 
-def time_in(fields: Fields) -> tuple[str, datetime | None]:
+def find_time_field(fields: Fields) -> tuple[str, datetime | None]:
     """Return the name and value of the first valid time field.
 
     If none is valid, return the name of the first time field (if any) and None.
     """
     invalid = ""
-    for _, named in layers(fields):
+    for _, named in unwrap_nested_lines(fields):
         for name in LOG_TIMES:
             if named.get(name) is not None:
-                if at := moment(named[name]):
+                if at := parse_time_field(named[name]):
                     return name, at
                 invalid = invalid or name
     return invalid, None
 
 
-def service_in(fields: Fields, *otherwise: Sequence[str]) -> tuple[str, ServiceName | None]:
+def find_service_field(fields: Fields, *otherwise: Sequence[str]) -> tuple[str, ServiceName | None]:
     """Return a (field name, service) pair for the field that identifies a log line's service.
 
     The service is None if there is no such field.
@@ -123,34 +132,36 @@ def service_in(fields: Fields, *otherwise: Sequence[str]) -> tuple[str, ServiceN
 def _service_fields(fields: Fields, lists: Sequence[Sequence[str]]) -> Iterator[tuple[str, ServiceName, Fields]]:
     """Yield the name and the value of each field that may identify the service, and the fields beside it."""
     for names in lists:
-        for _, named in layers(fields):
-            yield from ((name, found, named) for name in names if name in named and (found := service(named[name])))
+        for _, named in unwrap_nested_lines(fields):
+            yield from (
+                (name, found, named) for name in names if name in named and (found := parse_service_field(named[name]))
+            )
 
 
 def _unit_in(fields: Fields) -> ServiceName | None:
     """Return the systemd service that wrote a journal line, without its instance name."""
-    found = re.fullmatch(r"([^@]+)(?:@.*)?\.service", service(fields.get("_SYSTEMD_UNIT")) or "")
+    found = re.fullmatch(r"([^@]+)(?:@.*)?\.service", parse_service_field(fields.get("_SYSTEMD_UNIT")) or "")
     return ServiceName(found[1]) if found else None
 
 
-def layers(fields: Fields) -> Iterator[tuple[Fields, Fields]]:
+def unwrap_nested_lines(fields: Fields) -> Iterator[tuple[Fields, Fields]]:
     """Yield the fields of a line, and then those of any line nested in its message.
 
     Each item has the original fields and a flattened copy with dotted names.
     """
-    for _ in range(_MOST_WRAPPED):
-        named = dict(flat(fields)) if any(isinstance(value, dict) for value in fields.values()) else fields
+    for _ in range(_MAX_WRAPPING_DEPTH):
+        named = dict(flatten_fields(fields)) if any(isinstance(value, dict) for value in fields.values()) else fields
         yield fields, named
         message = named.get(_message_in(named))
-        inner = fields_in(message) if isinstance(message, str) else None
+        inner = parse_line_fields(message) if isinstance(message, str) else None
         if inner is None and named is not fields:
-            inner = _parsed(fields, PARSED if message else (*MESSAGES, *PARSED))
+            inner = _parse_nested_line(fields, PARSED if message else (*MESSAGES, *PARSED))
         if inner is None or not (is_line(inner) or _is_request(inner)):
             return
         fields = inner
 
 
-def fields_in(line: str) -> Fields | None:
+def parse_line_fields(line: str) -> Fields | None:
     """Parse a JSON or logfmt line into fields. Return None for plain text."""
     start = line.find("{", 0, MAX_PREFIX_CHARACTERS)
     read = _json_object(line[start:]) if start >= 0 else None
@@ -158,7 +169,7 @@ def fields_in(line: str) -> Fields | None:
         return _logfmt(line)
     # After other text, an object is more often data that the line quotes.
     is_whole = not line[:start].strip() or CRI_PREFIX.fullmatch(line[:start])
-    return read if is_whole or (name_of(read, MESSAGES) and name_of(read, LEVELS)) else None
+    return read if is_whole or (find_field_name(read, MESSAGES) and find_field_name(read, LEVELS)) else None
 
 
 def is_line(value: JsonValue) -> bool:
@@ -169,22 +180,22 @@ def is_line(value: JsonValue) -> bool:
 def _content(fields: Fields, around: Mapping[str, JsonValue] | None) -> _Content:
     content = _Content()
     # The program's own line is the innermost. A collector around it can only guess the level.
-    for layer, named in layers(fields):
-        name = _message_in(named) or name_of(layer, ("msg", "message", "body"))
+    for layer, named in unwrap_nested_lines(fields):
+        name = _message_in(named) or find_field_name(layer, ("msg", "message", "body"))
         content.layers.append((layer, named, name))
-        content.stated_level = stated_level(named) or content.stated_level
-        content.request = request_in_fields(named) or content.request
-        content.errors += errors_in(named)
+        content.stated_level = read_stated_level(named) or content.stated_level
+        content.request = find_request_in_fields(named) or content.request
+        content.errors += extract_errors(named)
         if name:
             message = _whole(named.get(name, layer.get(name)))
-            content.message = _rendered(message, named) if name in ("@mt", "MessageTemplate") else message
+            content.message = _fill_message_template(message, named) if name in ("@mt", "MessageTemplate") else message
         elif content.request and content.request.summary:
             content.message = ""  # The outer message is only this line's JSON.
     if around:
-        named = dict(flat(around))
-        content.stated_level = content.stated_level or stated_level(named)
-        content.request = content.request or request_in_fields(named)
-        content.errors += errors_in(named)
+        named = dict(flatten_fields(around))
+        content.stated_level = content.stated_level or read_stated_level(named)
+        content.request = content.request or find_request_in_fields(named)
+        content.errors += extract_errors(named)
     return content
 
 
@@ -194,8 +205,8 @@ def _level(content: _Content, *, warns_of_trouble: bool = False) -> Level:
     if level is None or (level == "INFO" and is_crash(content.message)):
         level = _inferred_level(content, warns_of_trouble=warns_of_trouble)
     # Most servers log every request at the same level.
-    request = content.request or request_in_text(content.message)
-    return more_severe(level, request.level) if request and request.level in COMPLAINTS else level
+    request = content.request or find_request_in_text(content.message)
+    return pick_higher_level(level, request.level) if request and request.level in COMPLAINTS else level
 
 
 def _inferred_level(content: _Content, *, warns_of_trouble: bool) -> Level:
@@ -205,7 +216,7 @@ def _inferred_level(content: _Content, *, warns_of_trouble: bool) -> Level:
     is_serilog = "@t" in named and message_field in ("@m", "@mt")  # It leaves out the level of routine lines.
     if is_serilog or (content.request and content.request.summary):
         return "INFO"
-    return level_in(text(content.message), warns_of_trouble=warns_of_trouble)
+    return infer_text_level(coerce_text(content.message), warns_of_trouble=warns_of_trouble)
 
 
 def _message(content: _Content) -> str:
@@ -215,7 +226,7 @@ def _message(content: _Content) -> str:
         return content.message
     if not content.message:
         return request.summary
-    is_unsaid = request.level in COMPLAINTS and request_in_text(content.message) is None
+    is_unsaid = request.level in COMPLAINTS and find_request_in_text(content.message) is None
     is_complete = not is_unsaid or request.summary in content.message
     first, newline, rest = content.message.partition("\n")
     return content.message if is_complete else f"{first}: {request.summary}{newline}{rest}"
@@ -225,9 +236,9 @@ def _reasons(content: _Content) -> Iterator[str]:
     _, named, message_field = content.layers[-1]
     # A `message` beside `msg` may be a collector's copy of the whole line.
     beside = named.get("message")
-    if isinstance(beside, str) and fields_in(beside) is not None:
+    if isinstance(beside, str) and parse_line_fields(beside) is not None:
         named = {**named, "message": None}
-    return reasons_in(named, message_field)
+    return extract_failure_reasons(named, message_field)
 
 
 def _attributes(
@@ -236,20 +247,20 @@ def _attributes(
     attributes: list[tuple[str, str]] = []
     for layer, named, message_field in content.layers:
         known = set(attributes)
-        own = others(layer, (message_field, name_of(named, LEVELS), *used))
+        own = list_unused_fields(layer, (message_field, find_field_name(named, LEVELS), *used))
         attributes += [each for each in own if each not in known]
     if around:
-        attributes += others(dict(around), (*LEVELS, *dict(attributes)))
+        attributes += list_unused_fields(dict(around), (*LEVELS, *dict(attributes)))
     return tuple(attributes)
 
 
 def _message_in(named: Fields) -> str:
     """Return the name of the field that contains the message, or an empty string if there is none."""
-    return name_of(named, MESSAGES) or next((name for name in RAW if isinstance(named.get(name), str)), "")
+    return find_field_name(named, MESSAGES) or next((name for name in RAW if isinstance(named.get(name), str)), "")
 
 
 def _is_request(fields: Fields) -> bool:
-    request = request_in_fields(dict(flat(fields)))
+    request = find_request_in_fields(dict(flatten_fields(fields)))
     return request is not None and bool(request.summary)
 
 
@@ -273,7 +284,7 @@ def _cut_json_object(written: str) -> Fields | None:
     return fields if is_line(fields) else None
 
 
-def _parsed(fields: Fields, names: Sequence[str]) -> Fields | None:
+def _parse_nested_line(fields: Fields, names: Sequence[str]) -> Fields | None:
     """Return the first nested log line that is found in the given fields."""
     return next((each for name in names if isinstance(each := fields.get(name), dict) and is_line(each)), None)
 
@@ -284,34 +295,34 @@ def _whole(value: JsonValue) -> str:
     Strings are not truncated, because the root cause of a stack trace is at its end.
     """
     if not isinstance(value, str):
-        return text(value)
+        return coerce_text(value)
     value = (_COLOUR.sub("", value) if "\x1b" in value else value).rstrip("\r\n")
     prefix = CRI_PREFIX.match(value)
-    return without_syslog_escapes(value[prefix.end() :] if prefix else value)
+    return decode_syslog_escapes(value[prefix.end() :] if prefix else value)
 
 
-def _rendered(template: str, named: Fields) -> str:
+def _fill_message_template(template: str, named: Fields) -> str:
     """Fill in a Serilog message template with the properties that might explain a failure."""
 
     def value(place: re.Match[str]) -> str:
-        return text(pick(named, (place[1], f"Properties.{place[1]}"))) or place[0]
+        return coerce_text(pick_field(named, (place[1], f"Properties.{place[1]}"))) or place[0]
 
-    return _PLACEHOLDER.sub(value, template, _MOST_PLACEHOLDERS)
+    return _PLACEHOLDER.sub(value, template, _MAX_PLACEHOLDERS)
 
 
 def _logfmt(line: str) -> Fields | None:
     fields: Fields = {}
     end = 0
-    for _ in range(_MOST_PAIRS):
+    for _ in range(_MAX_PAIRS):
         pair = _PAIR.match(line, end)
         if pair is None:
             break
-        fields[pair[1]] = _unquoted(pair[2])
+        fields[pair[1]] = _unquote_value(pair[2])
         end = pair.end()
-    return fields if end == len(line) and (name_of(fields, MESSAGES) or _is_request(fields)) else None
+    return fields if end == len(line) and (find_field_name(fields, MESSAGES) or _is_request(fields)) else None
 
 
-def _unquoted(value: str) -> str:
+def _unquote_value(value: str) -> str:
     if not value.startswith('"'):
         return value
     try:

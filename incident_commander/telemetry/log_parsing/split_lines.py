@@ -39,7 +39,7 @@ def is_container_line(line: str) -> bool:
     return _part_of(line) is not None
 
 
-def whole_lines(lines: Iterable[str], *, earlier: Iterable[str] = (), is_end: bool = True) -> list[str]:
+def join_split_lines(lines: Iterable[str], *, earlier: Iterable[str] = (), is_end: bool = True) -> list[str]:
     """Return the lines of a container's log, with each split line joined and dated like its first part.
 
     Within each second, the lines of a stream are kept together, so that the other stream does not interrupt a trace.
@@ -57,13 +57,13 @@ def whole_lines(lines: Iterable[str], *, earlier: Iterable[str] = (), is_end: bo
         if part is None:  # It stays next to the previous line.
             whole.append((whole[-1] if whole else _NO_PART)._replace(line=line))
         elif parts := _add(part, unfinished):
-            whole.append(_joined(parts))
+            whole.append(_join_parts(parts))
     if is_end:
-        whole += map(_joined, unfinished.values())
+        whole += map(_join_parts, unfinished.values())
     return [line for _, second in groupby(whole, key=lambda each: each.second) for line in _by_stream(second)]
 
 
-def whole_documents(documents: Iterable[tuple[str, Fields]]) -> Iterator[tuple[str, Fields]]:
+def join_split_documents(documents: Iterable[tuple[str, Fields]]) -> Iterator[tuple[str, Fields]]:
     """Join the split lines among the documents of a collector. Each comes with its place in the file."""
     unfinished: dict[str, list[tuple[str, Fields]]] = {}
     for place, fields in documents:
@@ -100,7 +100,7 @@ def _part_of(line: str) -> _Part | None:
     return _Part(str(fields.get("time"))[_SECOND], stream, text, is_continued, line, fields)
 
 
-def _joined(parts: list[_Part]) -> _Part:
+def _join_parts(parts: list[_Part]) -> _Part:
     first = parts[0]
     if len(parts) == 1:
         return first

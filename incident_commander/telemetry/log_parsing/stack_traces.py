@@ -3,13 +3,13 @@
 import re
 from collections.abc import Sequence
 
-from incident_commander.diagnosis.meaning.exception_lines import without_long_urls
+from incident_commander.diagnosis.meaning.exception_lines import shorten_long_urls
 
 TRACEBACK = "Traceback (most recent call last):"
 _MARK = "Caused by: "
 _NEAR = 400
 """The number of characters at the start of a message that the analysis is guaranteed to read."""
-_MOST_OF_A_CAUSE = 300
+_MAX_CAUSE_LENGTH = 300
 _NEW_LINE = re.compile(r"\r\n?|#012|\u2028|\\n(?=\\t| {2}|Caused by|[\w.]+(?:Error|Exception)\b)")
 """A pattern for line breaks, including the escaped forms that Lambda, rsyslog and single-line loggers write."""
 _CHAINED = re.compile(
@@ -40,21 +40,21 @@ _SYSLOG_ESCAPE = re.compile(r"#011(?!\d)|#012(?: +\S|Caused by|Traceback|#\d|[\w
 _FRAME = re.compile(r"^(?:\s+(?:at|from|File) |#\d+ |\t)", re.MULTILINE)
 
 
-def cause_first(message: str) -> str:
+def prepend_root_cause(message: str) -> str:
     """Prepend the root cause from a message's stack trace, unless the cause already appears near the beginning."""
     if len(message) <= _NEAR or message.startswith(_MARK):
         return message
-    return led_by(root_causes(message), message)
+    return prepend_causes(find_innermost_exceptions(message), message)
 
 
-def led_by(causes: Sequence[str], message: str) -> str:
+def prepend_causes(causes: Sequence[str], message: str) -> str:
     """Prepend a line with the given causes to a message, unless they all appear near its beginning."""
     if all(cause in message[:_NEAR] for cause in causes):
         return message
     return f"{_MARK}{'; '.join(causes)}\n{message}"
 
 
-def root_causes(trace: str) -> tuple[str, ...]:
+def find_innermost_exceptions(trace: str) -> tuple[str, ...]:
     """Return the innermost exception of a stack trace.
 
     Return an empty tuple if no exception appears after the beginning of the text.
@@ -62,37 +62,37 @@ def root_causes(trace: str) -> tuple[str, ...]:
     For chained Python tracebacks, both the last and the first exception are returned, because either might explain the
     failure.
     """
-    trace = without_long_urls(with_line_breaks(trace))
+    trace = shorten_long_urls(unescape_line_breaks(trace))
     if tracebacks := trace.split(TRACEBACK)[1:]:
         return tuple(dict.fromkeys(filter(None, map(_raised_in, (tracebacks[-1], tracebacks[0])))))
     if chained := _CHAINED.findall(_SUPPRESSED.sub("", trace)):
-        return (_shortened("".join(chained[-1])),)
+        return (_shorten_line("".join(chained[-1])),)
     if reported := _REPORTED.search(trace):
-        return (_shortened(reported[0]),)
+        return (_shorten_line(reported[0]),)
     first = trace.partition("\n")[0]
-    wrapped = _WRAPPED.search(first[-_MOST_OF_A_CAUSE // 2 :]) if len(first) > _MOST_OF_A_CAUSE else None
+    wrapped = _WRAPPED.search(first[-_MAX_CAUSE_LENGTH // 2 :]) if len(first) > _MAX_CAUSE_LENGTH else None
     return (wrapped[1].strip(),) if wrapped else ()
 
 
-def summary(error: str) -> str:
+def summarise_stack_trace(error: str) -> str:
     """Return an error's first line, joined with the last line before its stack frames.
 
     Return an empty string for a Python traceback.
     """
-    error = without_long_urls(with_line_breaks(error)).strip()
+    error = shorten_long_urls(unescape_line_breaks(error)).strip()
     if TRACEBACK in error.partition("\n")[0]:
         return ""
     frame = _FRAME.search(error)
     lines = error[: frame.start() if frame else None].strip().split("\n")
-    return " ".join(dict.fromkeys(map(_shortened, (lines[0], lines[-1]))))
+    return " ".join(dict.fromkeys(map(_shorten_line, (lines[0], lines[-1]))))
 
 
-def with_line_breaks(text: str) -> str:
+def unescape_line_breaks(text: str) -> str:
     """Return a text in which the escaped line breaks and tabs of a stack trace are real ones."""
-    return _NEW_LINE.sub("\n", without_syslog_escapes(text)).replace("\n\\t", "\n\t")
+    return _NEW_LINE.sub("\n", decode_syslog_escapes(text)).replace("\n\\t", "\n\t")
 
 
-def without_syslog_escapes(text: str) -> str:
+def decode_syslog_escapes(text: str) -> str:
     """Restore the tabs and line breaks that rsyslog writes as `#011` and `#012`. A number such as `#0123` is kept."""
     if "#01" not in text or not _SYSLOG_ESCAPE.search(text):
         return text
@@ -102,10 +102,10 @@ def without_syslog_escapes(text: str) -> str:
 def _raised_in(traceback: str) -> str:
     without_frames = _PYTHON_FRAME.sub("", traceback)
     raised = _RAISED.search(without_frames) or _UNINDENTED.search(without_frames)
-    return _shortened(raised[1]) if raised else ""
+    return _shorten_line(raised[1]) if raised else ""
 
 
-def _shortened(line: str) -> str:
+def _shorten_line(line: str) -> str:
     """Shorten a line at a word boundary. Cutting a secret in half would prevent it from being redacted."""
     line = line.strip()
-    return line if len(line) <= _MOST_OF_A_CAUSE else line[:_MOST_OF_A_CAUSE].rpartition(" ")[0]
+    return line if len(line) <= _MAX_CAUSE_LENGTH else line[:_MAX_CAUSE_LENGTH].rpartition(" ")[0]

@@ -3,11 +3,11 @@
 import re
 from typing import NamedTuple
 
-from incident_commander.diagnosis.meaning.exception_lines import without_long_urls
+from incident_commander.diagnosis.meaning.exception_lines import shorten_long_urls
 
-from .access_logs import request_in_text
-from .level_table import Level, level_table
-from .levels import COMPLAINTS, level_of, more_severe, syslog_level
+from .access_logs import find_request_in_text
+from .level_table import Level, load_level_table
+from .levels import COMPLAINTS, convert_syslog_severity, normalise_level, pick_higher_level
 
 MAX_HEADER_CHARACTERS = 160
 """A level is looked for in this much of a line. That is enough for a time, a thread, a logger and a trace ID."""
@@ -39,7 +39,7 @@ _FAILED = re.compile(
 _ROUTINE = re.compile(r"(?<!: )\binfo\b|\bnotice\b")  # Dovecot and BIND also log failures after `: info`
 
 
-class Marker(NamedTuple):
+class LevelMarker(NamedTuple):
     """The level that a logger wrote in a line.
 
     Attributes:
@@ -50,7 +50,7 @@ class Marker(NamedTuple):
     is_conclusive: bool = True
 
 
-def level_in(line: str, *, warns_of_trouble: bool = False) -> Level:
+def infer_text_level(line: str, *, warns_of_trouble: bool = False) -> Level:
     """Infer the level of a plain text line.
 
     Args:
@@ -59,34 +59,34 @@ def level_in(line: str, *, warns_of_trouble: bool = False) -> Level:
     """
     if crash := _CRASH.match(line):
         return "FATAL" if crash["fatal"] else "ERROR"
-    if request := request_in_text(line):
+    if request := find_request_in_text(line):
         # The words in a URL or a user agent say nothing about the outcome.
-        marker = marker_in(line[: request.start])
-        return more_severe(marker.level, request.level) if marker else request.level
-    marker = marker_in(line)
+        marker = find_level_marker(line[: request.start])
+        return pick_higher_level(marker.level, request.level) if marker else request.level
+    marker = find_level_marker(line)
     if marker and marker.is_conclusive:
         return marker.level
     words = _reported_words(line)
     if marker is None and (level := _level_in_words(words)):
         return level
     is_trouble = warns_of_trouble and not _ROUTINE.search(words, 0, MAX_HEADER_CHARACTERS)
-    return "WARN" if is_trouble and level_table().any_trouble.search(words) else "INFO"
+    return "WARN" if is_trouble and load_level_table().any_trouble.search(words) else "INFO"
 
 
-def marker_in(line: str) -> Marker | None:
+def find_level_marker(line: str) -> LevelMarker | None:
     """Return the first level near the beginning of a line that is written as loggers write one, or None."""
-    table = level_table()
+    table = load_level_table()
     header = line[:MAX_HEADER_CHARACTERS].partition("\n")[0]
     if formatted := table.any_format.match(header):
-        return Marker(level_of(formatted[formatted.lastindex or 0]))
+        return LevelMarker(normalise_level(formatted[formatted.lastindex or 0]))
     for word in _WORD.finditer(header):
         name = word[1].upper()
         if name in table.by_name and _is_marker(word) and not _is_ignored(word):
             is_dovecots = name == "INFO" and header.endswith(": ", 0, word.start())
-            return Marker(table.by_name[name], is_conclusive=name not in table.inconclusive and not is_dovecots)
+            return LevelMarker(table.by_name[name], is_conclusive=name not in table.inconclusive and not is_dovecots)
     if priority := _PRIORITY.match(header):
-        level = syslog_level(int(priority[1]) % 8)
-        return Marker(level) if level in COMPLAINTS else None  # Syslog gives a routine priority to any output.
+        level = convert_syslog_severity(int(priority[1]) % 8)
+        return LevelMarker(level) if level in COMPLAINTS else None  # Syslog gives a routine priority to any output.
     return None
 
 
@@ -104,7 +104,7 @@ def _is_marker(word: re.Match[str]) -> bool:
     if opening := _BRACKET_BEFORE.search(before):
         is_field = opening[0][0].isalpha()
         return is_field or _CLOSING_BRACKET.match(after) is not None
-    if word[1].upper() in level_table().ambiguous or before.endswith((".", "-")):
+    if word[1].upper() in load_level_table().ambiguous or before.endswith((".", "-")):
         return False
     return after.startswith((":", "\t"))
 
@@ -113,18 +113,18 @@ def _is_ignored(word: re.Match[str]) -> bool:
     """Return whether a word is part of the data in a line, such as a query."""
     if word.start() == 0 and not word.string.startswith(":", word.end()):
         return False
-    parts = level_table().any_ignored.finditer(word.string.lower())
+    parts = load_level_table().any_ignored.finditer(word.string.lower())
     return any(part.start() <= word.start() < part.end() for part in parts)
 
 
 def _reported_words(line: str) -> str:
     """Return a line in lower case, without its URLs, queries and empty counters."""
-    searched = without_long_urls(line)[:MAX_SEARCHED_CHARACTERS].lower()  # This is faster than ignoring case.
-    return level_table().any_ignored.sub("_", searched)
+    searched = shorten_long_urls(line)[:MAX_SEARCHED_CHARACTERS].lower()  # This is faster than ignoring case.
+    return load_level_table().any_ignored.sub("_", searched)
 
 
 def _level_in_words(words: str) -> Level | None:
     if found := _LEVEL_WORD.search(words, 0, MAX_HEADER_CHARACTERS):
-        level = level_of(found[1])
+        level = normalise_level(found[1])
         return None if level == "INFO" else level
-    return "ERROR" if _FAILED.search(words) or level_table().any_failure.search(words) else None
+    return "ERROR" if _FAILED.search(words) or load_level_table().any_failure.search(words) else None

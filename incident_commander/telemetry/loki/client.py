@@ -13,7 +13,7 @@ from pydantic import BaseModel, Field
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_answers import is_late
-from ..json_api import ApiError, JsonApi, Remedies, name_of, plain_text
+from ..json_api import ApiError, JsonApi, Remedies, format_server_name, summarise_error_body
 
 _NANOSECONDS = 1_000_000_000
 _REMEDIES = Remedies(
@@ -23,7 +23,7 @@ _REMEDIES = Remedies(
 )
 
 
-class Stream(BaseModel):
+class LokiStream(BaseModel):
     """Log lines with the same labels and structured metadata.
 
     Attributes:
@@ -40,7 +40,9 @@ class LokiClient(JsonApi):
     busy = (429,)
 
     def __init__(self, url: str, http: httpx.AsyncClient, seconds: float, breaker: Breaker | None) -> None:
-        super().__init__(name_of("Loki", url), f"{url.rstrip('/')}/loki/api/v1", http, _REMEDIES, seconds, breaker)
+        super().__init__(
+            format_server_name("Loki", url), f"{url.rstrip('/')}/loki/api/v1", http, _REMEDIES, seconds, breaker
+        )
 
     async def label_names(self, start: int, end: int) -> frozenset[str]:
         """Return the label names in use between `start` and `end`, which are Unix seconds.
@@ -58,7 +60,7 @@ class LokiClient(JsonApi):
         """
         return await self._names(f"label/{quote(label, safe='')}/values", {"query": selector, **_span(start, end)})
 
-    async def lines(self, query: str, start: int, end: int, most: int, warnings: set[str]) -> Sequence[Stream]:
+    async def lines(self, query: str, start: int, end: int, most: int, warnings: set[str]) -> Sequence[LokiStream]:
         """Return the first `most` lines with `start <= t < end` that match a LogQL query.
 
         Args:
@@ -83,7 +85,7 @@ class LokiClient(JsonApi):
         return failure
 
     def _refusal(self, status: int, body: bytes) -> ApiError:
-        said = plain_text(body)
+        said = summarise_error_body(body)
         credentials = "correct IC_LOKI_TOKEN, IC_LOKI_BASIC_AUTH or IC_LOKI_TENANT"
         remedy = {
             400: "correct IC_LOKI_MATCH, or raise its limits for queries",
@@ -96,7 +98,7 @@ class LokiClient(JsonApi):
 
 class _Lines(BaseModel):
     kind: Literal["streams"] = Field(alias="resultType")
-    result: list[Stream]
+    result: list[LokiStream]
 
 
 class _LinesAnswer(BaseModel):

@@ -14,23 +14,23 @@ from itertools import pairwise
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Suspect, Window, as_sample
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Suspect, Window, mark_logs_as_sample
+from incident_commander.core.texts.messages import format_shortened_list
 
-from ..fields import Fields, moment
+from ..fields import Fields, parse_time_field
 from ..json_api import ApiError
-from ..log_parsing.levels import stated_level
+from ..log_parsing.levels import read_stated_level
 from ..log_parsing.lines import read_line
 from ..log_parsing.search_words import PATTERN
 from ..ttl_cache import TtlCache
-from .client import LokiClient, Stream
+from .client import LokiClient, LokiStream
 from .services import LokiServices, StreamGroup
 
 PARTS = 6
 """The number of equal parts that a window is split into for reading."""
-MOST_LINES = 1000
+MAX_LINES_PER_RESPONSE = 1000
 """The maximum number of errors and warnings in one response."""
-MOST_ROUNDS = 3
+MAX_QUERY_ROUNDS = 3
 """The maximum number of queries for each part of the window.
 
 If a response reaches the line limit, the query is repeated without the services that logged most of those lines.
@@ -38,9 +38,9 @@ If a response reaches the line limit, the query is repeated without the services
 SAMPLES = 12
 """The number of short intervals in which lines other than errors and warnings are sampled."""
 SAMPLE_SECONDS = 10
-SAMPLE_LINES = 200
+MAX_LINES_PER_SAMPLE = 200
 """The maximum number of lines that are read from each sampled interval."""
-MOST_AFFECTED = 20
+MAX_SAMPLED_SERVICES = 20
 """The maximum number of services that are sampled. Those with the most errors and warnings are chosen."""
 CHECKED_SECONDS = 300
 """The time span that a connection check queries."""
@@ -78,7 +78,7 @@ class _Read:
     """
 
     group: StreamGroup
-    streams: tuple[Stream, ...]
+    streams: tuple[LokiStream, ...]
     cut: tuple[str, ...] = ()
     warnings: Collection[str] = ()
     is_sample: bool = False
@@ -107,7 +107,7 @@ class LokiLogs:
         return await self._cache.get((start, end // _SECONDS), lambda: self._read(start, end))
 
     async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
-        """Return a service's lines other than errors and warnings, up to `MOST_LINES` for each part of the window.
+        """Return a service's lines other than errors and warnings, up to `MAX_LINES_PER_RESPONSE` for each part of the window.
 
         Raises:
             SourceUnavailable: No label identifies a service.
@@ -120,7 +120,9 @@ class LokiLogs:
                 each for each in group.values if (self._services.name_of({group.label: each}) or "").lower() in names
             ]
             parts = _parts(start, end, PARTS) if own else []
-            reads += [self._first_lines(f"{group.only(own)} {OTHERS}", group, *part, MOST_LINES) for part in parts]
+            reads += [
+                self._first_lines(f"{group.only(own)} {OTHERS}", group, *part, MAX_LINES_PER_RESPONSE) for part in parts
+            ]
         gaps: list[Gap] = []
         found = await self._all(reads, time.monotonic() + READ_SECONDS, gaps) if reads else []
         records = await asyncio.to_thread(
@@ -185,23 +187,25 @@ class LokiLogs:
 
         If there are too many lines and time allows, the query is repeated without the services that logged the most.
         """
-        found: list[Stream] = []
-        others: list[Stream] = []
+        found: list[LokiStream] = []
+        others: list[LokiStream] = []
         loud: list[str] = []
         warnings: set[str] = set()
-        rounds = MOST_ROUNDS
+        rounds = MAX_QUERY_ROUNDS
         while True:
             rounds -= 1
             try:
-                streams = await self._client.lines(f"{group.without(loud)} {kind}", *part, MOST_LINES, warnings)
+                streams = await self._client.lines(
+                    f"{group.without(loud)} {kind}", *part, MAX_LINES_PER_RESPONSE, warnings
+                )
             except ApiError:
                 if not loud:
                     raise
                 return _Read(group, (*found, *others), (*loud, *_sizes(group, others)), warnings)
             sizes = _sizes(group, streams)
-            if sizes.total() < MOST_LINES:
+            if sizes.total() < MAX_LINES_PER_RESPONSE:
                 return _Read(group, (*found, *streams), tuple(loud), warnings)
-            most = [name for name, size in sizes.items() if size >= _LOUD * MOST_LINES]
+            most = [name for name, size in sizes.items() if size >= _LOUD * MAX_LINES_PER_RESPONSE]
             if not rounds or not most or time.monotonic() > until:
                 return _Read(group, (*found, *streams), (*loud, *sizes), warnings)
             found += [each for each in streams if each.labels.get(group.label) in most]
@@ -218,7 +222,7 @@ class LokiLogs:
         sizes: Counter[tuple[str, str]] = Counter()
         for read in complaints:
             sizes.update({(read.group.label, name): size for name, size in _sizes(read.group, read.streams).items()})
-        affected = [key for key, _ in sizes.most_common(MOST_AFFECTED)]
+        affected = [key for key, _ in sizes.most_common(MAX_SAMPLED_SERVICES)]
         for group in groups:
             names = [name for label, name in affected if label == group.label]
             if affected and not names:
@@ -226,7 +230,9 @@ class LokiLogs:
             for first, last in _parts(start, end, SAMPLES):
                 yield self._sample(f"{group.only(names)} {OTHERS}", group, max(first, last - SAMPLE_SECONDS), last)
 
-    async def _sample(self, query: str, group: StreamGroup, start: int, end: int, most: int = SAMPLE_LINES) -> _Read:
+    async def _sample(
+        self, query: str, group: StreamGroup, start: int, end: int, most: int = MAX_LINES_PER_SAMPLE
+    ) -> _Read:
         return replace(await self._first_lines(query, group, start, end, most), is_sample=True)
 
     async def _first_lines(self, query: str, group: StreamGroup, start: int, end: int, most: int) -> _Read:
@@ -268,15 +274,13 @@ class LokiLogs:
             if service is not None:
                 records = read_stream(stream, service, self._client.name)
                 is_partial = read.is_sample or stream.labels.get(read.group.label) in read.cut
-                found += as_sample(records) if is_partial else records
+                found += mark_logs_as_sample(records) if is_partial else records
         return sorted(found, key=lambda record: record.at)
 
     def _left_out(self, complaints: Sequence[_Read]) -> Iterator[Gap]:
         names = sorted({name for read in complaints for name in read.cut})
         if names:
-            reason = (
-                f"{self._client.name} has too many errors and warnings from {some_of(names, _NAMED)} to read them all"
-            )
+            reason = f"{self._client.name} has too many errors and warnings from {format_shortened_list(names, _NAMED)} to read them all"
             yield _gap(reason, "look at the others in Grafana")
 
 
@@ -288,7 +292,7 @@ def _parts(start: int, end: int, count: int) -> list[tuple[int, int]]:
     return list(pairwise(sorted({start + (end - start) * part // count for part in range(count + 1)})))[::-1]
 
 
-def _sizes(group: StreamGroup, streams: Sequence[Stream]) -> Counter[str]:
+def _sizes(group: StreamGroup, streams: Sequence[LokiStream]) -> Counter[str]:
     """Count the lines for each value of the group's label."""
     sizes: Counter[str] = Counter()
     for stream in streams:
@@ -300,12 +304,12 @@ def _gap(reason: str, remedy: str) -> Gap:
     return Gap(signal="logs", reason=reason, remedy=remedy)
 
 
-def read_stream(stream: Stream, service: ServiceName, source: str) -> Iterator[LogRecord]:
+def read_stream(stream: LokiStream, service: ServiceName, source: str) -> Iterator[LogRecord]:
     """Yield the log records of a stream, skipping lines without a valid time."""
     labels: Fields = dict(stream.labels)
     detected = labels.pop(DETECTED, None)
-    if detected and stated_level(labels) is None:
+    if detected and read_stated_level(labels) is None:
         labels["severity_text"] = detected
     for written, line in stream.values:
-        if (at := moment(written)) is not None:
+        if (at := parse_time_field(written)) is not None:
             yield read_line(line, at, service, source, labels)

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from incident_commander.core.alert import PRACTICE_RUN_LABEL
 from incident_commander.core.base import ServiceName
 
-from ..fields import service
-from ..prometheus.naming import Label
+from ..fields import parse_service_field
+from ..prometheus.naming import ServiceLabel
 from ..ttl_cache import TtlCache
 from .client import LokiClient
 
@@ -45,11 +45,11 @@ class StreamGroup:
     def only(self, values: Iterable[str]) -> str:
         """Return a selector for the given values of the label, or for all values if none are given."""
         wanted = "|".join(re.escape(each) for each in values)
-        return f"{{{self.matchers}{f',{self.label}=~{quoted(wanted)}' if wanted else ''}}}"
+        return f"{{{self.matchers}{f',{self.label}=~{quote_logql(wanted)}' if wanted else ''}}}"
 
     def without(self, values: Iterable[str]) -> str:
         """Return a selector that excludes the given values of the label."""
-        return f"{{{','.join([self.matchers, *(f'{self.label}!={quoted(each)}' for each in values)])}}}"
+        return f"{{{','.join([self.matchers, *(f'{self.label}!={quote_logql(each)}' for each in values)])}}}"
 
 
 class LokiServices:
@@ -60,7 +60,7 @@ class LokiServices:
         match: Matchers for every selector, such as `cluster="prod"`.
     """
 
-    def __init__(self, client: LokiClient, labels: Sequence[Label], match: str) -> None:
+    def __init__(self, client: LokiClient, labels: Sequence[ServiceLabel], match: str) -> None:
         self._client = client
         self._labels = [each for each in labels if each.when is None]  # conditions are about how metrics are scraped
         self._match = match
@@ -85,9 +85,13 @@ class LokiServices:
                 continue  # the other labels say it better, without a namespace
             found = re.fullmatch(each.take, value)
             if found is not None and found[1]:
-                return service(found[1])
+                return parse_service_field(found[1])
         named = labels.get(_NAMED, "")
-        return service(named) if named != _UNKNOWN and any(each.label == _NAMED for each in self._labels) else None
+        return (
+            parse_service_field(named)
+            if named != _UNKNOWN and any(each.label == _NAMED for each in self._labels)
+            else None
+        )
 
     def close(self) -> None:
         """Cancel running reads."""
@@ -111,6 +115,6 @@ class LokiServices:
         )
 
 
-def quoted(text: str) -> str:
+def quote_logql(text: str) -> str:
     """Quote a string for use in LogQL."""
     return json.dumps(text, ensure_ascii=False)

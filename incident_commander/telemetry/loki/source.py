@@ -11,7 +11,7 @@ from incident_commander.core.telemetry import LogRecord, Suspect, Window
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_source import HttpSource
-from ..json_api import REQUEST_SECONDS, checked_user
+from ..json_api import REQUEST_SECONDS, parse_basic_auth
 from ..prometheus.queries import load_queries
 from ..source import SourceMisconfigured, SourceState
 from .client import LokiClient
@@ -51,7 +51,7 @@ class LokiSource(HttpSource):
 
     def __init__(self, at: LokiAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
         _check_url(at.url)
-        user = checked_user("IC_LOKI", at.basic_auth, at.token)
+        user = parse_basic_auth("IC_LOKI", at.basic_auth, at.token)
         headers = {}
         if at.token:
             headers["Authorization"] = f"Bearer {_header('IC_LOKI_TOKEN', at.token)}"

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from incident_commander.core.telemetry import Gap, LogRecord
 
 from ..json_api import ApiError
-from ..log_pages import A_PAGE, LogPages, Page
+from ..log_pages import A_PAGE, LogLinePage, LogPages
 from .documents import record_of
 from .queries import TIME
-from .search import Clock, Found, Hit, Search
+from .search import Hit, OpenSearchClient, SearchResponse, TimeField
 
 _PATTERN = "set IC_OPENSEARCH_INDEX to the indexes with your logs"
 _CHECKED_LINES = 20
@@ -26,7 +26,7 @@ class Before:
         seen: The documents that were already read from the last millisecond before `end`.
     """
 
-    clock: Clock
+    clock: TimeField
     end: int
     seen: frozenset[tuple[str, str]] = frozenset()
 
@@ -34,7 +34,7 @@ class Before:
 class OpenSearchLogs(LogPages[tuple[Before, ...]]):
     """Reads error and warning lines from OpenSearch or Elasticsearch. Implements `LogsPort`."""
 
-    def __init__(self, search: Search, now: Callable[[], float] = time.time) -> None:
+    def __init__(self, search: OpenSearchClient, now: Callable[[], float] = time.time) -> None:
         super().__init__(search.name, "view the rest in OpenSearch, or list fewer indexes in IC_OPENSEARCH_INDEX", now)
         self._search = search
 
@@ -63,7 +63,7 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
             counts.append(lines.count)
         return sum(count for count, _ in counts), any(more for _, more in counts), tuple(gaps)
 
-    async def _page(self, start: int, end: int, cursor: tuple[Before, ...] | None) -> Page[tuple[Before, ...]]:
+    async def _page(self, start: int, end: int, cursor: tuple[Before, ...] | None) -> LogLinePage[tuple[Before, ...]]:
         gaps: list[Gap] = []
         hits: list[Hit] = []
         following: list[Before] = []
@@ -78,14 +78,14 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
             reason = f"{self.name} has over {A_PAGE:,} lines in one millisecond, and only those were read"
             gaps.append(self._gap(reason, "let the collector write times with milliseconds"))
         records = await asyncio.to_thread(self._records, hits, gaps)
-        return Page(records, tuple(following) or None, tuple(gaps))
+        return LogLinePage(records, tuple(following) or None, tuple(gaps))
 
-    async def _clocks(self, start: int, end: int, gaps: list[Gap]) -> tuple[Clock, ...]:
+    async def _clocks(self, start: int, end: int, gaps: list[Gap]) -> tuple[TimeField, ...]:
         others, trouble = await self._search.other_clocks(start, end)
         gaps += self._partial(trouble)
         return self._search.usual, *others
 
-    async def _complaints(self, before: Before, start: int, size: int, gaps: list[Gap]) -> Found:
+    async def _complaints(self, before: Before, start: int, size: int, gaps: list[Gap]) -> SearchResponse:
         """Fetch a page of errors and warnings.
 
         If the server cannot search for substrings, search for whole words instead.
@@ -137,7 +137,7 @@ class OpenSearchLogs(LogPages[tuple[Before, ...]]):
         return records
 
 
-def _next(clock: Clock, found: Found) -> list[Before]:
+def _next(clock: TimeField, found: SearchResponse) -> list[Before]:
     """Return the cursor for the next page, if there is one.
 
     The next page includes the last millisecond of this page again, because more documents might share that timestamp.

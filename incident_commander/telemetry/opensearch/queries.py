@@ -13,7 +13,7 @@ OTHER_TIMES = ("time", "timestamp", "observedTimestamp", "observedTime")
 """The time fields of Data Prepper and Vector, followed by OpenTelemetry's fallback fields for lines without a time."""
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
-_NEVER_SET, _LATEST = 86_400_000, 7_258_118_400_000
+_MIN_EPOCH_MS, _MAX_EPOCH_MS = 86_400_000, 7_258_118_400_000
 """The range of valid times in Unix milliseconds. OpenTelemetry exporters write 1970 when the time is unknown."""
 _PARSED_TEXTS = tuple(f"{place}.{name}" for place in PARSED for name in ("msg", "message"))
 _ERRORS = ("error", "error.message", "error.type", "err", "err.message", "exception", "stack_trace", "exc_info", "@x")
@@ -23,18 +23,18 @@ _NODE_LEVELS = ("40", "50", "60")
 """The numeric levels that Pino and Bunyan use for warnings and errors."""
 
 
-def between(field: str, start: int, end: int) -> JsonValue:
+def build_time_range_query(field: str, start: int, end: int) -> JsonValue:
     """Return a query for documents whose `field` is between `start` and `end`, which are Unix milliseconds.
 
     Documents that have a valid time in a field of higher precedence are excluded.
     """
     order = (TIME, *OTHER_TIMES)
-    earlier = [_range(each, _NEVER_SET, _LATEST) for each in order[: order.index(field)]]
+    earlier = [_range(each, _MIN_EPOCH_MS, _MAX_EPOCH_MS) for each in order[: order.index(field)]]
     within = _range(field, start, end)
     return {"bool": {"filter": within, "must_not": earlier}} if earlier else within
 
 
-def complains(*, cheap: bool) -> JsonValue:
+def build_error_query(*, cheap: bool) -> JsonValue:
     """Return a query that matches errors and warnings by their level, their exception fields or their text.
 
     Args:

@@ -12,12 +12,12 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from incident_commander.core.utilities.breaker import Breaker
 
-from ..json_api import ApiError, RateLimitedApi, Remedies, name_of
+from ..json_api import ApiError, RateLimitedApi, Remedies, format_server_name
 from .documents import UNUSED
-from .queries import OTHER_TIMES, TIME, between, complains
+from .queries import OTHER_TIMES, TIME, build_error_query, build_time_range_query
 
 REACH = "check the server, the network and IC_OPENSEARCH_URL"
-MOST_INDEXES = 40
+MAX_INDEXES = 40
 """The maximum number of indexes that are searched by a time field other than `@timestamp`.
 
 The limit exists because their names are part of the URL.
@@ -28,14 +28,14 @@ _SECONDS = 6
 
 
 @dataclass(frozen=True, slots=True)
-class Clock:
+class TimeField:
     """A time field, and the indexes whose documents use it."""
 
     field: str
     index: str
 
 
-class Search(RateLimitedApi):
+class OpenSearchClient(RateLimitedApi):
     """A client that searches one index pattern. Time ranges are in Unix milliseconds, and their end is exclusive.
 
     Args:
@@ -44,11 +44,13 @@ class Search(RateLimitedApi):
 
     def __init__(self, url: str, http: httpx.AsyncClient, index: str, seconds: float, breaker: Breaker | None) -> None:
         remedies = Remedies(REACH, REACH, "name fewer indexes in IC_OPENSEARCH_INDEX")
-        super().__init__(name_of("OpenSearch", url), url, http, remedies, seconds, breaker)
+        super().__init__(format_server_name("OpenSearch", url), url, http, remedies, seconds, breaker)
         self.index = index
-        self.usual = Clock(TIME, index)
+        self.usual = TimeField(TIME, index)
 
-    async def complaints(self, clock: Clock, start: int, end: int, size: int, *, cheap: bool = False) -> "Found":
+    async def complaints(
+        self, clock: TimeField, start: int, end: int, size: int, *, cheap: bool = False
+    ) -> "SearchResponse":
         """Return the newest error and warning lines in a time range.
 
         Args:
@@ -57,33 +59,35 @@ class Search(RateLimitedApi):
         Raises:
             ApiError: The request failed.
         """
-        return await self._newest(clock, [between(clock.field, start, end), complains(cheap=cheap)], size, total=False)
+        return await self._newest(
+            clock, [build_time_range_query(clock.field, start, end), build_error_query(cheap=cheap)], size, total=False
+        )
 
-    async def lines(self, clock: Clock, start: int, end: int, size: int = 0) -> "Found":
+    async def lines(self, clock: TimeField, start: int, end: int, size: int = 0) -> "SearchResponse":
         """Return the newest lines of any level in a time range, and their total count (capped at 10,000).
 
         Raises:
             ApiError: The request failed.
         """
-        return await self._newest(clock, [between(clock.field, start, end)], size, total=True)
+        return await self._newest(clock, [build_time_range_query(clock.field, start, end)], size, total=True)
 
-    async def other_clocks(self, start: int, end: int) -> tuple[tuple[Clock, ...], str]:
+    async def other_clocks(self, start: int, end: int) -> tuple[tuple[TimeField, ...], str]:
         """Return the time fields used by lines without `@timestamp`, and any reason why some might be missing.
 
         Raises:
             ApiError: The request failed.
         """
-        spans: dict[str, JsonValue] = {field: between(field, start, end) for field in OTHER_TIMES}
-        indexes: JsonValue = {"indexes": {"terms": {"field": "_index", "size": MOST_INDEXES}}}
+        spans: dict[str, JsonValue] = {field: build_time_range_query(field, start, end) for field in OTHER_TIMES}
+        indexes: JsonValue = {"indexes": {"terms": {"field": "_index", "size": MAX_INDEXES}}}
         found = await self._ask(
             self.index,
             [{"bool": {"should": list(spans.values()), "minimum_should_match": 1}}],
             {"size": 0, "aggs": {field: {"filter": span, "aggs": indexes} for field, span in spans.items()}},
         )
         listed = {field: each.indexes for field, each in found.aggregations.items() if each.indexes.buckets}
-        clocks = (Clock(field, ",".join(sorted(each.key for each in of.buckets))) for field, of in listed.items())
+        clocks = (TimeField(field, ",".join(sorted(each.key for each in of.buckets))) for field, of in listed.items())
         cut = any(each.sum_other_doc_count for each in listed.values())
-        return tuple(clocks), found.trouble or (f"only {MOST_INDEXES} indexes without {TIME} were read" if cut else "")
+        return tuple(clocks), found.trouble or (f"only {MAX_INDEXES} indexes without {TIME} were read" if cut else "")
 
     def _refusal(self, status: int, body: bytes) -> ApiError:
         try:
@@ -100,7 +104,7 @@ class Search(RateLimitedApi):
             return ApiError(reason, "set IC_OPENSEARCH_URL to the server, and IC_OPENSEARCH_INDEX to indexes with logs")
         return ApiError(reason, REACH)
 
-    async def _newest(self, clock: Clock, filters: list[JsonValue], size: int, *, total: bool) -> "Found":
+    async def _newest(self, clock: TimeField, filters: list[JsonValue], size: int, *, total: bool) -> "SearchResponse":
         more: dict[str, JsonValue] = {
             "size": size,
             "sort": [{clock.field: {"order": "desc", "unmapped_type": "date", "numeric_type": "date"}}],
@@ -109,10 +113,10 @@ class Search(RateLimitedApi):
         }
         return await self._ask(clock.index, filters, more)
 
-    async def _ask(self, index: str, filters: list[JsonValue], more: dict[str, JsonValue]) -> "Found":
+    async def _ask(self, index: str, filters: list[JsonValue], more: dict[str, JsonValue]) -> "SearchResponse":
         body: dict[str, JsonValue] = {"query": {"bool": {"filter": filters}}, "timeout": f"{_SECONDS}s", **more}
         query = {"ignore_unavailable": "true", "allow_no_indices": "true"}
-        return await self.ask(Found, "POST", f"/{quote(index, safe='*,')}/_search", query=query, body=body)
+        return await self.ask(SearchResponse, "POST", f"/{quote(index, safe='*,')}/_search", query=query, body=body)
 
 
 class Reason(BaseModel):
@@ -186,7 +190,7 @@ class _Clusters(BaseModel):
     failed: int = 0
 
 
-class Found(BaseModel):
+class SearchResponse(BaseModel):
     """The response to a search."""
 
     timed_out: bool = False

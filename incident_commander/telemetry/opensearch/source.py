@@ -12,10 +12,10 @@ from incident_commander.core.telemetry import LogRecord, Window
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_source import HttpSource
-from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
+from ..json_api import REQUEST_SECONDS, ApiError, validate_secret_setting, validate_url_setting
 from ..source import SourceMisconfigured, SourceState
 from .logs import OpenSearchLogs
-from .search import Search
+from .search import OpenSearchClient
 
 CHECKED_MINUTES = 15
 
@@ -57,12 +57,12 @@ class OpenSearchSource(HttpSource):
         breaker: Breaker | None = None,
         now: Callable[[], float] = time.time,
     ) -> None:
-        url = checked_url("IC_OPENSEARCH_URL", at.url, "https://127.0.0.1:9200")
+        url = validate_url_setting("IC_OPENSEARCH_URL", at.url, "https://127.0.0.1:9200")
         if not _INDEX.match(at.index):
             raise SourceMisconfigured(
                 f"IC_OPENSEARCH_INDEX is {at.index!r}; use comma-separated index names, such as logs-*"
             )
-        self._search = Search(url, httpx.AsyncClient(headers=_credentials(at)), at.index, seconds, breaker)
+        self._search = OpenSearchClient(url, httpx.AsyncClient(headers=_credentials(at)), at.index, seconds, breaker)
         self._logs = OpenSearchLogs(self._search, now)
         super().__init__(self._search, self._logs.close)
 
@@ -92,7 +92,7 @@ def _credentials(at: OpenSearchAt) -> dict[str, str]:
     if at.basic_auth and at.api_key:
         raise SourceMisconfigured("IC_OPENSEARCH_BASIC_AUTH and IC_OPENSEARCH_API_KEY are both set; keep one")
     if at.api_key:
-        key = checked_secret("IC_OPENSEARCH_API_KEY", at.api_key)
+        key = validate_secret_setting("IC_OPENSEARCH_API_KEY", at.api_key)
         return {"Authorization": f"ApiKey {b64encode(key.encode()).decode() if ':' in key else key}"}
     if at.basic_auth:
         if ":" not in at.basic_auth:

@@ -20,14 +20,14 @@ from incident_commander.core.source_links import PrometheusLink
 from incident_commander.core.telemetry import FloatArray, Gap, Signal
 from incident_commander.core.utilities.breaker import Breaker
 
-from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, name_of
-from .naming import SERVICE, of_service
-from .selectors import with_unquoted_labels
+from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name
+from .naming import SERVICE, build_service_vector
+from .selectors import unquote_label_names
 
 Warnings = tuple[str, ...]
 """The reasons why a response is incomplete. Each reason is reported as a gap."""
 
-LONGEST_ADDRESS = 6000
+MAX_URL_PARAMETERS_LENGTH = 6000
 """The maximum length of a URL's encoded parameters. Proxies reject URLs of 8 KiB."""
 PARTIAL_REMEDY = "check that all stores behind this server are up, and that no limit on results is reached"
 
@@ -59,7 +59,7 @@ class RangeAnswer:
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class ScalarSample:
     """The current value of a scalar.
 
     Attributes:
@@ -73,7 +73,7 @@ class Moment:
     ahead: float
 
 
-class Metadata(BaseModel):
+class MetricMetadata(BaseModel):
     """An exporter's description of a metric. `type` is a value such as `counter`, `gauge` or `unknown`."""
 
     type: str = "unknown"
@@ -81,7 +81,7 @@ class Metadata(BaseModel):
     unit: str = ""
 
 
-def partial_gaps(signal: Signal, warnings: Iterable[str]) -> tuple[Gap, ...]:
+def convert_warnings_to_gaps(signal: Signal, warnings: Iterable[str]) -> tuple[Gap, ...]:
     """Return a gap for each distinct warning."""
     return tuple(Gap(signal=signal, reason=each, remedy=PARTIAL_REMEDY) for each in dict.fromkeys(warnings))
 
@@ -113,7 +113,7 @@ class PrometheusClient(JsonApi):
         self._advice = _SAVED if is_saved else _CONFIGURED
         smaller = "restrict what is read with IC_PROMETHEUS_MATCH or IC_PROMETHEUS_QUERIES"
         remedies = Remedies(self._advice.reach, self._advice.url, smaller)
-        super().__init__(name_of("Prometheus", url), url, http, remedies, seconds, breaker)
+        super().__init__(format_server_name("Prometheus", url), url, http, remedies, seconds, breaker)
 
     def link(self, query: str, service: str = "") -> PrometheusLink | None:
         """Return the link to a query, or None if the server has no pages. `service` selects one of its series."""
@@ -121,9 +121,9 @@ class PrometheusClient(JsonApi):
             return None
         if not service:
             return PrometheusLink(self._url, query)
-        return PrometheusLink(self._url, query, f" and on ({SERVICE}) {of_service(service)}")
+        return PrometheusLink(self._url, query, f" and on ({SERVICE}) {build_service_vector(service)}")
 
-    async def scalar(self, query: str, at: float | None = None, seconds: float | None = None) -> Moment:
+    async def scalar(self, query: str, at: float | None = None, seconds: float | None = None) -> ScalarSample:
         """Evaluate a scalar expression now, or at the server time `at`. See `range` for `seconds`.
 
         Raises:
@@ -135,7 +135,7 @@ class PrometheusClient(JsonApi):
         # VictoriaMetrics gives a scalar as a vector, which is empty if there is no value.
         nothing = (ours if at is None else at, "NaN")
         then, value = data.result if isinstance(data, _Scalar) else next((each.value for each in data.result), nothing)
-        return Moment(value=_number(value), at=then, ahead=then - ours)
+        return ScalarSample(value=_number(value), at=then, ahead=then - ours)
 
     async def vector(self, query: str) -> tuple[list[dict[str, str]], Warnings]:
         """Return the label sets of an expression's current results, and any warnings.
@@ -184,7 +184,9 @@ class PrometheusClient(JsonApi):
         """
         found: set[str] = set()
         warnings: Warnings = ()
-        for some in batched(selectors, lambda each: len(f"&match%5B%5D={quote(each, safe='')}"), LONGEST_ADDRESS):
+        for some in batch_by_length(
+            selectors, lambda each: len(f"&match%5B%5D={quote(each, safe='')}"), MAX_URL_PARAMETERS_LENGTH
+        ):
             asked = {"match[]": some, "start": f"{start:.3f}", "end": f"{end:.3f}"}
             answer = await self._ask(_NamesAnswer, "label/__name__/values", asked, method="GET")
             found.update(answer.data)
@@ -213,7 +215,7 @@ class PrometheusClient(JsonApi):
         listed = [labels for labels in answer.data[:most] if "__name__" in labels]  # older servers ignore the limit
         return listed, self._warnings(answer)
 
-    async def metadata(self) -> dict[str, Metadata]:
+    async def metadata(self) -> dict[str, MetricMetadata]:
         """Return the type, help text and unit of each metric.
 
         Histograms and summaries are listed under their base name.
@@ -243,11 +245,11 @@ class PrometheusClient(JsonApi):
     async def _ask(self, kind: type[A], path: str, asked: Parameters, method: Literal["GET", "POST"] = "POST") -> A:
         """Send a request. If the server rejects quoted label names, repeat it without the quotes, and remember that."""
         if self._needs_unquoted_labels:
-            return await self._request(kind, path, _unquoted(asked), method)
+            return await self._request(kind, path, _unquote_parameters(asked), method)
         try:
             return await self._request(kind, path, asked, method)
         except ApiError as error:
-            if error.down or (unquoted := _unquoted(asked)) == asked:
+            if error.down or (unquoted := _unquote_parameters(asked)) == asked:
                 raise
             try:
                 answer = await self._request(kind, path, unquoted, method)
@@ -282,7 +284,7 @@ class PrometheusClient(JsonApi):
         remedy = "correct the query in IC_PROMETHEUS_QUERIES" if status in (400, 422) else self._remedies.reach
         if _LIMIT.search(told.error) and "deadline" not in told.error:
             remedy = "restrict what is read with IC_PROMETHEUS_MATCH, or raise the server's limit"
-        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {_shortened(told.error)}"
+        answer = f"with status {status}" if self._is_saved else f"{told.kind}: {_shorten_error(told.error)}"
         return ApiError(f"{self.name} answered {answer}", remedy)
 
     def _patience(self, seconds: float | None = None) -> dict[str, str]:
@@ -378,7 +380,7 @@ class _SeriesAnswer(_SuccessAnswer):
 
 
 class _MetadataAnswer(_SuccessAnswer):
-    data: dict[str, list[Metadata]]
+    data: dict[str, list[MetricMetadata]]
 
 
 class _Refusal(BaseModel):
@@ -386,17 +388,17 @@ class _Refusal(BaseModel):
     error: str
 
 
-def _unquoted(asked: Parameters) -> Parameters:
+def _unquote_parameters(asked: Parameters) -> Parameters:
     """Return the parameters of a request with the label names in its PromQL unquoted."""
     unquoted = dict(asked)
     if "query" in asked:
-        unquoted["query"] = with_unquoted_labels(str(asked["query"]))
+        unquoted["query"] = unquote_label_names(str(asked["query"]))
     if "match[]" in asked:
-        unquoted["match[]"] = [with_unquoted_labels(each) for each in asked["match[]"]]
+        unquoted["match[]"] = [unquote_label_names(each) for each in asked["match[]"]]
     return unquoted
 
 
-def _shortened(error: str) -> str:
+def _shorten_error(error: str) -> str:
     """Shorten an error to its beginning and end, because VictoriaMetrics quotes the whole query before the cause."""
     return error if len(error) <= 300 else f"{error[:100]} ... {error[-200:]}"
 
@@ -409,7 +411,7 @@ def _number(text: str) -> float:
         return float("nan")
 
 
-def batched(texts: Sequence[str], length_of: Callable[[str], int], longest: int) -> Iterator[list[str]]:
+def batch_by_length(texts: Sequence[str], length_of: Callable[[str], int], longest: int) -> Iterator[list[str]]:
     """Split texts into batches whose total length is at most `longest`. A longer text is a batch of its own."""
     some: list[str] = []
     length = 0

@@ -7,26 +7,26 @@ import json
 import re
 from collections.abc import Iterable
 
-from .naming import Label
+from .naming import ServiceLabel
 from .queries import Queries
 
 _BY_PATTERN = re.compile(r'\{\$match,__name__=~"([^"\\]+)"\}')
 _WITH_RANGE = re.compile(rf"(last_over_time\()?{_BY_PATTERN.pattern}(?(1)(\[\w+\]\)))")
-_SERVICE_NAME = Label(label="@resource.service.name", take="(?:.*/)?(.+)")
+_SERVICE_NAME = ServiceLabel(label="@resource.service.name", take="(?:.*/)?(.+)")
 
 
-def with_resource_names(queries: Queries) -> Queries:
+def add_service_name_fallback(queries: Queries) -> Queries:
     """Add OpenTelemetry's `service.name` as a fallback for series that have no other service label."""
     return queries.model_copy(update={"labels": (*queries.labels, _SERVICE_NAME)})
 
 
-def pattern_selectors(queries: Queries) -> list[str]:
+def list_pattern_selectors(queries: Queries) -> list[str]:
     """Return the selectors that match metric names with a regular expression."""
     expressions = (expression for reading in queries.readings for expression in reading.expressions)
     return sorted({found[0] for expression in expressions for found in _BY_PATTERN.finditer(expression)})
 
 
-def by_exact_names(promql: str, names: Iterable[str]) -> str:
+def expand_pattern_selectors(promql: str, names: Iterable[str]) -> str:
     """Expand each selector that matches metric names by regular expression into a union of the matching metrics."""
 
     def union(found: re.Match[str]) -> str:

@@ -4,9 +4,9 @@ import json
 import re
 from collections.abc import Iterable
 
-from ..json_api import checked_secret, checked_url
+from ..json_api import validate_secret_setting, validate_url_setting
 from ..source import SourceMisconfigured
-from .expressions import Refused, parsed
+from .expressions import ExpressionRefused, parse_promql
 
 _MATCHER = re.compile(
     r"""\s*(?P<name>[a-zA-Z_][a-zA-Z0-9_]*|"[^"\\]+")\s*(?P<operator>=~|!~|!=|==?)\s*
@@ -27,28 +27,28 @@ _VICTORIA_TENANT = re.compile(r"/select/[0-9:]+$")
 _HEADER_NAME = re.compile(r"[\w!#$%&'*+.^`|~-]+", re.ASCII)
 
 
-def address_of(url: str) -> str:
+def parse_prometheus_url(url: str) -> str:
     """Return the base URL of the server. The input may also be the URL of one of its pages or endpoints.
 
     Raises:
         SourceMisconfigured: The value is not an HTTP URL, or it contains credentials.
     """
-    written = _unquoted(url)
+    written = _strip_quotes(url)
     if re.match(r"(?:\w+://)?[^/]*@", written):
         raise SourceMisconfigured("IC_PROMETHEUS_URL contains credentials; move them to IC_PROMETHEUS_BASIC_AUTH")
     address = _AFTER_THE_PREFIX.sub("", written)
     if "/vmui" in written and _VICTORIA_TENANT.search(address):
         address += "/prometheus"
-    return checked_url("IC_PROMETHEUS_URL", address, "http://127.0.0.1:9090")
+    return validate_url_setting("IC_PROMETHEUS_URL", address, "http://127.0.0.1:9090")
 
 
-def matchers_of(match: str) -> list[str]:
+def parse_label_matchers(match: str) -> list[str]:
     """Parse the label matchers in IC_PROMETHEUS_MATCH. The surrounding braces and the quotes on values are optional.
 
     Raises:
         SourceMisconfigured: The value is not a list of matchers, or has an invalid regular expression.
     """
-    rest = _unquoted(match if '"' in match else match.translate(_TYPOGRAPHIC_QUOTES))
+    rest = _strip_quotes(match if '"' in match else match.translate(_TYPOGRAPHIC_QUOTES))
     if rest.startswith("{") and rest.endswith("}"):
         rest = rest[1:-1].strip()
     matchers = []
@@ -62,8 +62,8 @@ def matchers_of(match: str) -> list[str]:
         )
     for matcher in matchers:
         try:
-            parsed(f"up{{{matcher}}}")
-        except Refused:
+            parse_promql(f"up{{{matcher}}}")
+        except ExpressionRefused:
             raise SourceMisconfigured(
                 f"IC_PROMETHEUS_MATCH contains {matcher}, which is not valid in PromQL; check its regular expression, "
                 "and write each backslash twice"
@@ -71,25 +71,28 @@ def matchers_of(match: str) -> list[str]:
     return matchers
 
 
-def headers_of(headers: Iterable[tuple[str, str]], token: str) -> dict[str, str]:
+def build_prometheus_headers(headers: Iterable[tuple[str, str]], token: str) -> dict[str, str]:
     """Return the headers to send with every request. The token may include the `Bearer` prefix.
 
     Raises:
         SourceMisconfigured: A header name or value cannot be sent. The error message does not include the name or the
             value.
     """
-    found = {name.strip().removesuffix(":"): checked_secret("IC_PROMETHEUS_HEADERS", value) for name, value in headers}
+    found = {
+        name.strip().removesuffix(":"): validate_secret_setting("IC_PROMETHEUS_HEADERS", value)
+        for name, value in headers
+    }
     if not all(map(_HEADER_NAME.fullmatch, found)):
         raise SourceMisconfigured(
             'IC_PROMETHEUS_HEADERS contains an invalid header name; write it as {"X-Scope-OrgID": "shop"}'
         )
     if token:
-        bare = re.sub(r"(?i)^bearer\s+", "", _unquoted(token))
-        found["Authorization"] = f"Bearer {checked_secret('IC_PROMETHEUS_TOKEN', bare)}"
+        bare = re.sub(r"(?i)^bearer\s+", "", _strip_quotes(token))
+        found["Authorization"] = f"Bearer {validate_secret_setting('IC_PROMETHEUS_TOKEN', bare)}"
     return found
 
 
-def _unquoted(text: str) -> str:
+def _strip_quotes(text: str) -> str:
     """Remove the quotes around a value, which Docker's --env-file and the Windows `set` command leave in place."""
     text = text.strip()
     is_quoted = len(text) > 1 and text[0] == text[-1] and text[0] in "\"'" and not re.match(r'"[^"=]+"\s*[=!]', text)

@@ -9,31 +9,46 @@ from itertools import islice
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, Suspect
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.diagnosis.meaning import measure_of
 
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
-from .client import Metadata, PrometheusClient, RangeAnswer, RangeSeries, batched, partial_gaps
-from .families import Labels, Scraped, common_labels, comparable, constants, instance_of, target_of
+from .client import (
+    MetricMetadata,
+    PrometheusClient,
+    RangeAnswer,
+    RangeSeries,
+    batch_by_length,
+    convert_warnings_to_gaps,
+)
+from .families import (
+    Labels,
+    Scraped,
+    build_comparable_series,
+    build_target_key,
+    find_common_labels,
+    find_constant_series,
+    get_series_instance,
+)
 from .instances import read_instances
-from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
-from .owners import Claim, Owner
-from .pace import Grid
+from .metrics import KEPT_SECONDS, KNOWN_SECONDS, DiscoveredServer
+from .owners import Owner, OwnershipRule
+from .pace import PrometheusGrid
 from .queries import Queries
-from .selectors import escaped
-from .services.survey import metadata_of
+from .selectors import escape_regex
+from .services.survey import read_metric_metadata
 
-MOST_LISTED = 20_000
+MAX_LISTED_SERIES = 20_000
 """The maximum number of series that are listed for a service. This amounts to about 6 MB of labels."""
-MOST_SERIES = 3_000
+MAX_SERIES_PER_SERVICE = 3_000
 """The maximum number of series that are read for a service, including constant ones.
 
 For comparison, RabbitMQ exports about 2,000 series.
 """
-MOST_QUERIES = 6
+MAX_QUERIES_PER_SERVICE = 6
 """The maximum number of range queries for the series of one service."""
-LONGEST_NAMES = 4_000
+MAX_TOTAL_NAME_LENGTH = 4_000
 """The maximum total length of the metric names in a selector.
 
 Each query contains the selector twice, and VictoriaMetrics rejects queries of 16 KiB.
@@ -76,7 +91,7 @@ class _Listing:
     gaps: tuple[Gap, ...]
 
 
-class Discovery:
+class PrometheusDiscovery:
     """Reads additional metrics of suspected services from one Prometheus server.
 
     Args:
@@ -87,12 +102,12 @@ class Discovery:
         self._client = client
         self._queries = queries
         self._match = match
-        self._metadata = TtlCache[None, Mapping[str, Metadata]](KNOWN_SECONDS)
+        self._metadata = TtlCache[None, Mapping[str, MetricMetadata]](KNOWN_SECONDS)
         self._listings = TtlCache[tuple[Suspect, float], _Listing](KEPT_SECONDS, most=_CACHED)
-        self._series = TtlCache[tuple[Suspect, Grid], Details](KEPT_SECONDS, most=_CACHED)
-        self._instances = TtlCache[tuple[tuple[ServiceName, ...], Grid], Details](KEPT_SECONDS)
+        self._series = TtlCache[tuple[Suspect, PrometheusGrid], Details](KEPT_SECONDS, most=_CACHED)
+        self._instances = TtlCache[tuple[tuple[ServiceName, ...], PrometheusGrid], Details](KEPT_SECONDS)
 
-    async def details(self, suspects: Sequence[Suspect], grid: Grid, server: Server) -> Details:
+    async def details(self, suspects: Sequence[Suspect], grid: PrometheusGrid, server: DiscoveredServer) -> Details:
         """Return additional metrics of the suspects. Queries that fail or time out are reported as gaps."""
         if grid.empty or self._client.cloudwatch:  # CloudWatch's PromQL selects nothing without a metric's name
             return Details()
@@ -120,7 +135,7 @@ class Discovery:
                 (several, grid),
                 lambda: read_instances(self._client, self._match, server, grid, stored or several, names),
             )
-            found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", read))
+            found.append(await self._or_gap(f"the instances of {format_shortened_list(several, _NAMED)}", read))
         return Details.of(found)
 
     def close(self) -> None:
@@ -138,15 +153,15 @@ class Discovery:
             reason, remedy = error.reason, error.remedy
         return Details(gaps=(Gap(signal="details", reason=f"{what} were not read: {reason}", remedy=remedy),))
 
-    async def _list(self, suspect: Suspect, grid: Grid, server: Server) -> _Listing:
+    async def _list(self, suspect: Suspect, grid: PrometheusGrid, server: DiscoveredServer) -> _Listing:
         owner = Owner(suspect, self._queries, server.naming, server.topology.former_names)
         selectors = [
             f"{{{self._match},{claim.matchers},{kind}}}"
             for claim in owner.claims
             for kind in (_kinds_for(suspect), _EXPORTERS)
         ]
-        listed, warnings = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
-        metadata = await self._metadata.get(None, lambda: metadata_of(self._client)) if listed else {}
+        listed, warnings = await self._client.series(selectors, grid.first, grid.last, MAX_LISTED_SERIES)
+        metadata = await self._metadata.get(None, lambda: read_metric_metadata(self._client)) if listed else {}
         return await asyncio.to_thread(self._planned, suspect, owner, listed, warnings, metadata)
 
     def _planned(
@@ -155,77 +170,81 @@ class Discovery:
         owner: Owner,
         listed: Sequence[Labels],
         warnings: Sequence[str],
-        metadata: Mapping[str, Metadata],
+        metadata: Mapping[str, MetricMetadata],
     ) -> _Listing:
         """Plan which of a service's metrics to read.
 
         The metrics with the fewest series are chosen first, until the limits on series and queries are reached. If not
         all can be read and a person searches for some of them, only those are chosen.
         """
-        exporters = frozenset(target_of(each) for each in listed if each["__name__"].endswith("_exporter_build_info"))
+        exporters = frozenset(
+            build_target_key(each) for each in listed if each["__name__"].endswith("_exporter_build_info")
+        )
         own = [each for each in listed if owner.owns(each) and not _of_exporter(each, exporters)]
         names = frozenset(each["__name__"] for each in own)
         sizes = Counter(each["__name__"] for each in listed)
         chosen, total = set(), 0
         ranked = sorted(names, key=lambda name: (-suspect.words_in(name), sizes[name], name))
         searched = list(filter(suspect.words_in, ranked))
-        is_whole = len(listed) <= MOST_SERIES
+        is_whole = len(listed) <= MAX_SERIES_PER_SERVICE
         for name in searched if searched and not is_whole else ranked:
-            if total + sizes[name] <= MOST_SERIES:
+            if total + sizes[name] <= MAX_SERIES_PER_SERVICE:
                 chosen.add(name)
                 total += sizes[name]
         limits = [name for name in sorted(chosen) if _is_limit(name, metadata)]
-        batches = list(islice(_batches(owner.claims, own, chosen, is_whole), MOST_QUERIES))
+        batches = list(islice(_batches(owner.claims, own, chosen, is_whole), MAX_QUERIES_PER_SERVICE))
         left = sorted(names.difference(*(read for _, read in batches)))
-        gaps = list(partial_gaps("details", warnings)) if len(listed) < MOST_LISTED else []
-        if left or len(listed) >= MOST_LISTED:
-            which = f", so {some_of(left, _NAMED)} were not read" if left else ""
-            reason = (
-                f"{suspect.service} has {len(listed):,} series or more, and at most {MOST_SERIES:,} are read{which}"
-            )
+        gaps = list(convert_warnings_to_gaps("details", warnings)) if len(listed) < MAX_LISTED_SERIES else []
+        if left or len(listed) >= MAX_LISTED_SERIES:
+            which = f", so {format_shortened_list(left, _NAMED)} were not read" if left else ""
+            reason = f"{suspect.service} has {len(listed):,} series or more, and at most {MAX_SERIES_PER_SERVICE:,} are read{which}"
             gaps.append(Gap(signal="details", reason=reason, remedy=_NARROW))
         return _Listing(
             owner=owner,
             selectors=tuple(f"{{{self._match},{matchers},{_kinds_for(suspect)}}}" for matchers, _ in batches),
             names=names,
-            instances=len({instance_of(each) for each in own} - {""}),
+            instances=len({get_series_instance(each) for each in own} - {""}),
             limits=frozenset(next(_short([*searched, *limits]), ())),
-            common=common_labels(own),
+            common=find_common_labels(own),
             exporters=exporters,
             gaps=tuple(gaps),
         )
 
-    async def _read(self, service: ServiceName, listing: _Listing, grid: Grid, server: Server) -> Details:
+    async def _read(
+        self, service: ServiceName, listing: _Listing, grid: PrometheusGrid, server: DiscoveredServer
+    ) -> Details:
         if not listing.selectors:
             return Details(gaps=listing.gaps)
-        metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
+        metadata = await self._metadata.get(None, lambda: read_metric_metadata(self._client))
         answers = await asyncio.gather(*(self._changing(each, listing.limits, grid) for each in listing.selectors))
         raw = _own_series(answers, listing)
         scraped = Scraped(
             service, self._client.name, metadata, listing.common, server.pace.ahead, listing.limits, self._client.link
         )
-        found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
-        partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
+        found = await asyncio.to_thread(lambda: tuple(build_comparable_series(raw, grid, scraped)))
+        partial = convert_warnings_to_gaps("details", (warning for answer in answers for warning in answer.warnings))
         return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
 
     async def _constants(
-        self, service: ServiceName, listing: _Listing, grid: Grid, server: Server, changing: Details
+        self, service: ServiceName, listing: _Listing, grid: PrometheusGrid, server: DiscoveredServer, changing: Details
     ) -> Details:
         """Read the series that are not among the `changing` ones, at a few times."""
         step = grid.step * max(1, (grid.last - grid.first) // grid.step // _CONSTANT_INTERVALS)
         coarse = replace(grid, first=grid.last - (grid.last - grid.first) // step * step, step=step)
-        metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
+        metadata = await self._metadata.get(None, lambda: read_metric_metadata(self._client))
         answers = await asyncio.gather(
             *(self._client.range(each, coarse.first, coarse.last, step) for each in listing.selectors)
         )
         scraped = Scraped(
             service, self._client.name, metadata, listing.common, server.pace.ahead, link=self._client.link
         )
-        found = await asyncio.to_thread(lambda: tuple(constants(_own_series(answers, listing), coarse, scraped)))
+        found = await asyncio.to_thread(
+            lambda: tuple(find_constant_series(_own_series(answers, listing), coarse, scraped))
+        )
         known = {(each.metric, each.instance) for each in changing.discovered}
         return Details(constant=tuple(each for each in found if (each.metric, each.instance) not in known))
 
-    async def _changing(self, selector: str, limits: frozenset[str], grid: Grid) -> RangeAnswer:
+    async def _changing(self, selector: str, limits: frozenset[str], grid: PrometheusGrid) -> RangeAnswer:
         """Read the selected series.
 
         If the server supports it, constant series other than `limits` are omitted, because most series are constant.
@@ -235,7 +254,7 @@ class Discovery:
         span = f"[{grid.last - grid.first + grid.step:.0f}s:{grid.step:.0f}s] @ {grid.last:.0f}"
         changing = f"{named} and changes({named}{span}) > 0"
         if limits:
-            changing += " or " + named.replace("{", f"{{__name__=~`{'|'.join(map(escaped, sorted(limits)))}`,", 1)
+            changing += " or " + named.replace("{", f"{{__name__=~`{'|'.join(map(escape_regex, sorted(limits)))}`,", 1)
         changing = f'label_replace({changing}, "ic_name", "", "", "")'
         try:
             return await self._client.range(changing, grid.first, grid.last, grid.step)
@@ -260,24 +279,24 @@ def _own_series(answers: Sequence[RangeAnswer], listing: _Listing) -> list[Range
     ]
 
 
-def _is_limit(name: str, metadata: Mapping[str, Metadata]) -> bool:
+def _is_limit(name: str, metadata: Mapping[str, MetricMetadata]) -> bool:
     about = metadata.get(name)
     return measure_of(name, type=about.type if about else "", help=about.help if about else "").kind == "limit"
 
 
 def _of_exporter(labels: Labels, exporters: frozenset[tuple[str, ...]]) -> bool:
-    return labels.get("__name__", "").startswith(_OF_PROCESS) and target_of(labels) in exporters
+    return labels.get("__name__", "").startswith(_OF_PROCESS) and build_target_key(labels) in exporters
 
 
 def _batches(
-    claims: Sequence[Claim], own: Sequence[Labels], chosen: set[str], is_whole: bool
+    claims: Sequence[OwnershipRule], own: Sequence[Labels], chosen: set[str], is_whole: bool
 ) -> Iterator[tuple[str, list[str]]]:
     """Split the chosen series into queries, and yield a (matchers, metric names) pair for each query.
 
     Each series is selected by exactly one query.
 
     Args:
-        is_whole: Whether the claims select at most `MOST_SERIES` series in total. If so, the matchers do not need to
+        is_whole: Whether the claims select at most `MAX_SERIES_PER_SERVICE` series in total. If so, the matchers do not need to
             list the metric names.
     """
     rest = [each for each in own if each["__name__"] in chosen]
@@ -292,10 +311,12 @@ def _batches(
             yield matchers, names
         else:
             for some in _short(names):
-                yield f"{matchers},__name__=~`{'|'.join(map(escaped, some))}`", some
+                yield f"{matchers},__name__=~`{'|'.join(map(escape_regex, some))}`", some
         if not claim.prefixes:
             earlier.append(claim.opposite)
 
 
 def _short(names: Sequence[str]) -> Iterator[list[str]]:
-    return batched(names, lambda name: len(name) + 1, LONGEST_NAMES + 1)  # the last name has no separator
+    return batch_by_length(
+        names, lambda name: len(name) + 1, MAX_TOTAL_NAME_LENGTH + 1
+    )  # the last name has no separator

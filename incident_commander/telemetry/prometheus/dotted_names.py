@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Set
 
 from .families import Labels
-from .selectors import label_name, matcher, underscored
+from .selectors import format_label_name, format_matcher, underscore_name
 
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*+"|([a-zA-Z_:][\w:]*+)(\{\$match)?')
 _IN_BYTES = re.compile(r".*(?:memory|filesystem)_(?:usage|used|limit|available|capacity)")
@@ -18,7 +18,7 @@ class DottedNames:
         self._spellings: dict[str, list[str]] = {}
         for name in sorted(metrics):
             self._spellings.setdefault(_classic_metric(name), []).append(name)
-        self._labels = {underscored(name): label_name(name) for name in labels if "." in name}
+        self._labels = {underscore_name(name): format_label_name(name) for name in labels if "." in name}
 
     @property
     def classic_metrics(self) -> frozenset[str]:
@@ -38,15 +38,15 @@ class DottedNames:
     def _translated_token(self, token: re.Match[str]) -> str:
         name, opens_selector = token.groups()
         if opens_selector:
-            return f"{{$match,{matcher('__name__', '=', self.stored(name))}"
+            return f"{{$match,{format_matcher('__name__', '=', self.stored(name))}"
         return self._labels.get(name, token[0])
 
 
-def classic_labels(labels: Labels) -> Labels:
+def convert_to_classic_labels(labels: Labels) -> Labels:
     """Return a series' labels with their names in the classic spelling."""
-    return {underscored(name): value for name, value in labels.items()}
+    return {underscore_name(name): value for name, value in labels.items()}
 
 
 def _classic_metric(name: str) -> str:
-    classic = underscored(name)
+    classic = underscore_name(name)
     return f"{classic}_bytes" if classic != name and _IN_BYTES.fullmatch(classic) else classic

@@ -11,18 +11,18 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.source_links import PrometheusLink
 from incident_commander.core.telemetry import FloatArray, MetricSeries
 
-from .client import Metadata, RangeSeries
-from .pace import Grid
+from .client import MetricMetadata, RangeSeries
+from .pace import PrometheusGrid
 from .readings import INSTANCE_LABELS
-from .selectors import label_name, matcher, selector, underscored
-from .spelling import classic_name, with_classic_labels
+from .selectors import format_label_name, format_matcher, format_selector, underscore_name
+from .spelling import add_classic_labels, convert_to_classic_name
 
 RATE_SECONDS = 60.0
 """The shortest window for computing a rate. A rate over a single scrape interval is mostly noise."""
 REPEATED_SECONDS = 30.0
 """The latency offset of VictoriaMetrics. For points more recent than this, it repeats each series' previous value."""
-LONGEST_HELP = 300
-LONGEST_VALUE = 80
+MAX_HELP_LENGTH = 300
+MAX_LABEL_VALUE_LENGTH = 80
 """The maximum number of characters of a label value that are included in a series name."""
 
 _UNSELECTED = frozenset(("__name__", "id", "uid", "image", "image_id", "container_id", "metrics_path"))
@@ -60,14 +60,16 @@ class Scraped:
 
     service: ServiceName
     source: str
-    metadata: Mapping[str, Metadata]
+    metadata: Mapping[str, MetricMetadata]
     common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
     ahead: float
     limits: frozenset[str] = frozenset()
     link: Callable[[str], PrometheusLink | None] = lambda query: None
 
 
-def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
+def build_comparable_series(
+    raw: Sequence[RangeSeries], grid: PrometheusGrid, scraped: Scraped
+) -> Iterator[MetricSeries]:
     """Convert counters to rates, and histograms and summaries to a mean and a rate.
 
     Gauges are unchanged, and constant series are dropped unless they are limits.
@@ -114,12 +116,12 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
                 source=scraped.source,
                 reach=reach,
                 instance=instance,
-                help=about.help[:LONGEST_HELP] if about else "",
+                help=about.help[:MAX_HELP_LENGTH] if about else "",
                 link=scraped.link(query),
             )
 
 
-def constants(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
+def find_constant_series(raw: Sequence[RangeSeries], grid: PrometheusGrid, scraped: Scraped) -> Iterator[MetricSeries]:
     """Yield the series that have the same value at every time of the grid. Such a counter has a rate of zero."""
     times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
     rows, selectors = _rows(raw, times, scraped)
@@ -142,27 +144,27 @@ def constants(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Itera
             values=level,
             source=scraped.source,
             instance=instance,
-            help=about.help[:LONGEST_HELP] if about else "",
+            help=about.help[:MAX_HELP_LENGTH] if about else "",
             link=scraped.link(selectors[name, labels, instance]),
         )
 
 
-def instance_of(labels: Labels) -> str:
+def get_series_instance(labels: Labels) -> str:
     """Return the pod that a series describes, or the scraped address if there is no pod."""
-    labels = with_classic_labels(labels)
+    labels = add_classic_labels(labels)
     return next((labels[name] for name in INSTANCE_LABELS if name in labels), "")
 
 
-def target_of(labels: Labels) -> tuple[str, ...]:
+def build_target_key(labels: Labels) -> tuple[str, ...]:
     """Return a key that identifies a series' exporter and the pod that it reports on."""
-    return labels.get("job", ""), labels.get("instance", ""), instance_of(labels)
+    return labels.get("job", ""), labels.get("instance", ""), get_series_instance(labels)
 
 
-def common_labels(listed: Sequence[Labels]) -> dict[tuple[str, ...], frozenset[tuple[str, str]]]:
+def find_common_labels(listed: Sequence[Labels]) -> dict[tuple[str, ...], frozenset[tuple[str, str]]]:
     """Return, for each target, the labels that all of its series share."""
     common: dict[tuple[str, ...], frozenset[tuple[str, str]]] = {}
     for labels in listed:
-        target = target_of(labels)
+        target = build_target_key(labels)
         common[target] = common[target].intersection(labels.items()) if target in common else frozenset(labels.items())
     return common
 
@@ -177,17 +179,17 @@ def _rows(
     rows: dict[_Key, FloatArray] = {}
     selectors: dict[_Key, str] = {}
     for series in raw:
-        common = scraped.common.get(target_of(series.labels), frozenset())
+        common = scraped.common.get(build_target_key(series.labels), frozenset())
         own = ",".join(
-            f"{label_name(name)}={json.dumps(value[:LONGEST_VALUE], ensure_ascii=False)}"
+            f"{format_label_name(name)}={json.dumps(value[:MAX_LABEL_VALUE_LENGTH], ensure_ascii=False)}"
             for name, value in sorted(series.labels.items() - common)
-            if underscored(name) not in _PLUMBING
+            if underscore_name(name) not in _PLUMBING
         )
-        key = (series.labels.get("__name__", ""), f"{{{own}}}" if own else "", instance_of(series.labels))
+        key = (series.labels.get("__name__", ""), f"{{{own}}}" if own else "", get_series_instance(series.labels))
         row = rows.setdefault(key, np.full(times.size, np.nan))
         row[np.searchsorted(times, series.timestamps - 0.5).clip(max=times.size - 1)] = series.values
-        lasting = (matcher(name, "=", value) for name, value in series.labels.items() if name not in _UNSELECTED)
-        selectors[key] = selector(key[0], *lasting)
+        lasting = (format_matcher(name, "=", value) for name, value in series.labels.items() if name not in _UNSELECTED)
+        selectors[key] = format_selector(key[0], *lasting)
     return rows, selectors
 
 
@@ -226,7 +228,7 @@ def _increase(counter: FloatArray, began: int, steps: int) -> FloatArray:
     return increase
 
 
-def _is_counter(name: str, values: FloatArray, metadata: Mapping[str, Metadata]) -> bool:
+def _is_counter(name: str, values: FloatArray, metadata: Mapping[str, MetricMetadata]) -> bool:
     """Return whether a metric is a counter, judging by its declared type, then its name, and then its values.
 
     A metric without a declared type counts as a counter if it increases at the majority of the sampled times and never
@@ -250,12 +252,12 @@ def _is_clock(values: FloatArray, step: float) -> bool:
     return bool(rises.size and np.allclose(rises, step, rtol=_CLOCK_JITTER))
 
 
-def _unit(name: str, about: Metadata | None) -> str:
-    words = (about.unit if about else "", *reversed(classic_name(name).removesuffix("_total").split("_")))
+def _unit(name: str, about: MetricMetadata | None) -> str:
+    words = (about.unit if about else "", *reversed(convert_to_classic_name(name).removesuffix("_total").split("_")))
     return next((UNITS[word] for word in words if word in UNITS), "count")
 
 
-def _rate_unit(counter: str, about: Metadata | None) -> str:
+def _rate_unit(counter: str, about: MetricMetadata | None) -> str:
     return "per_second" if counter.endswith("_count") else RATE_UNITS.get(_unit(counter, about), "per_second")
 
 

@@ -6,23 +6,23 @@ from collections.abc import Iterator, Sequence, Set
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, MetricSeries
 
-from .client import PrometheusClient, RangeSeries, partial_gaps
-from .metrics import Server, joined
-from .naming import SERVICE, of_service
-from .pace import Grid
-from .readings import INSTANCE, RANK, VERSION, MetricDefinition
+from .client import PrometheusClient, RangeSeries, convert_warnings_to_gaps
+from .metrics import DiscoveredServer, join_queries
+from .naming import SERVICE, build_service_vector
+from .pace import PrometheusGrid
+from .readings import INSTANCE, RANK, VERSION, PrometheusMetricDefinition
 
-MOST_INSTANCES = 50
+MAX_INSTANCES = 50
 """The maximum number of instances that are compared for a service. With 20 metrics each, that is 1,000 series."""
-MOST_QUERIES = 16
+MAX_QUERIES = 16
 """The maximum number of queries for the instances of all suspects. Each query reads several metrics."""
 
 
 async def read_instances(
     client: PrometheusClient,
     match: str,
-    server: Server,
-    grid: Grid,
+    server: DiscoveredServer,
+    grid: PrometheusGrid,
     services: Sequence[ServiceName],
     names: Set[str],
 ) -> Details:
@@ -44,15 +44,17 @@ async def read_instances(
         for each in readings
     }
     ranked = (f'label_replace({filled[each]}, "{RANK}", "{rank}", "", "")' for rank, each in enumerate(readings))
-    wanted = " or ".join(map(of_service, services))
-    queries = [f"({each}) and on ({SERVICE}) ({wanted})" for each in joined(ranked)]
+    wanted = " or ".join(map(build_service_vector, services))
+    queries = [f"({each}) and on ({SERVICE}) ({wanted})" for each in join_queries(ranked)]
     answers = await asyncio.gather(
-        *(client.range(query, grid.first, grid.last, grid.step) for query in queries[:MOST_QUERIES])
+        *(client.range(query, grid.first, grid.last, grid.step) for query in queries[:MAX_QUERIES])
     )
     found: list[MetricSeries] = []
-    is_cut = len(queries) > MOST_QUERIES
-    for service, reading, several in _preferred([each for answer in answers for each in answer.series], readings):
-        is_cut |= len(several) > MOST_INSTANCES
+    is_cut = len(queries) > MAX_QUERIES
+    for service, reading, several in _choose_preferred_series(
+        [each for answer in answers for each in answer.series], readings
+    ):
+        is_cut |= len(several) > MAX_INSTANCES
         found.extend(
             MetricSeries(
                 service=service,
@@ -68,21 +70,21 @@ async def read_instances(
             )
             for each in _oldest_and_newest(several)
         )
-    reason = f"not all instances were compared: the limits are {MOST_INSTANCES} per service and {MOST_QUERIES} queries"
+    reason = f"not all instances were compared: the limits are {MAX_INSTANCES} per service and {MAX_QUERIES} queries"
     gap = Gap(signal="details", reason=reason, remedy="restrict what is read with IC_PROMETHEUS_MATCH")
-    partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
+    partial = convert_warnings_to_gaps("details", (warning for answer in answers for warning in answer.warnings))
     return Details(instances=tuple(found), gaps=(*partial, gap) if is_cut else partial)
 
 
 def _oldest_and_newest(several: list[RangeSeries]) -> list[RangeSeries]:
-    """Choose up to `MOST_INSTANCES` instances. The oldest and newest are taken, to cover old and new releases."""
-    if len(several) <= MOST_INSTANCES:
+    """Choose up to `MAX_INSTANCES` instances. The oldest and newest are taken, to cover old and new releases."""
+    if len(several) <= MAX_INSTANCES:
         return several
     by_age = sorted(several, key=lambda each: each.timestamps[0])
-    return [*by_age[: MOST_INSTANCES // 2], *by_age[-MOST_INSTANCES // 2 :]]
+    return [*by_age[: MAX_INSTANCES // 2], *by_age[-MAX_INSTANCES // 2 :]]
 
 
-def _is_among(reading: MetricDefinition, names: Set[str]) -> bool:
+def _is_among(reading: PrometheusMetricDefinition, names: Set[str]) -> bool:
     """Return whether the metric that a definition reads is in `names`.
 
     For a histogram, its `_count` metric is checked, because `names` does not include buckets.
@@ -90,9 +92,9 @@ def _is_among(reading: MetricDefinition, names: Set[str]) -> bool:
     return any(name in names or f"{name.removesuffix('_bucket')}_count" in names for name in reading.names)
 
 
-def _preferred(
-    answered: Sequence[RangeSeries], readings: Sequence[MetricDefinition]
-) -> Iterator[tuple[ServiceName, MetricDefinition, list[RangeSeries]]]:
+def _choose_preferred_series(
+    answered: Sequence[RangeSeries], readings: Sequence[PrometheusMetricDefinition]
+) -> Iterator[tuple[ServiceName, PrometheusMetricDefinition, list[RangeSeries]]]:
     by_rank: dict[tuple[int, ServiceName], list[RangeSeries]] = {}
     for series in answered:
         if series.values.size and (INSTANCE in series.labels or VERSION in series.labels):

@@ -13,20 +13,20 @@ from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 
 from ..json_api import ApiError
-from ..merging import first_of_each
-from ..source import metric_gaps
+from ..merging import deduplicate_by_key
+from ..source import build_metric_gaps
 from ..ttl_cache import TtlCache
-from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
-from .cloudwatch import by_exact_names, pattern_selectors
+from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, convert_warnings_to_gaps
+from .cloudwatch import expand_pattern_selectors, list_pattern_selectors
 from .naming import SERVICE, Naming
-from .pace import INTERVAL, Grid, Pace
+from .pace import INTERVAL, PrometheusGrid, ScrapePace
 from .queries import Queries
-from .readings import RANK, MetricDefinition
-from .selectors import one_of
-from .services.inventory import Inventory, Surveyor
+from .readings import RANK, PrometheusMetricDefinition
+from .selectors import format_one_of_matcher
+from .services.inventory import ServiceInventory, Surveyor
 from .spelling import DOTTED_NAMES, Spelling
 
-MOST_SERVICES = 2000
+MAX_SERVICES = 2000
 """The maximum number of services for which a metric is read."""
 KNOWN_SECONDS = 300.0
 """How long the server's scrape interval, clock difference and metric names are cached."""
@@ -34,9 +34,9 @@ KEPT_SECONDS = 60.0
 """How long a window's data is cached. The stages of an incident response read it within seconds of each other."""
 READ_SECONDS = 20.0
 """The time limit for reading a window. Queries that have not returned by then are reported as gaps."""
-LONGEST_QUERY = 12_000
+MAX_QUERY_LENGTH = 12_000
 """The maximum length of a query that joins several definitions. VictoriaMetrics rejects queries of 16 KiB."""
-NAMES_AT_ONCE = 50
+MAX_NAMES_PER_QUERY = 50
 LABELS_SECONDS = 6 * 3600.0
 """How far back to look when listing label names. This is longer than the period that an investigation reads."""
 
@@ -44,7 +44,7 @@ _NAMED = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Server:
+class DiscoveredServer:
     """The metrics and conventions that were discovered on a Prometheus server.
 
     Attributes:
@@ -56,9 +56,9 @@ class Server:
         topology: The services that were discovered.
     """
 
-    pace: Pace
+    pace: ScrapePace
     recorded: tuple[str, ...]
-    readings: tuple[MetricDefinition, ...]
+    readings: tuple[PrometheusMetricDefinition, ...]
     naming: Naming
     names: frozenset[str]
     warnings: Warnings = ()
@@ -119,9 +119,11 @@ class PrometheusMetrics:
         self._queries = queries
         self._match = match
         self._now = now
-        self._server = TtlCache[None, Server](KNOWN_SECONDS, lacking=lambda each: bool(each.warnings) or not each.names)
-        self._earlier = TtlCache[float, Server](KNOWN_SECONDS, most=2)
-        self._readings = TtlCache[Grid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
+        self._server = TtlCache[None, DiscoveredServer](
+            KNOWN_SECONDS, lacking=lambda each: bool(each.warnings) or not each.names
+        )
+        self._earlier = TtlCache[float, DiscoveredServer](KNOWN_SECONDS, most=2)
+        self._readings = TtlCache[PrometheusGrid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """Return the metrics of a window. If some queries fail, the result is incomplete and lists the gaps.
@@ -130,10 +132,10 @@ class PrometheusMetrics:
             SourceUnavailable: The server does not answer.
         """
         server = await self.server(window)
-        grid = Grid.of(window, server.pace, self._now())
+        grid = PrometheusGrid.of(window, server.pace, self._now())
         return await self._readings.get(grid, lambda: self._read(grid, server))
 
-    async def server(self, window: Window) -> Server:
+    async def server(self, window: Window) -> DiscoveredServer:
         """Return the metrics and conventions that the server had at the end of a window.
 
         Raises:
@@ -149,7 +151,7 @@ class PrometheusMetrics:
             raise SourceUnavailable(Gap(signal="metrics", reason=error.reason, remedy=error.remedy)) from error
         return _with_inventory(server, await self._surveyor.current()) if self._surveyor else server
 
-    async def forwarders(self, server: Server) -> list[str]:
+    async def forwarders(self, server: DiscoveredServer) -> list[str]:
         """Return the scrape jobs and collectors that are mistaken for services because they forward request metrics.
 
         Raises:
@@ -159,10 +161,12 @@ class PrometheusMetrics:
         counted = (each for each in server.readings if each.metric == "request_rate" and not each.named_by)
         names = {name for each in counted for name in each.names} & server.names
         # A scraper's own metrics begin with its name, as in pushgateway_http_requests_total.
-        others = sorted(name for name in names if not re.fullmatch(naming.scrapers.pattern, name))[:NAMES_AT_ONCE]
+        others = sorted(name for name in names if not re.fullmatch(naming.scrapers.pattern, name))[:MAX_NAMES_PER_QUERY]
         if not others or self._client.cloudwatch:
             return []
-        series = f"count by ({','.join(naming.written)}) ({{{self._match},{one_of('__name__', others)}}})"
+        series = (
+            f"count by ({','.join(naming.written)}) ({{{self._match},{format_one_of_matcher('__name__', others)}}})"
+        )
         found, _ = await self._client.vector(f"count by ({SERVICE}) ({naming.named(series)})")
         return sorted(filter(naming.scrapers.is_forwarder, (labels.get(SERVICE, "") for labels in found)))
 
@@ -172,12 +176,12 @@ class PrometheusMetrics:
         self._earlier.close()
         self._readings.close()
 
-    async def _ask_server(self, at: float | None = None) -> Server:
+    async def _ask_server(self, at: float | None = None) -> DiscoveredServer:
         moment = await self._client.scalar(INTERVAL, at)
         selectors = (
             *_named_exactly(self._queries.names),
             *(selector for each in self._queries.requests for selector in each.selectors),
-            *(pattern_selectors(self._queries) if self._client.cloudwatch else [f"{{$match,{DOTTED_NAMES}}}"]),
+            *(list_pattern_selectors(self._queries) if self._client.cloudwatch else [f"{{$match,{DOTTED_NAMES}}}"]),
         )
         try:
             here = [selector.replace("$match", self._match) for selector in selectors]
@@ -190,7 +194,9 @@ class PrometheusMetrics:
         naming = await self._naming(moment.at) if names else self._queries.naming
         dotted = self._queries.available_dotted(Spelling.of(names or (), naming.dotted), naming)
         readings = (*self._queries.available(names), *dotted)
-        return Server(Pace.of(moment), recorded, readings, naming, names or frozenset(recorded), warnings)
+        return DiscoveredServer(
+            ScrapePace.of(moment), recorded, readings, naming, names or frozenset(recorded), warnings
+        )
 
     async def _naming(self, at: float) -> Naming:
         """Return the rules for identifying a series' service.
@@ -206,7 +212,7 @@ class PrometheusMetrics:
             return naming  # it gives the same results with longer queries; a proxy may refuse only this request
         return naming if warnings else naming.among(present)
 
-    async def _read(self, grid: Grid, server: Server) -> tuple[MetricSeries, ...]:
+    async def _read(self, grid: PrometheusGrid, server: DiscoveredServer) -> tuple[MetricSeries, ...]:
         if grid.empty:
             return ()
         queries = tuple(self._asked(grid, server))
@@ -223,24 +229,24 @@ class PrometheusMetrics:
                 answers.append(
                     _QueryResult((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True)
                 )
-        gaps = tuple(metric_gaps(trouble for answer in answers for trouble in answer.troubles))
+        gaps = tuple(build_metric_gaps(trouble for answer in answers for trouble in answer.troubles))
         if not any(gap.remedy == PARTIAL_REMEDY for gap in gaps):
-            gaps = (*gaps, *partial_gaps("metrics", server.warnings))
+            gaps = (*gaps, *convert_warnings_to_gaps("metrics", server.warnings))
         if server.pace.ahead:
             gaps = (*gaps, self._skewed(server.pace.ahead))
         read = (each for answer in answers for each in answer.series)
-        series = tuple(first_of_each(read, lambda each: (each.service, each.metric)))
+        series = tuple(deduplicate_by_key(read, lambda each: (each.service, each.metric)))
         if answers and all(answer.failed for answer in answers):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else series
 
-    def _asked(self, grid: Grid, server: Server) -> Iterator[_Query]:
+    def _asked(self, grid: PrometheusGrid, server: DiscoveredServer) -> Iterator[_Query]:
         naming = server.naming
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
             parts = {name: self._recorded(name, grid, server) for name in pattern.split("|")}
             yield _Query("recorded", "", self._recorded(pattern, grid, server), parts, recorded=True)
-        readings: dict[str, list[MetricDefinition]] = {}
+        readings: dict[str, list[PrometheusMetricDefinition]] = {}
         for reading in server.readings:
             readings.setdefault(reading.metric, []).append(reading)
         for metric, of_metric in readings.items():
@@ -249,28 +255,28 @@ class PrometheusMetrics:
             )
             parts = {str(rank): self._filled(each.promql(naming), grid, server) for rank, each in enumerate(of_metric)}
             ranked = (f'label_replace({part}, "{RANK}", "{rank}", "", "")' for rank, part in parts.items())
-            for promql in joined(ranked):
+            for promql in join_queries(ranked):
                 yield _Query(metric, of_metric[0].unit, promql, parts, reach=reach)
 
-    def _recorded(self, pattern: str, grid: Grid, server: Server) -> str:
+    def _recorded(self, pattern: str, grid: PrometheusGrid, server: DiscoveredServer) -> str:
         selected = server.naming.named(f'{{$match,__name__=~"{pattern}"}}')
         return self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server)
 
-    def _filled(self, promql: str, grid: Grid, server: Server) -> str:
+    def _filled(self, promql: str, grid: PrometheusGrid, server: DiscoveredServer) -> str:
         if self._client.cloudwatch:
-            promql = by_exact_names(promql, server.names)
+            promql = expand_pattern_selectors(promql, server.names)
         return promql.replace("$match", self._match).replace("$range", f"{grid.reach:g}s")
 
-    async def _answer(self, query: _Query, grid: Grid, pace: Pace) -> _QueryResult:
+    async def _answer(self, query: _Query, grid: PrometheusGrid, pace: ScrapePace) -> _QueryResult:
         try:
             answer = await self._client.range(query.promql, grid.first, grid.last, grid.step)
         except ApiError as error:
             return _QueryResult((), (_Trouble(query.metric, error.reason, error.remedy),), True)
         troubles = [_Trouble(query.metric, warning, PARTIAL_REMEDY) for warning in answer.warnings]
-        found = _preferred(answer, query)
-        if len(found) > MOST_SERVICES:
+        found = _choose_preferred_series(answer, query)
+        if len(found) > MAX_SERVICES:
             reason = (
-                f"{self._client.name} has this metric for {len(found):,} services, and only {MOST_SERVICES:,} are read"
+                f"{self._client.name} has this metric for {len(found):,} services, and only {MAX_SERVICES:,} are read"
             )
             troubles.append(_Trouble(query.metric, reason, "restrict it by IC_PROMETHEUS_MATCH"))
         doubled = sorted({service for (_, service), several in found.items() if len(several) > 1})
@@ -288,7 +294,7 @@ class PrometheusMetrics:
                 reach=query.reach,
                 link=self._client.link(query.parts.get(several[0].labels.get(RANK, metric), query.promql), service),
             )
-            for (metric, service), several in islice(found.items(), MOST_SERVICES)
+            for (metric, service), several in islice(found.items(), MAX_SERVICES)
         )
         return _QueryResult(series, tuple(troubles))
 
@@ -301,7 +307,7 @@ class PrometheusMetrics:
         )
 
 
-def _with_inventory(server: Server, found: Inventory) -> Server:
+def _with_inventory(server: DiscoveredServer, found: ServiceInventory) -> DiscoveredServer:
     """Add the derived definitions after the catalogue's, except that a program's `_up` metric comes before `up`."""
     known = frozenset(name for each in server.readings for name in each.names)
     new = [each for each in found.readings if not each.names <= known]
@@ -314,18 +320,18 @@ def _with_inventory(server: Server, found: Inventory) -> Server:
 def _named_exactly(names: Iterable[str]) -> Iterator[str]:
     """Yield selectors that each match a few dozen metric names. They still contain the `$match` placeholder."""
     rest = iter(sorted(names))
-    while some := tuple(islice(rest, NAMES_AT_ONCE)):
+    while some := tuple(islice(rest, MAX_NAMES_PER_QUERY)):
         yield f'{{$match,__name__=~"{"|".join(some)}"}}'
 
 
-def joined(queries: Iterable[str]) -> Iterator[str]:
+def join_queries(queries: Iterable[str]) -> Iterator[str]:
     """Join queries with `or` into a few long queries.
 
     The series of different queries must differ in at least one label, or `or` would drop some of them.
     """
     long = ""
     for query in queries:
-        if long and len(long) + len(query) > LONGEST_QUERY:
+        if long and len(long) + len(query) > MAX_QUERY_LENGTH:
             yield long
             long = ""
         long = f"{long} or {query}" if long else query
@@ -333,7 +339,7 @@ def joined(queries: Iterable[str]) -> Iterator[str]:
         yield long
 
 
-def _preferred(answer: RangeAnswer, query: _Query) -> dict[tuple[str, str], list[RangeSeries]]:
+def _choose_preferred_series(answer: RangeAnswer, query: _Query) -> dict[tuple[str, str], list[RangeSeries]]:
     """Choose the series to use for each metric and service.
 
     If several definitions have data, the first is used. A definition is skipped if it has less than half as many

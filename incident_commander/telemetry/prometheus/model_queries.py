@@ -9,10 +9,16 @@ from incident_commander.core.ports import QueryFailed
 from incident_commander.core.telemetry import QueriedSeries, QueryResult
 
 from ..json_api import ApiError
-from .alert_rules.signals import OUTSIDE_SECONDS, check_size, size_query
+from .alert_rules.signals import OUTSIDE_SECONDS, build_series_count_query, check_size
 from .client import PrometheusClient
-from .expressions import Refused, parsed_from_outside, parts_of, restricted, selectors_of
-from .pace import Grid, Pace
+from .expressions import (
+    ExpressionRefused,
+    list_expression_nodes,
+    list_selectors,
+    parse_untrusted_promql,
+    restrict_expression,
+)
+from .pace import PrometheusGrid, ScrapePace
 
 _FUNCTIONS = frozenset(
     {"rate", "irate", "increase", "delta", "idelta", "deriv", "changes", "resets", "abs", "ceil", "floor"}
@@ -31,7 +37,9 @@ _CONSTANTS = {"*": _UNIT_FACTORS, "/": _UNIT_FACTORS, "-": _WHOLES, "+": frozens
 """The constants allowed with each operator. Without this limit, `up * 0 + 97` would look like a measurement."""
 
 
-async def evaluate(client: PrometheusClient, match: str, text: str, grid: Grid, pace: Pace) -> QueryResult:
+async def evaluate_model_query(
+    client: PrometheusClient, match: str, text: str, grid: PrometheusGrid, pace: ScrapePace
+) -> QueryResult:
     """Run a query on a time grid, with the matchers in `match` added to every selector.
 
     Raises:
@@ -39,13 +47,13 @@ async def evaluate(client: PrometheusClient, match: str, text: str, grid: Grid, 
     """
     try:
         expression = _measurement(text)
-        query = restricted(expression, match)
+        query = restrict_expression(expression, match)
         if grid.empty:
             return QueryResult()
-        size = await client.scalar(size_query(expression, match), grid.last, OUTSIDE_SECONDS)
+        size = await client.scalar(build_series_count_query(expression, match), grid.last, OUTSIDE_SECONDS)
         check_size(size.value, expression, pace)
         answer = await client.range(query, grid.first, grid.last, grid.step, OUTSIDE_SECONDS)
-    except Refused as refusal:
+    except ExpressionRefused as refusal:
         detail = f" The parser says: {refusal.__cause__}" if refusal.__cause__ else ""
         raise QueryFailed(f"The query was not run, because {refusal}.{detail}") from refusal
     except ApiError as error:
@@ -55,10 +63,10 @@ async def evaluate(client: PrometheusClient, match: str, text: str, grid: Grid, 
 
 
 def _measurement(text: str) -> promql.Expr:
-    expression = parsed_from_outside(text)
-    for part in parts_of(expression):
+    expression = parse_untrusted_promql(text)
+    for part in list_expression_nodes(expression):
         if isinstance(part, promql.Call) and part.func.name not in _FUNCTIONS:
-            raise Refused(f"it uses {part.func.name}. Use selectors, rates, aggregations and comparisons")
+            raise ExpressionRefused(f"it uses {part.func.name}. Use selectors, rates, aggregations and comparisons")
         if isinstance(part, promql.BinaryExpr):
             _check_arithmetic(part)
     return expression
@@ -67,11 +75,13 @@ def _measurement(text: str) -> promql.Expr:
 def _check_arithmetic(operation: promql.BinaryExpr) -> None:
     name, modifier = str(operation.op), operation.modifier
     if modifier and (modifier.fill_values.lhs is not None or modifier.fill_values.rhs is not None):
-        raise Refused("it fills in missing values")
+        raise ExpressionRefused("it fills in missing values")
     if name in ("^", "%", "atan2"):
-        raise Refused(f"it uses the operator {name}")
+        raise ExpressionRefused(f"it uses the operator {name}")
     for side in (operation.lhs, operation.rhs):
-        if name in _CONSTANTS and not selectors_of(side):
-            numbers = (each.val for each in parts_of(side) if isinstance(each, promql.NumberLiteral))
+        if name in _CONSTANTS and not list_selectors(side):
+            numbers = (each.val for each in list_expression_nodes(side) if isinstance(each, promql.NumberLiteral))
             if not _CONSTANTS[name].issuperset(numbers):
-                raise Refused("it calculates with a constant. A constant may only convert a unit, as in `* 100`")
+                raise ExpressionRefused(
+                    "it calculates with a constant. A constant may only convert a unit, as in `* 100`"
+                )

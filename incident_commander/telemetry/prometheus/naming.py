@@ -10,9 +10,9 @@ from pydantic import AfterValidator, Field, model_validator
 
 from incident_commander.core.base import Value
 
-from .selectors import escaped as escaped
-from .selectors import is_plain, label_name, spellings
-from .spelling import with_classic_labels
+from .selectors import escape_regex as escape_regex
+from .selectors import format_label_name, is_plain, list_name_spellings
+from .spelling import add_classic_labels
 
 SERVICE = "ic_service"
 """The label that carries the service name in query results."""
@@ -50,14 +50,14 @@ Pattern = Annotated[str, AfterValidator(lambda text: _NAMED_PATTERNS.get(text, t
 PlainPattern = Annotated[Pattern, AfterValidator(_without_group)]
 
 
-class Condition(Value):
+class LabelCondition(Value):
     """A regular expression that a label's entire value must match. It must not have a capturing group."""
 
     label: LabelName
     matches: PlainPattern
 
 
-class Label(Value):
+class ServiceLabel(Value):
     """A label that can identify the service, with a regular expression whose single group captures the name.
 
     Attributes:
@@ -67,7 +67,7 @@ class Label(Value):
 
     label: LabelName
     take: Pattern = _WHOLE_VALUE
-    when: Condition | None = None
+    when: LabelCondition | None = None
     otherwise: tuple[LabelName, ...] = ()
 
     @model_validator(mode="after")
@@ -84,7 +84,7 @@ class Label(Value):
         return (found[1] or "") if found else ""
 
 
-JOB = Label(label="job", take="(?:.*/)?(.+?)(?:[-_]?exporter)?")
+JOB = ServiceLabel(label="job", take="(?:.*/)?(.+?)(?:[-_]?exporter)?")
 """The scrape job, without the namespace that some operators put before it and without the word `exporter`."""
 
 
@@ -124,7 +124,7 @@ class Split:
     """
 
     names: tuple[str, ...]
-    by: Label
+    by: ServiceLabel
     template: str = "{value}"
 
     def renamed(self, name: str, labels: Mapping[str, str]) -> str:
@@ -134,8 +134,8 @@ class Split:
 
     def named(self, expression: str) -> str:
         """Wrap an expression to apply this rule to the `ic_service` label."""
-        joined = _joined(expression, _SPLIT, (SERVICE, self.by.label, *self.by.otherwise))
-        pattern = f"(?-s:({'|'.join(map(escaped, self.names))})\n+(?:{self.by.take})){_REST}"
+        joined = _wrap_in_label_join(expression, _SPLIT, (SERVICE, self.by.label, *self.by.otherwise))
+        pattern = f"(?-s:({'|'.join(map(escape_regex, self.names))})\n+(?:{self.by.take})){_REST}"
         replacement = self.template.format(name="${1}", value="${2}")
         return f'label_replace({joined},"{SERVICE}","{replacement}","{_SPLIT}",{json.dumps(pattern)})'
 
@@ -152,7 +152,7 @@ class Naming:
         dotted: The server's labels whose names are not identifiers, such as `service.name`.
     """
 
-    labels: Sequence[Label]
+    labels: Sequence[ServiceLabel]
     scrapers: Scrapers = Scrapers()  # noqa: RUF009 - it is immutable
     splits: tuple[Split, ...] = ()
     dotted: frozenset[str] = frozenset()
@@ -172,7 +172,7 @@ class Naming:
     @property
     def written(self) -> list[str]:
         """The labels that the rules read, formatted for a `by` clause. Names with dots are quoted."""
-        return [label_name(name) for name in self.label_names]
+        return [format_label_name(name) for name in self.label_names]
 
     @property
     def ending(self) -> str:
@@ -188,12 +188,12 @@ class Naming:
         dotted = frozenset(name for name in present if not is_plain(name))
         kept = []
         for each in self.labels:
-            spelled = spellings((each.label, *each.otherwise), dotted)
+            spelled = list_name_spellings((each.label, *each.otherwise), dotted)
             if names := [name for name in spelled if name in present or name[0].isupper()]:
                 kept.append(each.model_copy(update={"label": names[0], "otherwise": tuple(names[1:])}))
         return replace(self, labels=kept or self.labels, dotted=dotted)
 
-    def by_labels(self, labels: Sequence[Label]) -> "Naming":
+    def by_labels(self, labels: Sequence[ServiceLabel]) -> "Naming":
         """Return the rules for an exporter that has its own labels for the service, or these rules if it has none."""
         return replace(self, labels=labels, scrapers=Scrapers()) if labels else self
 
@@ -206,7 +206,7 @@ class Naming:
         at = next((at for at, each in enumerate(self.labels) if each.label == "instance"), None)
         if at is None or not jobs:
             return self
-        by_job = JOB.updated({"when": Condition(label="job", matches="|".join(map(escaped, jobs)))})
+        by_job = JOB.updated({"when": LabelCondition(label="job", matches="|".join(map(escape_regex, jobs)))})
         return replace(self, labels=(*self.labels[:at], by_job, *self.labels[at:]))
 
     def service_of(self, labels: Mapping[str, str]) -> str:
@@ -215,7 +215,7 @@ class Naming:
 
     def unsplit_name(self, labels: Mapping[str, str]) -> tuple[str, str]:
         """Return a series' service before any split, and the label that names it. Both are empty if there is none."""
-        labels = with_classic_labels(labels)
+        labels = add_classic_labels(labels)
         names = [(name, each.label) for each in self.labels if (name := each.name_in(labels))]
         own = (each for each in names if not re.fullmatch(self.scrapers.pattern, each[0]))
         name, label = next(own, names[0] if names else ("", ""))
@@ -242,34 +242,36 @@ class Naming:
                 sources += (each.label, *each.otherwise)
             else:
                 sources.append(f"ic_{len(sources)}")
-                expression = relabelled(expression, sources[-1], each)
+                expression = copy_label(expression, sources[-1], each)
         if self.is_literal:
-            return first_value(expression, sources, SERVICE)
+            return copy_first_label(expression, sources, SERVICE)
         # RE2 cannot say "not a scraper". So scrapers are skipped, and the first name is repeated at the end.
-        joined = _joined(expression, SERVICE, sources)
-        repeated = _replaced(joined, SERVICE, SERVICE, f"(\n*([^\n]*){_REST})", "$1\n$2")
-        return _replaced(repeated, SERVICE, SERVICE, f"(?-s:(?:(?:{self.scrapers.pattern})?\n)*{self._name}){_REST}")
+        joined = _wrap_in_label_join(expression, SERVICE, sources)
+        repeated = _wrap_in_label_replace(joined, SERVICE, SERVICE, f"(\n*([^\n]*){_REST})", "$1\n$2")
+        return _wrap_in_label_replace(
+            repeated, SERVICE, SERVICE, f"(?-s:(?:(?:{self.scrapers.pattern})?\n)*{self._name}){_REST}"
+        )
 
     @property
     def _name(self) -> str:
         return f"(.*kube-state-metrics|.+?|){self.ending}"
 
 
-def relabelled(expression: str, name: str, label: Label) -> str:
+def copy_label(expression: str, name: str, label: ServiceLabel) -> str:
     """Wrap an expression to copy a label's value, or the part that `label.take` captures, to the label `name`."""
     if label.when is None and not label.otherwise:
-        return _replaced(expression, name, label.label, label.take)
+        return _wrap_in_label_replace(expression, name, label.label, label.take)
     tested, condition = ((label.when.label,), f"(?:{label.when.matches})\n") if label.when else ((), "")
-    joined = _joined(expression, name, (*tested, label.label, *label.otherwise))
-    return _replaced(joined, name, name, f"(?-s:{condition}\n*(?:{label.take})){_REST}")
+    joined = _wrap_in_label_join(expression, name, (*tested, label.label, *label.otherwise))
+    return _wrap_in_label_replace(joined, name, name, f"(?-s:{condition}\n*(?:{label.take})){_REST}")
 
 
-def of_service(name: str) -> str:
+def build_service_vector(name: str) -> str:
     """Return an expression with one series, which has only the label of a service."""
     return f'label_replace(vector(1), "{SERVICE}", {json.dumps(name.replace("$", "$$"), ensure_ascii=False)}, "", "")'
 
 
-def first_value(expression: str, labels: Sequence[str], name: str) -> str:
+def copy_first_label(expression: str, labels: Sequence[str], name: str) -> str:
     """Wrap an expression to copy the first non-empty label to the label `name`.
 
     The labels are joined first, so that two function calls suffice for any number of labels. This matters because some
@@ -278,15 +280,15 @@ def first_value(expression: str, labels: Sequence[str], name: str) -> str:
     if not labels:
         return expression
     if len(labels) == 1:
-        return _replaced(expression, name, labels[0], _WHOLE_VALUE)
-    return _replaced(_joined(expression, name, labels), name, name, f"\n*([^\n]*){_REST}")
+        return _wrap_in_label_replace(expression, name, labels[0], _WHOLE_VALUE)
+    return _wrap_in_label_replace(_wrap_in_label_join(expression, name, labels), name, name, f"\n*([^\n]*){_REST}")
 
 
-def _joined(expression: str, name: str, labels: Sequence[str]) -> str:
+def _wrap_in_label_join(expression: str, name: str, labels: Sequence[str]) -> str:
     return f'label_join({expression},"{name}","\\n",{",".join(map(json.dumps, labels))})'
 
 
-def _replaced(expression: str, name: str, source: str, pattern: str, replacement: str = "$1") -> str:
+def _wrap_in_label_replace(expression: str, name: str, source: str, pattern: str, replacement: str = "$1") -> str:
     """Wrap an expression to set a label, or to clear the label if the pattern does not match.
 
     The label is cleared explicitly because VictoriaMetrics 1.79 would otherwise keep a stale value.

@@ -7,24 +7,24 @@ from itertools import islice
 
 from incident_commander.core.telemetry import FormerName, Suspect
 
-from .naming import POD_WORKLOAD, Label, Naming
+from .naming import POD_WORKLOAD, Naming, ServiceLabel
 from .queries import Queries
-from .selectors import escaped, is_plain, matcher, spellings
+from .selectors import escape_regex, format_matcher, is_plain, list_name_spellings
 
-_PODS = (Label(label="exported_pod", take=POD_WORKLOAD), Label(label="pod", take=POD_WORKLOAD))
+_PODS = (ServiceLabel(label="exported_pod", take=POD_WORKLOAD), ServiceLabel(label="pod", take=POD_WORKLOAD))
 """The labels that identify a pod. A pod's series belong to its workload, regardless of which exporter reports them."""
 _OF_MACHINE = (
     *(f"node_{part}" for part in ("filesystem", "filefd", "network", "netstat", "nf_conntrack", "systemd", "timex")),
     "scrape_duration",
 )
 """The metrics of a machine that are read in addition to the standard ones for its CPU, memory and disks."""
-_MOST_ALERT_LABELS = 3
-_MOST_ALIASES = 8
+_MAX_ALERT_LABELS = 3
+_MAX_ALIASES = 8
 _GROUP = re.compile(r"(?<!\\)\((?!\?)[^()]*\)")
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
+class OwnershipRule:
     """A rule that attributes series to a service by the value of one label.
 
     Attributes:
@@ -41,12 +41,12 @@ class Claim:
     def matchers(self) -> str:
         """The matchers that select these series."""
         names = f',__name__=~"(?:{"|".join(self.prefixes)})_.+"' if self.prefixes else ""
-        return matcher(self.label, "=~", self.pattern) + names
+        return format_matcher(self.label, "=~", self.pattern) + names
 
     @property
     def opposite(self) -> str:
         """The matcher that excludes these series."""
-        return matcher(self.label, "!~", self.pattern)
+        return format_matcher(self.label, "!~", self.pattern)
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         """Return whether `matchers` would select a series with these labels."""
@@ -70,34 +70,36 @@ class Owner:
     ) -> None:
         self._service = suspect.service
         self._naming = naming or queries.naming
-        self.names = (suspect.service, *suspect.aliases[:_MOST_ALIASES])
+        self.names = (suspect.service, *suspect.aliases[:_MAX_ALIASES])
         plain = [name for name in self.names if name == suspect.service or ":" not in name]
         own_parts = [each for each in parts if each.service == suspect.service and not each.aliases]
         self._marked = [each for each in own_parts if each.job is not None and each.labels and not each.namespace]
         # The series of one installation have the name that all installations share.
         shared = [each.name for each in own_parts if each.job is None]
         of_platform = [
-            Claim(label, escaped(value))
+            OwnershipRule(label, escape_regex(value))
             for each in own_parts
             if each.job is not None
             for label, value in each.labels[:1]
         ]
         general = [
-            _claim(Label(label=name, take=each.take), [*plain, *dict.fromkeys(shared)], ending=self._naming.ending)
+            _claim(
+                ServiceLabel(label=name, take=each.take), [*plain, *dict.fromkeys(shared)], ending=self._naming.ending
+            )
             for each in queries.labels
-            for name in spellings((each.label, *each.otherwise), self._naming.dotted)
+            for name in list_name_spellings((each.label, *each.otherwise), self._naming.dotted)
             if is_plain(name) or name in self._naming.dotted
         ]
         unconditional = {each.label for each in queries.labels if each.when is None}
         self._specific = (
             *(_claim(label, plain) for label in _PODS),
             *(_claim(label, self.names, prefixes) for label, prefixes in _of_exporters(queries)),
-            *islice(_of_alerts(suspect, unconditional), _MOST_ALERT_LABELS),
+            *islice(_of_alerts(suspect, unconditional), _MAX_ALERT_LABELS),
         )
-        self.claims = tuple(dict.fromkeys((*general, *of_platform[:_MOST_ALIASES], *self._specific)))
+        self.claims = tuple(dict.fromkeys((*general, *of_platform[:_MAX_ALIASES], *self._specific)))
         if suspect.is_machine:
-            hosts = f"(?:{'|'.join(map(escaped, self.names))})(?::[0-9]+)?"
-            self.claims = self._specific = (Claim("instance", hosts, _OF_MACHINE),)
+            hosts = f"(?:{'|'.join(map(escape_regex, self.names))})(?::[0-9]+)?"
+            self.claims = self._specific = (OwnershipRule("instance", hosts, _OF_MACHINE),)
 
     def owns(self, labels: Mapping[str, str]) -> bool:
         """Return whether a series belongs to the service.
@@ -123,7 +125,7 @@ class Owner:
         return self._naming.scrapers.is_forwarder(name) or any(each.name == name for each in parts)
 
 
-def _of_alerts(suspect: Suspect, general: Set[str]) -> Iterator[Claim]:
+def _of_alerts(suspect: Suspect, general: Set[str]) -> Iterator[OwnershipRule]:
     """Yield a claim for each additional alert label that identifies the suspected service.
 
     Examples are the name of a proxy backend and the address of an instance.
@@ -132,12 +134,12 @@ def _of_alerts(suspect: Suspect, general: Set[str]) -> Iterator[Claim]:
     for name, value in sorted(set(suspect.labels)):
         is_named = address.fullmatch(value) if name == "instance" else value == suspect.service
         if is_named and name.isidentifier() and name not in general:
-            yield Claim(name, escaped(value))
+            yield OwnershipRule(name, escape_regex(value))
 
 
-def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
+def _of_exporters(queries: Queries) -> Iterator[tuple[ServiceLabel, tuple[str, ...]]]:
     """Yield the labels that identify a service only for certain exporters, with their metric prefixes."""
-    prefixes: dict[Label, set[str]] = {}
+    prefixes: dict[ServiceLabel, set[str]] = {}
     named = [(each.named_by, tuple(each.names)) for each in queries.readings]
     named += [(each.named_by, (*each.counters, *each.histograms)) for each in queries.requests]
     for labels, names in named:
@@ -150,11 +152,13 @@ def _of_exporters(queries: Queries) -> Iterator[tuple[Label, tuple[str, ...]]]:
             yield label, usable
 
 
-def _claim(label: Label, names: Sequence[str], prefixes: tuple[str, ...] = (), ending: str = "") -> Claim:
+def _claim(
+    label: ServiceLabel, names: Sequence[str], prefixes: tuple[str, ...] = (), ending: str = ""
+) -> OwnershipRule:
     """Build a claim for the label values from which `take` extracts the service name.
 
     If the `take` pattern cannot be inverted, the claim matches all values that contain the name.
     """
-    name = escaped(names[0]) if len(names) == 1 else f"(?:{'|'.join(map(escaped, names))})"
+    name = escape_regex(names[0]) if len(names) == 1 else f"(?:{'|'.join(map(escape_regex, names))})"
     pattern, replaced = _GROUP.subn(lambda _: name + ending, label.take)
-    return Claim(label.label, pattern if replaced else f".*{name}.*", prefixes)
+    return OwnershipRule(label.label, pattern if replaced else f".*{name}.*", prefixes)

@@ -7,11 +7,11 @@ from typing import Self
 
 from incident_commander.core.telemetry import Window
 
-from .client import Moment
+from .client import ScalarSample
 
-MOST_POINTS = 240
+MAX_POINTS = 240
 """The maximum number of points in a series. This is one hour in steps of 15 seconds."""
-MOST_DETAIL_POINTS = 120
+MAX_DETAIL_POINTS = 120
 """The maximum number of points in each additional series. The limit is lower because a suspect has many series."""
 TOLERATED_SECONDS = 5.0
 """The largest clock difference that is ignored. Smaller differences cannot be measured reliably over the network."""
@@ -31,11 +31,11 @@ If the timestamp changes more often than every 5 s, the number of samples minus 
 
 _STEPS = (1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 43200, 86400)
 _UNKNOWN_INTERVAL = 60.0
-_SLOWEST_INTERVAL = 120.0
+_MAX_INTERVAL_SECONDS = 120.0
 
 
 @dataclass(frozen=True, slots=True)
-class Pace:
+class ScrapePace:
     """The scrape interval and clock offset of a server.
 
     Attributes:
@@ -47,16 +47,18 @@ class Pace:
     ahead: float
 
     @classmethod
-    def of(cls, answer: Moment) -> Self:
+    def of(cls, answer: ScalarSample) -> Self:
         """Derive the scrape interval and clock offset from the result of the `INTERVAL` query."""
         # There are as many samples as intervals, or one more: the result is exact or slightly too short.
-        interval = _at_least(min(answer.value, _SLOWEST_INTERVAL)) if math.isfinite(answer.value) else _UNKNOWN_INTERVAL
+        interval = (
+            _at_least(min(answer.value, _MAX_INTERVAL_SECONDS)) if math.isfinite(answer.value) else _UNKNOWN_INTERVAL
+        )
         ahead = float(round(answer.ahead)) if abs(answer.ahead) > TOLERATED_SECONDS else 0.0
         return cls(interval=interval, ahead=ahead)
 
 
 @dataclass(frozen=True, slots=True)
-class Grid:
+class PrometheusGrid:
     """The times to query in a window. They are multiples of `step` in server time, up to and including `last`.
 
     Attributes:
@@ -69,24 +71,24 @@ class Grid:
     reach: float
 
     @classmethod
-    def of(cls, window: Window, pace: Pace, now: float) -> Self:
+    def of(cls, window: Window, pace: ScrapePace, now: float) -> Self:
         """Return the grid for a window. It ends no later than `now`, which is in Unix seconds on the local clock."""
         start, end = _span(window, pace, now)
-        return cls._between(start, end, _at_least(max(pace.interval, (end - start) / MOST_POINTS)), pace)
+        return cls._between(start, end, _at_least(max(pace.interval, (end - start) / MAX_POINTS)), pace)
 
     @classmethod
-    def of_details(cls, window: Window, pace: Pace, now: float) -> Self:
+    def of_details(cls, window: Window, pace: ScrapePace, now: float) -> Self:
         """Return a coarser grid for the additional series of suspected services.
 
         Each step spans a whole number of scrapes, so that a counter with a constant rate rises by the same amount in
         every step.
         """
         start, end = _span(window, pace, now)
-        scrapes = max(1, math.ceil((end - start) / MOST_DETAIL_POINTS / pace.interval))
+        scrapes = max(1, math.ceil((end - start) / MAX_DETAIL_POINTS / pace.interval))
         return cls._between(start, end, scrapes * pace.interval, pace)
 
     @classmethod
-    def _between(cls, start: float, end: float, step: float, pace: Pace) -> Self:
+    def _between(cls, start: float, end: float, step: float, pace: ScrapePace) -> Self:
         return cls(
             first=math.ceil(start / step) * step,
             last=(math.ceil(end / step) - 1) * step,
@@ -100,7 +102,7 @@ class Grid:
         return self.last < self.first
 
 
-def _span(window: Window, pace: Pace, now: float) -> tuple[float, float]:
+def _span(window: Window, pace: ScrapePace, now: float) -> tuple[float, float]:
     start = window.start.timestamp() + pace.ahead
     return start, max(start, min(window.end.timestamp(), now) + pace.ahead)
 

@@ -11,12 +11,12 @@ from typing import Self
 from pydantic import Field, ValidationError, model_validator
 
 from incident_commander.core.base import Value
-from incident_commander.core.files.toml import TomlFile, explained, load_toml
+from incident_commander.core.files.toml import TomlFile, explain_validation_error, load_toml
 from incident_commander.core.telemetry import ServiceKind
 
 from ..source import SourceMisconfigured
-from .naming import Label, Naming, Scrapers
-from .readings import MetricDefinition, Unit, check_selectors
+from .naming import Naming, Scrapers, ServiceLabel
+from .readings import PrometheusMetricDefinition, Unit, check_selectors
 from .server_requests import Requests
 from .spelling import Spelling
 
@@ -27,7 +27,7 @@ class QueriesError(SourceMisconfigured):
     """A queries file is invalid. The message gives the file and the key, and says what to do."""
 
 
-class Calls(Value):
+class CallMetricDefinition(Value):
     """A definition of how to read the calls between services from one kind of exporter.
 
     Attributes:
@@ -37,8 +37,8 @@ class Calls(Value):
 
     exporter: str = Field(min_length=1)
     expr: str
-    caller: Label
-    callee: Label
+    caller: ServiceLabel
+    callee: ServiceLabel
 
     @model_validator(mode="after")
     def _selects(self) -> Self:
@@ -46,7 +46,7 @@ class Calls(Value):
         return self
 
 
-class Facts(Value):
+class ConfiguredServiceFacts(Value):
     """Configured facts about a service. Services in `tier` 1 are the most visible to customers."""
 
     kind: ServiceKind = "unknown"
@@ -71,13 +71,13 @@ class Queries(Value):
     """
 
     replace: bool = False
-    labels: tuple[Label, ...] = ()
+    labels: tuple[ServiceLabel, ...] = ()
     scrapers: Scrapers = Scrapers()
     recorded: dict[str, Unit] = {}
-    readings: tuple[MetricDefinition, ...] = ()
+    readings: tuple[PrometheusMetricDefinition, ...] = ()
     requests: tuple[Requests, ...] = ()
-    calls: tuple[Calls, ...] = ()
-    services: dict[str, Facts] = {}
+    calls: tuple[CallMetricDefinition, ...] = ()
+    services: dict[str, ConfiguredServiceFacts] = {}
 
     @model_validator(mode="after")
     def _one_unit(self) -> Self:
@@ -104,7 +104,7 @@ class Queries(Value):
         """The names of the metrics that the definitions use, except those in `requests`."""
         return frozenset((*self.recorded, *(name for reading in self.readings for name in reading.names)))
 
-    def available(self, names: Set[str] | None) -> tuple[MetricDefinition, ...]:
+    def available(self, names: Set[str] | None) -> tuple[PrometheusMetricDefinition, ...]:
         """Return the definitions for which a server has data.
 
         Args:
@@ -113,7 +113,7 @@ class Queries(Value):
         found = [each for each in self.readings if names is None or not names.isdisjoint(each.names)]
         return (*found, *(reading for each in self.requests for reading in each.readings(names, self.naming)))
 
-    def available_dotted(self, spelling: Spelling, naming: Naming) -> tuple[MetricDefinition, ...]:
+    def available_dotted(self, spelling: Spelling, naming: Naming) -> tuple[PrometheusMetricDefinition, ...]:
         """Return the definitions for which a server has data under dotted names, rewritten to use those names."""
         names = spelling.metrics.keys()
         found = [each for each in self.readings if not names.isdisjoint(each.names)]
@@ -156,4 +156,4 @@ def load_queries(path: Path | None = None) -> Queries:
     try:
         return own.before(shipped)
     except ValidationError as error:
-        raise file.mistake(*explained(error, Queries, file.content)) from None
+        raise file.mistake(*explain_validation_error(error, Queries, file.content)) from None

@@ -8,8 +8,8 @@ from pydantic import Field, model_validator
 
 from incident_commander.core.base import Value
 
-from .naming import SERVICE, Label, Naming, first_value
-from .selectors import is_plain, label_list, spellings
+from .naming import SERVICE, Naming, ServiceLabel, copy_first_label
+from .selectors import format_label_list, is_plain, list_name_spellings
 from .spelling import Spelling
 
 _QUOTED = re.compile(r'"(?:[^"\\]|\\.)*"')
@@ -34,7 +34,7 @@ _CONTAINER = "ic_container"
 _CONTAINER_LABELS = ("exported_container", "container")
 
 
-class MetricDefinition(Value):
+class PrometheusMetricDefinition(Value):
     """A definition of how to read a metric from one kind of exporter, using exactly one of the methods below.
 
     In every selector, `$match` is replaced with the environment's matchers, and `$range` with a duration long enough to
@@ -66,7 +66,7 @@ class MetricDefinition(Value):
     quantile: float | None = Field(default=None, gt=0, lt=1)
     query: str = ""
     times: float = 1.0
-    named_by: tuple[Label, ...] = ()
+    named_by: tuple[ServiceLabel, ...] = ()
 
     @model_validator(mode="after")
     def _one_way(self) -> Self:
@@ -94,7 +94,7 @@ class MetricDefinition(Value):
 
         The definition applies only if the server has at least one of them.
         """
-        return frozenset(name for expression in self.expressions for name in selected_names(expression))
+        return frozenset(name for expression in self.expressions for name in list_selected_metrics(expression))
 
     def respelled(self, spelling: Spelling) -> Self:
         """Return the definition for a server that stores its metrics under dotted names."""
@@ -108,7 +108,10 @@ class MetricDefinition(Value):
         """
         by = naming.by_labels(self.named_by)
         scale = f"{self.times:g} * " if self.times != 1 else ""
-        instances, versions = spellings(INSTANCE_LABELS, naming.dotted), spellings(VERSION_LABELS, naming.dotted)
+        instances, versions = (
+            list_name_spellings(INSTANCE_LABELS, naming.dotted),
+            list_name_spellings(VERSION_LABELS, naming.dotted),
+        )
         copied: dict[str, Sequence[str]] = {INSTANCE: instances, VERSION: versions} if by_instance else {}
         group = ",".join((SERVICE, *copied))
         if self.per_container:
@@ -118,10 +121,10 @@ class MetricDefinition(Value):
             # Naming costs the server time for each series, so combine first. Old servers refuse quoted labels.
             kept = (*by.label_names, *(name for names in copied.values() for name in names), *also)
             if function != "avg" and all(is_plain(name) or name in naming.dotted for name in kept):
-                expression = f"{function} by ({label_list(kept)}) ({expression})"
+                expression = f"{function} by ({format_label_list(kept)}) ({expression})"
             expression = by.named(expression)
             for name, sources in copied.items():
-                expression = first_value(expression, sources, name)
+                expression = copy_first_label(expression, sources, name)
             return f"{function} by ({','.join((SERVICE, *copied, *also))}) ({expression})"
 
         for expression, function in ((self.sum, "sum"), (self.mean, "avg"), (self.max, "max")):
@@ -136,10 +139,10 @@ class MetricDefinition(Value):
             return f"{scale}{part} / ({combined('sum', self.whole)} > 0)"
         if self.buckets:
             return f"{scale}histogram_quantile({self.quantile}, {combined('sum', self.buckets, 'le')})"
-        return scale + Naming((Label(label="service"),)).named(f"({self.query})")
+        return scale + Naming((ServiceLabel(label="service"),)).named(f"({self.query})")
 
 
-def selected_names(expression: str) -> list[str]:
+def list_selected_metrics(expression: str) -> list[str]:
     """Return the metric names in the selectors of an expression."""
     return _SELECTED.findall(_QUOTED.sub('""', expression)) + _SELECTED_BY_LABEL.findall(expression)
 

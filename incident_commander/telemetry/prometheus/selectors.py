@@ -16,11 +16,11 @@ _BEFORE_LABEL_LIST = frozenset(("by", "without", "on", "ignoring", "group_left",
 _MATCH_OPERATORS = frozenset(("=", "!=", "=~", "!~"))
 
 
-def selector(metric: str, *matchers: str) -> str:
+def format_selector(metric: str, *matchers: str) -> str:
     """Return a selector for a metric. Empty matchers are left out, and the first matcher stays first."""
     if _METRIC_IDENTIFIER.fullmatch(metric):
         return f"{metric}{{{','.join(filter(None, matchers))}}}"
-    return selector_of_all((*matchers, matcher("__name__", "=", metric)))
+    return selector_of_all((*matchers, format_matcher("__name__", "=", metric)))
 
 
 def selector_of_all(matchers: Iterable[str]) -> str:
@@ -28,24 +28,24 @@ def selector_of_all(matchers: Iterable[str]) -> str:
     return f"{{{','.join(filter(None, matchers))}}}"
 
 
-def matcher(label: str, operator: str, value: str) -> str:
+def format_matcher(label: str, operator: str, value: str) -> str:
     """Return a matcher such as `"server.port"="80"`."""
-    return f"{label_name(label)}{operator}{quoted(value)}"
+    return f"{format_label_name(label)}{operator}{quote_promql(value)}"
 
 
-def one_of(label: str, values: Iterable[str]) -> str:
+def format_one_of_matcher(label: str, values: Iterable[str]) -> str:
     """Return a matcher for exactly these values. Use the label `__name__` to select several metrics."""
-    return matcher(label, "=~", "|".join(map(escaped, values)))
+    return format_matcher(label, "=~", "|".join(map(escape_regex, values)))
 
 
-def label_list(labels: Iterable[str]) -> str:
+def format_label_list(labels: Iterable[str]) -> str:
     """Return the content of a clause such as `by (...)` or `on (...)`, without duplicates."""
-    return ",".join(map(label_name, dict.fromkeys(labels)))
+    return ",".join(map(format_label_name, dict.fromkeys(labels)))
 
 
-def label_name(label: str) -> str:
+def format_label_name(label: str) -> str:
     """Return a label's name as it is written in a matcher or a label list."""
-    return label if is_plain(label) else quoted(label)
+    return label if is_plain(label) else quote_promql(label)
 
 
 def is_plain(label: str) -> bool:
@@ -53,30 +53,30 @@ def is_plain(label: str) -> bool:
     return bool(_LABEL_IDENTIFIER.fullmatch(label))
 
 
-def quoted(text: str) -> str:
+def quote_promql(text: str) -> str:
     """Return a PromQL string literal."""
     return json.dumps(text, ensure_ascii=False)
 
 
-def escaped(text: str) -> str:
+def escape_regex(text: str) -> str:
     """Escape text for a regular expression. `re.escape` also escapes spaces, which Prometheus rejects."""
     return re.sub(r"[\\.+*?()|\[\]{}^$]", r"\\\g<0>", text)
 
 
-def underscored(name: str) -> str:
+def underscore_name(name: str) -> str:
     """Return the classic spelling of a metric's or a label's name, such as `server_port` for `server.port`."""
     return _NOT_IN_IDENTIFIER.sub("_", name)
 
 
-def spellings(names: Iterable[str], present: Iterable[str]) -> list[str]:
+def list_name_spellings(names: Iterable[str], present: Iterable[str]) -> list[str]:
     """Return the classic names, each followed by the other spellings of it that are present on a server."""
     others: dict[str, list[str]] = {}
     for name in sorted(present):
-        others.setdefault(underscored(name), []).append(name)
+        others.setdefault(underscore_name(name), []).append(name)
     return list(dict.fromkeys(spelling for name in names for spelling in (name, *others.get(name, ()))))
 
 
-def with_unquoted_labels(query: str) -> str:
+def unquote_label_names(query: str) -> str:
     """Rewrite a query for versions of VictoriaMetrics that accept dots in label names, but no quotes around them."""
     tokens = list(_TOKEN.finditer(query))
     texts = ["", *(token[0] for token in tokens), ""]

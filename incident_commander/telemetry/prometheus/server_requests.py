@@ -8,8 +8,8 @@ from pydantic import Field, model_validator
 
 from incident_commander.core.base import Value
 
-from .naming import Label, Naming
-from .readings import MetricDefinition
+from .naming import Naming, ServiceLabel
+from .readings import PrometheusMetricDefinition
 
 QUANTILES = {"latency_p50_ms": 0.5, "latency_p99_ms": 0.99}
 
@@ -44,7 +44,7 @@ class Requests(Value):
     errors: str = "5.*"
     client_errors: str = "4.*"
     where: tuple[str, ...] = ()
-    named_by: tuple[Label, ...] = ()
+    named_by: tuple[ServiceLabel, ...] = ()
 
     @model_validator(mode="after")
     def _valid(self) -> Self:
@@ -80,7 +80,7 @@ class Requests(Value):
         names = f'__name__=~"{"|".join((*counters, *histograms))}"'
         return tuple(_selector("", "$match", names, _NATIVE, where) for where in self.where or ("",))
 
-    def readings(self, names: Set[str] | None, naming: Naming) -> Iterator[MetricDefinition]:
+    def readings(self, names: Set[str] | None, naming: Naming) -> Iterator[PrometheusMetricDefinition]:
         """Yield the definitions for reading each metric, best first.
 
         Args:
@@ -105,7 +105,7 @@ class Requests(Value):
                     highest = f"histogram_quantile({quantile}, {buckets})"
                     yield self._reading(metric, max=highest, times=self._factor(name))
 
-    def _counted(self, rate: str, name: str, *where: str) -> Iterator[MetricDefinition]:
+    def _counted(self, rate: str, name: str, *where: str) -> Iterator[PrometheusMetricDefinition]:
         """Yield the definitions of the request rate and the error ratios for a request counter.
 
         Args:
@@ -122,7 +122,7 @@ class Requests(Value):
                 # Without a status there is nothing to be said about errors, not even that there are none.
                 yield self._reading(metric, part=selected(f'=~"{results}"'), whole=selected('!=""'))
 
-    def _mean(self, name: str, where: str) -> MetricDefinition:
+    def _mean(self, name: str, where: str) -> PrometheusMetricDefinition:
         """Return the definition of mean latency for metrics that have no buckets, such as summaries."""
         bucket = _selector(f"{name}_bucket", "$match", 'le="+Inf"', where)
         without = f"unless ignoring (le) rate({bucket}[$range])"  # a rate outlasts the series of a target that is down
@@ -134,10 +134,10 @@ class Requests(Value):
             times=self._factor(name),
         )
 
-    def _reading(self, metric: str, **how: str | float) -> MetricDefinition:
+    def _reading(self, metric: str, **how: str | float) -> PrometheusMetricDefinition:
         unit = {"request_rate": "per_second", "error_ratio": "ratio", "client_error_ratio": "ratio"}.get(metric, "ms")
         common = {"metric": metric, "unit": unit, "exporter": self.exporter, "named_by": self.named_by}
-        return MetricDefinition.model_validate({**common, **how})
+        return PrometheusMetricDefinition.model_validate({**common, **how})
 
     def _factor(self, name: str) -> float:
         return next((factor for end, factor in _UNITS.items() if name.endswith(end)), _UNITS[f"_{self.unit or 'ms'}"])

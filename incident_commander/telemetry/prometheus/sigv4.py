@@ -8,7 +8,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 import httpx
 
-from incident_commander.core.aws.permission import Statement, Where
+from incident_commander.core.aws.permission import IamStatement, Where
 
 from ..json_api import ApiError
 from ..source import SourceMisconfigured
@@ -50,7 +50,7 @@ class Signing:
             raise SourceMisconfigured(f"IC_PROMETHEUS_SIGV4 is {setting!r}; write aps:REGION or monitoring:REGION")
         return cls(found[1], found[2], url) if found and url else None
 
-    def statement(self) -> Statement:
+    def statement(self) -> IamStatement:
         """Return the IAM statement that allows the queries.
 
         It applies to all accounts, because the URL of a workspace does not include the account.
@@ -59,7 +59,7 @@ class Signing:
         arn = f"arn:{{partition}}:aps:{{region}}:*:workspace/{workspace[1] if workspace else '*'}"
         resource = Where(region=self.region).fill(arn) if self.service == "aps" else "*"
         actions = (*_ACTIONS[self.service], *_FURTHER_ACTIONS[self.service].values())
-        return Statement(sid="QueryPromQL", actions=actions, resources=(resource,))
+        return IamStatement(sid="QueryPromQL", actions=actions, resources=(resource,))
 
 
 class SigV4(httpx.Auth):

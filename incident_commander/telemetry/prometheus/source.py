@@ -29,25 +29,25 @@ from incident_commander.core.telemetry import (
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_source import HttpSource
-from ..json_api import REQUEST_SECONDS, ApiError, checked_user
-from ..source import SourceMisconfigured, SourceState, told
+from ..json_api import REQUEST_SECONDS, ApiError, parse_basic_auth
+from ..source import SourceMisconfigured, SourceState, summarise_gaps
 from ..ttl_cache import TtlCache
 from .alert_rules.firings import read_firings
-from .alert_rules.probe_failures import with_probe_failures
+from .alert_rules.probe_failures import add_probe_failures
 from .alert_rules.signals import PrometheusSignals
-from .capacity.capacities import NAME, PAGE, POINTS, Scan
+from .capacity.capacities import NAME, PAGE, POINTS, PrometheusCapacityScan
 from .client import PrometheusClient
-from .cloudwatch import with_resource_names
-from .connection import address_of, headers_of, matchers_of
-from .discovery import Discovery
+from .cloudwatch import add_service_name_fallback
+from .connection import build_prometheus_headers, parse_label_matchers, parse_prometheus_url
+from .discovery import PrometheusDiscovery
 from .metrics import KEPT_SECONDS, PrometheusMetrics
-from .model_queries import evaluate
-from .pace import INTERVAL, Grid
+from .model_queries import evaluate_model_query
+from .pace import INTERVAL, PrometheusGrid
 from .queries import load_queries
 from .services.inventory import Surveyor
 from .services.topology import PrometheusTopology
 from .sigv4 import Signing, SigV4
-from .trial import Trial, run_trial
+from .trial import PrometheusTrial, run_trial
 
 _AMP_USD_PER_SAMPLE = Decimal("0.10") / 10**9  # https://aws.amazon.com/prometheus/pricing/
 
@@ -91,17 +91,17 @@ class PrometheusSource(HttpSource):
     scan_name = NAME
 
     def __init__(self, at: PrometheusAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
-        url = address_of(at.url)
-        user = checked_user("IC_PROMETHEUS", at.basic_auth, at.token)
-        headers = headers_of(at.headers, at.token)
+        url = parse_prometheus_url(at.url)
+        user = parse_basic_auth("IC_PROMETHEUS", at.basic_auth, at.token)
+        headers = build_prometheus_headers(at.headers, at.token)
         signing = Signing.of(url, at.sigv4)
         if signing and (at.token or at.basic_auth):
             raise SourceMisconfigured(
                 "queries to AWS are signed; remove IC_PROMETHEUS_TOKEN and IC_PROMETHEUS_BASIC_AUTH"
             )
         cloudwatch = signing is not None and signing.service == "monitoring"
-        queries = with_resource_names(load_queries(at.queries)) if cloudwatch else load_queries(at.queries)
-        world = ",".join((f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}", *matchers_of(at.match)))
+        queries = add_service_name_fallback(load_queries(at.queries)) if cloudwatch else load_queries(at.queries)
+        world = ",".join((f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}", *parse_label_matchers(at.match)))
         signer = SigV4(signing) if signing else None
         http = httpx.AsyncClient(headers=headers, auth=user or signer)
         # Mimir and the hosted services have no pages. Their URLs have a path, which few other servers have.
@@ -110,14 +110,14 @@ class PrometheusSource(HttpSource):
         self._match = world
         self._surveyor = Surveyor(self._client, queries, world)
         self._metrics = PrometheusMetrics(self._client, queries, world, surveyor=self._surveyor)
-        self._discovery = Discovery(self._client, queries, world)
+        self._discovery = PrometheusDiscovery(self._client, queries, world)
         self._signals = PrometheusSignals(self._client, world)
         self._topology = PrometheusTopology(self._client, queries, world, self._surveyor)
         scanner = PrometheusClient(url, http, seconds, None, cloudwatch, at.is_saved)
-        self._scan = partial(Scan, scanner, queries, world, self._surveyor)
+        self._scan = partial(PrometheusCapacityScan, scanner, queries, world, self._surveyor)
         self._is_charged = signing is not None and not cloudwatch
         self._try = partial(run_trial, self._metrics, self._discovery, len(queries.metrics), _remedy_if_empty(at))
-        self._trials = TtlCache[int, Trial](KEPT_SECONDS, most=1)
+        self._trials = TtlCache[int, PrometheusTrial](KEPT_SECONDS, most=1)
         self._failures = 0  # a trial from before a failed read proves nothing
         parts = (self._trials, self._metrics, self._discovery, self._signals, self._topology, self._surveyor, signer)
         super().__init__(self._client, *(part.close for part in parts if part is not None))
@@ -135,7 +135,9 @@ class PrometheusSource(HttpSource):
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         """Return additional metrics of the suspected services."""
         server = await self._metrics.server(window)
-        return await self._discovery.details(suspects, Grid.of_details(window, server.pace, time.time()), server)
+        return await self._discovery.details(
+            suspects, PrometheusGrid.of_details(window, server.pace, time.time()), server
+        )
 
     async def signals(
         self, alerts: Sequence[Alert], window: Window, metrics: Sequence[MetricSeries]
@@ -145,8 +147,8 @@ class PrometheusSource(HttpSource):
             return (None,) * len(alerts)
         pace = (await self._metrics.server(window)).pace
         signals = await self._signals.signals(alerts, window, metrics, pace)
-        probes, grid = (await self._surveyor.current()).probes, Grid.of_details(window, pace, time.time())
-        return await with_probe_failures(self._client, self._match, grid, probes, alerts, signals)
+        probes, grid = (await self._surveyor.current()).probes, PrometheusGrid.of_details(window, pace, time.time())
+        return await add_probe_failures(self._client, self._match, grid, probes, alerts, signals)
 
     async def query(self, promql: str, window: Window) -> QueryResult:
         """Evaluate a model-generated PromQL query over a window."""
@@ -154,7 +156,9 @@ class PrometheusSource(HttpSource):
             pace = (await self._metrics.server(window)).pace
         except SourceUnavailable as error:
             raise QueryFailed(f"{error.gap.reason}.") from error
-        return await evaluate(self._client, self._match, promql, Grid.of_details(window, pace, time.time()), pace)
+        return await evaluate_model_query(
+            self._client, self._match, promql, PrometheusGrid.of_details(window, pace, time.time()), pace
+        )
 
     async def topology(self) -> Topology:
         """Return the services and the calls between them."""
@@ -197,12 +201,12 @@ class PrometheusSource(HttpSource):
         except ApiError as error:
             return self._problem("down", error)
         except SourceUnavailable as error:
-            return self._last.note("down", told(error.gaps))
+            return self._last.note("down", summarise_gaps(error.gaps))
         if not trial.found:
-            return self._last.note("degraded", told(trial.gaps or trial.advice))
+            return self._last.note("degraded", summarise_gaps(trial.gaps or trial.advice))
         # Advice is not stored: incidents that wait for this source go on when its stored state is ok.
         state = self._last.note("ok", trial.found)
-        return replace(state, state="degraded", detail=told(trial.advice)) if trial.advice else state
+        return replace(state, state="degraded", detail=summarise_gaps(trial.advice)) if trial.advice else state
 
     async def advice(self) -> tuple[Gap, ...]:
         """Return the configuration problems that are detected only by a connection check.

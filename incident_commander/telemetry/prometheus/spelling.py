@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Self
 
-from .selectors import is_plain, label_name, selector, underscored
+from .selectors import format_label_name, format_selector, is_plain, underscore_name
 
 DOTTED_NAMES = '__name__=~".*[^a-zA-Z0-9_:].*",quantile=""'
 """Matchers for the metrics whose names are not identifiers, without the quantiles of summaries."""
@@ -29,24 +29,24 @@ _MATCHED_LABEL = re.compile(rf"{_STRING}|(\w++)(?=[=!])")
 
 def is_dotted(metric: str) -> bool:
     """Return whether a metric's name has dots, or other characters that classic names cannot have."""
-    return underscored(metric) != metric
+    return underscore_name(metric) != metric
 
 
-def classic_name(metric: str) -> str:
+def convert_to_classic_name(metric: str) -> str:
     """Return a metric's name with underscores and with its unit, if the unit is known."""
     if not is_dotted(metric):
         return metric
     suffix = next((each for each in _SERIES_SUFFIXES if metric.endswith(each)), "")
-    family = underscored(metric.removesuffix(suffix))
+    family = underscore_name(metric.removesuffix(suffix))
     unit = next((f"_{unit}" for unit, pattern in _UNITS.items() if re.fullmatch(pattern, family)), "")
     return family + unit + suffix
 
 
-def with_classic_labels(labels: Mapping[str, str]) -> Mapping[str, str]:
+def add_classic_labels(labels: Mapping[str, str]) -> Mapping[str, str]:
     """Return a series' labels, with each dotted label also under its classic name."""
     if all(map(str.isidentifier, labels)):
         return labels
-    return {**{underscored(name): value for name, value in labels.items()}, **labels}
+    return {**{underscore_name(name): value for name, value in labels.items()}, **labels}
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,20 +59,20 @@ class Spelling:
     @classmethod
     def of(cls, metrics: Iterable[str], labels: Iterable[str]) -> Self:
         """Collect the dotted names among those that a server lists."""
-        dotted = {classic_name(name): name for name in sorted(metrics) if is_dotted(name)}
+        dotted = {convert_to_classic_name(name): name for name in sorted(metrics) if is_dotted(name)}
         # Only its classic name says that a metric is a counter.
         counters = {f"{classic}_total": name for classic, name in dotted.items() if not name.endswith(_SERIES_SUFFIXES)}
-        return cls(counters | dotted, {underscored(name): name for name in sorted(labels) if not is_plain(name)})
+        return cls(counters | dotted, {underscore_name(name): name for name in sorted(labels) if not is_plain(name)})
 
     def respelled(self, expression: str) -> str:
         """Rewrite each selector whose metric the server stores under a dotted name."""
 
         def label(found: re.Match[str]) -> str:
-            return label_name(self.labels[found[1]]) if found[1] in self.labels else found[0]
+            return format_label_name(self.labels[found[1]]) if found[1] in self.labels else found[0]
 
         def whole(found: re.Match[str]) -> str:
             if found[1] not in self.metrics:
                 return found[0]
-            return selector(self.metrics[found[1]], _MATCHED_LABEL.sub(label, found[2]))
+            return format_selector(self.metrics[found[1]], _MATCHED_LABEL.sub(label, found[2]))
 
         return _SELECTOR.sub(whole, expression)

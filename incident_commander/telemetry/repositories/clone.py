@@ -8,12 +8,12 @@ import os
 import re
 from pathlib import Path
 
-from .diff import Comparison, FilePatch
+from .diff import CommitComparison, FilePatch
 from .host import RepositoryError
 
 COMMAND_SECONDS = 10.0
-MOST_BYTES = 16 * 1024 * 1024
-AT_ONCE = 2
+MAX_DIFF_BYTES = 16 * 1024 * 1024
+MAX_CONCURRENT_COMMANDS = 2
 
 # A repository's own configuration can name programs to run, so each of those settings is overridden.
 _NO_PROGRAMS = (
@@ -36,28 +36,28 @@ class Clones:
 
     def __init__(self, seconds: float = COMMAND_SECONDS) -> None:
         self._seconds = seconds
-        self._places = asyncio.Semaphore(AT_ONCE)
+        self._places = asyncio.Semaphore(MAX_CONCURRENT_COMMANDS)
 
     async def commit(self, repository: str, revision: str) -> str | None:
         """Resolve a hash or tag to a full commit hash. Return None if it does not exist."""
         asked = ("rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
         status, printed, said = await self._git(repository, *asked)
         if status not in (0, 1):
-            raise _failed(repository, said)
+            raise _build_git_error(repository, said)
         return printed.decode("ascii", "replace").strip() if status == 0 else None
 
-    async def compare(self, repository: str, old: str, new: str) -> Comparison:
+    async def compare(self, repository: str, old: str, new: str) -> CommitComparison:
         """Return the files that differ between two commits."""
         status, printed, said = await self._git(repository, *_DIFF, "--end-of-options", old, new, "--")
         if status != 0:
-            raise _failed(repository, said)
-        return Comparison(_patches(printed.decode("utf-8", "replace")))
+            raise _build_git_error(repository, said)
+        return CommitComparison(_patches(printed.decode("utf-8", "replace")))
 
     async def check(self, repository: str) -> None:
         """Raise RepositoryError if the path is not a readable Git repository."""
         status, _, said = await self._git(repository, "rev-parse", "--git-dir")
         if status != 0:
-            raise _failed(repository, said)
+            raise _build_git_error(repository, said)
 
     async def _git(self, repository: str, *arguments: str) -> tuple[int, bytes, str]:
         """Run git, and return its exit status, standard output and standard error."""
@@ -91,9 +91,9 @@ async def _read(stream: asyncio.StreamReader | None) -> bytes:
     read = bytearray()
     while stream is not None and (part := await stream.read(65536)):
         read += part
-        if len(read) > MOST_BYTES:
+        if len(read) > MAX_DIFF_BYTES:
             raise RepositoryError(
-                f"a diff is larger than {MOST_BYTES // 2**20} MiB", "send the diff with the deploy, or a part of it"
+                f"a diff is larger than {MAX_DIFF_BYTES // 2**20} MiB", "send the diff with the deploy, or a part of it"
             )
     return bytes(read)
 
@@ -111,7 +111,7 @@ def _environment(path: Path) -> dict[str, str]:
     }
 
 
-def _failed(repository: str, said: str) -> RepositoryError:
+def _build_git_error(repository: str, said: str) -> RepositoryError:
     first = said.partition("\n")[0].removeprefix("fatal: ")[:300]
     return RepositoryError(f"git cannot read {repository}: {first or 'no reason given'}", _REMEDY)
 

@@ -6,10 +6,10 @@ from dataclasses import dataclass, replace
 
 from incident_commander.diagnosis.changes.diffs import DEPENDENCIES, is_quiet
 
-MOST_CHARACTERS = 64 * 1024
+MAX_DIFF_LENGTH = 64 * 1024
 """The maximum length of a deployment's diff. Analysing a longer diff would take seconds."""
 
-MOST_FILES = 500
+MAX_CHANGED_FILES = 500
 """The maximum number of changed file names that are stored with a deployment."""
 
 _RANGES = re.compile(r"^@@ -(?P<old>\S+) \+(?P<new>\S+) @@(?P<rest>.*)$")
@@ -31,11 +31,11 @@ class FilePatch:
 
     def undone(self) -> "FilePatch":
         """Return the patch that reverts this one."""
-        return replace(self, path=self.old_path, old_path=self.path, patch=_reversed(self.patch))
+        return replace(self, path=self.old_path, old_path=self.path, patch=_reverse_patch(self.patch))
 
 
 @dataclass(frozen=True, slots=True)
-class Comparison:
+class CommitComparison:
     """The files that differ between two commits. `complete` is false if the host did not list all of them."""
 
     patches: tuple[FilePatch, ...]
@@ -58,7 +58,7 @@ class Diff:
     left_out: tuple[str, ...] = ()
 
 
-def diff_of(comparison: Comparison, paths: Sequence[str], most: int = MOST_CHARACTERS) -> Diff:
+def build_diff(comparison: CommitComparison, paths: Sequence[str], most: int = MAX_DIFF_LENGTH) -> Diff:
     """Join the patches of the files under `paths` into one diff. If `paths` is empty, all files are included.
 
     Hunks that would make the diff longer than `most` characters are omitted.
@@ -67,7 +67,7 @@ def diff_of(comparison: Comparison, paths: Sequence[str], most: int = MOST_CHARA
     showed them without the code would look harmless.
     """
     chosen = sorted((each for each in comparison.patches if not paths or _inside(each, paths)), key=_rank)
-    files = tuple(dict.fromkeys(_shown(each.path) for each in chosen))[:MOST_FILES]
+    files = tuple(dict.fromkeys(_shown(each.path) for each in chosen))[:MAX_CHANGED_FILES]
     left_out = [] if comparison.complete else ["files that the host does not list"]
     if not chosen and not left_out:
         # A diff without hunks says that nothing changed; an empty text would say that the diff is unknown.
@@ -116,7 +116,7 @@ def _fitting(each: FilePatch, room: int) -> tuple[str, bool]:
     return text + kept if kept else "", whole
 
 
-def _reversed(patch: str) -> str:
+def _reverse_patch(patch: str) -> str:
     lines: list[str] = []
     removed: list[str] = []
     added: list[str] = []

@@ -9,11 +9,11 @@ from urllib.parse import quote
 from pydantic import BaseModel, Field, SecretStr
 
 from ..json_api import REQUEST_SECONDS
-from .diff import Comparison, FilePatch
+from .diff import CommitComparison, FilePatch
 from .host import COMMIT
 from .rest import AnyJson, RestClient
 
-MOST_FILES = 300
+MAX_COMPARED_FILES = 300
 """The maximum number of files that GitHub lists in a comparison."""
 
 
@@ -36,7 +36,7 @@ class GitHub(RestClient):
         found = await self._find(_Commit, f"/repos/{repository}/commits/{quote(revision, safe='')}")
         return found.sha if found else None
 
-    async def compare(self, repository: str, old: str, new: str) -> Comparison:
+    async def compare(self, repository: str, old: str, new: str) -> CommitComparison:
         """Return the files that differ between two commits.
 
         GitHub compares the new commit with the merge base, not with the old commit. For a rollback, or for commits on
@@ -47,13 +47,13 @@ class GitHub(RestClient):
             return gained
         _, lost = await self._since_parting(repository, new, old)
         undone = (patch.undone() for patch in lost.patches)
-        return Comparison((*undone, *gained.patches), gained.complete and lost.complete)
+        return CommitComparison((*undone, *gained.patches), gained.complete and lost.complete)
 
     async def check(self, repository: str) -> None:
         """Raise RepositoryError if the repository cannot be read."""
         await self._read(AnyJson, repository, f"/repos/{repository}/commits", {"per_page": "1"})
 
-    async def _since_parting(self, repository: str, old: str, new: str) -> tuple[str, Comparison]:
+    async def _since_parting(self, repository: str, old: str, new: str) -> tuple[str, CommitComparison]:
         # The files are on the first page, however few commits it has.
         path = f"/repos/{repository}/compare/{old}...{new}"
         answer = await self._read(_Comparison, repository, path, {"per_page": "1", "page": "1"})
@@ -67,7 +67,7 @@ class GitHub(RestClient):
             )
             for file in answer.files
         )
-        return answer.status, Comparison(patches, len(patches) < MOST_FILES)
+        return answer.status, CommitComparison(patches, len(patches) < MAX_COMPARED_FILES)
 
 
 class _Commit(BaseModel):

@@ -8,7 +8,7 @@ from urllib.parse import quote
 from pydantic import BaseModel, Field, SecretStr
 
 from ..json_api import REQUEST_SECONDS
-from .diff import Comparison, FilePatch
+from .diff import CommitComparison, FilePatch
 from .host import COMMIT
 from .rest import AnyJson, RestClient
 
@@ -32,12 +32,12 @@ class GitLab(RestClient):
         found = await self._find(_Commit, f"{_project(repository)}/repository/commits/{quote(revision, safe='')}")
         return found.id if found else None
 
-    async def compare(self, repository: str, old: str, new: str) -> Comparison:
+    async def compare(self, repository: str, old: str, new: str) -> CommitComparison:
         """Return the files that differ between two commits."""
         asked = {"from": old, "to": new, "straight": "true"}
         answer = await self._read(_Comparison, repository, f"{_project(repository)}/repository/compare", asked)
         patches = tuple(FilePatch(each.new_path, each.old_path, each.diff, each.left_out) for each in answer.diffs)
-        return Comparison(patches, not answer.compare_timeout)
+        return CommitComparison(patches, not answer.compare_timeout)
 
     async def check(self, repository: str) -> None:
         """Raise RepositoryError if the project cannot be read."""

@@ -3,7 +3,7 @@
 from typing import Protocol
 
 from ..json_api import ApiError
-from .diff import Comparison
+from .diff import CommitComparison
 
 COMMIT = r"^[0-9a-f]{40}([0-9a-f]{24})?$"
 """The pattern of a commit's full hash."""
@@ -13,7 +13,7 @@ class RepositoryError(ApiError):
     """A repository could not be read."""
 
 
-class Host(Protocol):
+class RepositoryHost(Protocol):
     """The interface for read-only access to a repository host."""
 
     async def commit(self, repository: str, revision: str) -> str | None:
@@ -24,7 +24,7 @@ class Host(Protocol):
         """
         ...
 
-    async def compare(self, repository: str, old: str, new: str) -> Comparison:
+    async def compare(self, repository: str, old: str, new: str) -> CommitComparison:
         """Return the files that differ between two commits.
 
         Raises:

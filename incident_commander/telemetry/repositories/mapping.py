@@ -10,9 +10,9 @@ from typing import Literal
 from pydantic import TypeAdapter, ValidationError
 
 from incident_commander.core.base import ServiceName, Value
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 from incident_commander.core.files.toml import parse_toml
-from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.texts.messages import format_validation_error
 
 from ..source import SourceMisconfigured
 
@@ -24,7 +24,7 @@ _FORMS = "write owner/name, github:owner/name, gitlab:group/project, or the abso
 
 
 @dataclass(frozen=True, slots=True)
-class Repository:
+class CodeRepository:
     """The location of a service's code.
 
     Attributes:
@@ -48,7 +48,7 @@ class _Entry(Value):
 _Entries: TypeAdapter[dict[str, str | _Entry]] = TypeAdapter(dict[str, str | _Entry])
 
 
-def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> Mapping[ServiceName, Repository]:
+def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> Mapping[ServiceName, CodeRepository]:
     """Return the repository of each service.
 
     Args:
@@ -62,7 +62,7 @@ def load_repositories(setting: str, otherwise: Literal["github", "gitlab"]) -> M
     try:
         entries = _Entries.validate_python(document)
     except ValidationError as error:
-        raise SourceMisconfigured(f"{place}: {first_mistake(error, 'the whole')}; {_FORMS}") from error
+        raise SourceMisconfigured(f"{place}: {format_validation_error(error, 'the whole')}; {_FORMS}") from error
     return {
         ServiceName(service): _repository(
             f"{place}: {service}", entry if isinstance(entry, _Entry) else _Entry(repository=entry), otherwise
@@ -82,7 +82,7 @@ def _document(setting: str) -> tuple[str, object]:
             ) from error
     path = Path(setting).expanduser()
     try:
-        text = plain_text(path.read_bytes())
+        text = decode_and_clean_text(path.read_bytes())
         return str(path), json.loads(text) if path.suffix == ".json" else parse_toml(text)
     except OSError as error:
         raise SourceMisconfigured(
@@ -92,18 +92,18 @@ def _document(setting: str) -> tuple[str, object]:
         raise SourceMisconfigured(f"{path} is neither TOML nor JSON ({error}); correct it") from error
 
 
-def _repository(place: str, entry: _Entry, otherwise: Literal["github", "gitlab"]) -> Repository:
+def _repository(place: str, entry: _Entry, otherwise: Literal["github", "gitlab"]) -> CodeRepository:
     written = entry.repository.strip()
     paths = tuple(path.strip().removeprefix("./").strip("/") for path in entry.paths)
     if any(not path or ".." in path.split("/") for path in paths):
         raise SourceMisconfigured(f"{place} has the paths {list(entry.paths)}; give folders such as services/checkout")
     if written.startswith(("/", "~/")):
-        return Repository("local", str(Path(written).expanduser()), paths)
+        return CodeRepository("local", str(Path(written).expanduser()), paths)
     prefix, colon, rest = written.partition(":")
     name = (rest if colon else written).strip("/").removesuffix(".git")
     host = prefix if colon else otherwise
     if host == "github" and _GITHUB.fullmatch(name) and name.rpartition("/")[2] not in (".", ".."):
-        return Repository("github", name, paths)
+        return CodeRepository("github", name, paths)
     if host == "gitlab" and _GITLAB.fullmatch(name):
-        return Repository("gitlab", name, paths)
+        return CodeRepository("gitlab", name, paths)
     raise SourceMisconfigured(f"{place} is {written!r}; {_FORMS}")

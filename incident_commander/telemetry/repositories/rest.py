@@ -7,14 +7,14 @@ from typing import ClassVar
 import httpx
 from pydantic import JsonValue, RootModel, SecretStr
 
-from ..http_answers import HttpResponse, asked_pause, no_answer
+from ..http_answers import HttpResponse, describe_no_response, parse_retry_delay
 from ..json_api import A, ApiError, Parameters, RateLimitedApi, Remedies
 from .host import RepositoryError
 
 AnyJson = RootModel[JsonValue]
 
 _UNSTATED_WAIT_SECONDS = 60.0
-_MOST_REDIRECTS = 3
+_MAX_REDIRECTS = 3
 _REDIRECTS = (301, 302, 303, 307, 308)
 _UNKNOWN = (400, 404, 409, 422)
 """The statuses with which hosts report an unknown repository or revision."""
@@ -65,7 +65,7 @@ class RestClient(RateLimitedApi):
     async def _send(self, request: httpx.Request) -> HttpResponse:
         """Follow redirects within the same server. Such redirects occur after a repository is renamed."""
         url = request.url
-        for _ in range(_MOST_REDIRECTS + 1):
+        for _ in range(_MAX_REDIRECTS + 1):
             answer = await super()._send(request)
             if answer.status not in _REDIRECTS or "location" not in answer.headers:
                 return answer
@@ -85,7 +85,7 @@ class RestClient(RateLimitedApi):
         return ApiError(f"{self.name} {given} ({status})", f"set {self.setting}_TOKEN to one with {self.needs}")
 
     def _unanswered(self, request: httpx.Request, error: Exception, begun_at: float) -> ApiError:
-        reason = no_answer(f"{self.name} at {request.url.host}", error, self._seconds)
+        reason = describe_no_response(f"{self.name} at {request.url.host}", error, self._seconds)
         return ApiError(reason, self._remedies.reach, down=True)
 
     def _pause_after(self, answer: HttpResponse, attempt: int) -> float | None:
@@ -94,7 +94,7 @@ class RestClient(RateLimitedApi):
         exhausted = headers.get("x-ratelimit-remaining") == "0"
         if answer.status != 429 and not (answer.status == 403 and (exhausted or "retry-after" in headers)):
             return None
-        if (asked := asked_pause(headers)) is not None:
+        if (asked := parse_retry_delay(headers)) is not None:
             return asked
         reset = headers.get("x-ratelimit-reset", headers.get("ratelimit-reset", "")).strip()
         return max(0.0, float(reset[:12]) - time.time()) if reset.isdecimal() else _UNSTATED_WAIT_SECONDS

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from incident_commander.core.telemetry import Change
-from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import build_word_set
 
 _COMMIT = re.compile(r"[0-9a-f]{7,40}")
 _FULL_COMMIT = re.compile(r"(?<![0-9a-zA-Z:])[0-9a-f]{40}(?![0-9a-zA-Z])")
@@ -16,22 +16,22 @@ _IN_SUMMARY = re.compile(r"(?<![\w.])v\d+(?:\.\d+)+(?:-[0-9A-Za-z.]+)?(?![\w])")
 _DIFF_BEGINS = re.compile(r"(?m)^(?:diff\b|@@|[-+])")
 _FIELD = re.compile(r"(?<![\w./-])([A-Za-z][\w./-]*)\"?\s*[=:]\s*\"?([^\s\"',;{}\[\]]+)")
 
-_COMMIT_FIELDS = word_set(
+_COMMIT_FIELDS = build_word_set(
     "commit commitid commitsha githubsha gitcommit gitsha gitrevision headsha sha revision "
     "orgopencontainersimagerevision orglabelschemavcsref vcsref cicommitsha cicommitshortsha"
 )
-_IMAGE_FIELDS = word_set("image imageuri imagetag containerimage dockerimage")
-_VERSION_FIELDS = word_set("version tag gittag release orgopencontainersimageversion")
-_MOST_CHARACTERS = 128
+_IMAGE_FIELDS = build_word_set("image imageuri imagetag containerimage dockerimage")
+_VERSION_FIELDS = build_word_set("version tag gittag release orgopencontainersimageversion")
+_MAX_REVISION_LENGTH = 128
 
 
 @dataclass(frozen=True, slots=True)
-class Revision:
+class CodeRevision:
     """The names that a revision may have in a repository, most precise first."""
 
     names: tuple[str, ...]
 
-    def same(self, other: "Revision") -> bool:
+    def same(self, other: "CodeRevision") -> bool:
         """Return whether `other` refers to the same revision. An abbreviated hash matches its full hash."""
         return any(
             one == two or (_is_commit(one) and _is_commit(two) and (one.startswith(two) or two.startswith(one)))
@@ -40,22 +40,22 @@ class Revision:
         )
 
 
-def revision_of(change: Change) -> Revision | None:
+def find_deployed_revision(change: Change) -> CodeRevision | None:
     """Return the revision that a change deployed, or None if the change does not identify a revision."""
-    return _named(change, "") or _by_texts(change)
+    return _find_revision_in_detail(change, "") or _by_texts(change)
 
 
-def previous_revision_of(change: Change) -> Revision | None:
+def find_previous_revision(change: Change) -> CodeRevision | None:
     """Return the revision that a deployment replaced, if a field such as `previous_revision` gives it."""
-    return _named(change, "previous")
+    return _find_revision_in_detail(change, "previous")
 
 
-def _named(change: Change, prefix: str) -> Revision | None:
+def _find_revision_in_detail(change: Change, prefix: str) -> CodeRevision | None:
     """Find a revision in the fields of a change's detail, which are `name=value` lines or JSON."""
     fields = [(name.removeprefix(prefix), value) for name, value in _fields(change.detail) if name.startswith(prefix)]
     for name, value in fields:
         if name in _COMMIT_FIELDS and _COMMIT.fullmatch(value.lower()):
-            return Revision((value.lower(),))
+            return CodeRevision((value.lower(),))
     images = {value: _of_image(value, change) for name, value in fields if name in _IMAGE_FIELDS}
     # Of several containers, the service's own counts, and not that of a proxy next to it.
     own = [value for value in images if change.service and change.service.lower() in value.lower()]
@@ -67,7 +67,7 @@ def _named(change: Change, prefix: str) -> Revision | None:
     return next((revision for revision in versions if revision is not None), None)
 
 
-def _by_texts(change: Change) -> Revision | None:
+def _by_texts(change: Change) -> CodeRevision | None:
     """Find a revision in a change's reference, or as a standalone word in its detail or summary."""
     reference = change.reference.strip()
     found = _of_image(reference, change) if "/" in reference else None
@@ -75,32 +75,32 @@ def _by_texts(change: Change) -> Revision | None:
         return found
     alone = _FULL_COMMIT.search(_before_diff(change.detail)) or _FULL_COMMIT.search(change.summary)
     if alone is not None:
-        return Revision((alone.group(),))
+        return CodeRevision((alone.group(),))
     version = _IN_SUMMARY.search(change.summary)
     return _of_tag(version.group(), change) if version is not None else None
 
 
-def _of_image(text: str, change: Change) -> Revision | None:
+def _of_image(text: str, change: Change) -> CodeRevision | None:
     """Return the revision in an image's tag, or None for `latest` or an image that has only a digest."""
     image = _IMAGE.fullmatch(text)
     return _of_tag(image["tag"] if image is not None else text, change)
 
 
-def _of_tag(text: str, change: Change, *, whole: bool = False) -> Revision | None:
+def _of_tag(text: str, change: Change, *, whole: bool = False) -> CodeRevision | None:
     """Return the revision in a tag such as `4f2a91c`, `v1.2.3`, `main-4f2a91c` or `1.2.3-14-g4f2a91c`.
 
     Args:
         whole: Whether the entire text must be a commit or a version. Set this if the text could be another kind of ID.
     """
-    if len(text) > _MOST_CHARACTERS or ".." in text:
+    if len(text) > _MAX_REVISION_LENGTH or ".." in text:
         return None
     if _COMMIT.fullmatch(text) and (len(text) == 40 or not text.isdigit()):
-        return Revision((text,))
+        return CodeRevision((text,))
     versions = _versions(text, change)
     if whole:
-        return Revision(versions) if versions else None
+        return CodeRevision(versions) if versions else None
     commits = tuple(_commits_in(text))
-    return Revision((*commits, *versions)) if commits or versions else None
+    return CodeRevision((*commits, *versions)) if commits or versions else None
 
 
 def _commits_in(tag: str) -> Iterator[str]:

@@ -10,28 +10,28 @@ from pydantic import SecretStr
 
 from incident_commander.core.ports import ChangesPort
 from incident_commander.core.privacy.redaction import redact_diff
-from incident_commander.core.telemetry import Change, Gap, Incomplete, Window, gaps_of
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.telemetry import Change, Gap, Incomplete, Window, get_result_gaps
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 
 from ..source import LastSeen, SourceMisconfigured, SourceState
 from ..ttl_cache import TtlCache
 from .clone import Clones
-from .diff import Diff, diff_of
+from .diff import Diff, build_diff
 from .github import GitHub
 from .gitlab import GitLab
-from .history import EarlierDeploys, has_diff, replaced_revisions
-from .host import Host, RepositoryError
-from .mapping import HostKind, Repository, load_repositories
-from .revisions import Revision, revision_of
+from .history import EarlierDeploys, find_replaced_revisions, has_diff
+from .host import RepositoryError, RepositoryHost
+from .mapping import CodeRepository, HostKind, load_repositories
+from .revisions import CodeRevision, find_deployed_revision
 
 READING_SECONDS = 20.0
 """The time limit for reading all diffs of an investigation. A late diff is cached for the next investigation."""
-MOST_DEPLOYS = 20
+MAX_DEPLOYS = 20
 """The maximum number of deployments whose diffs are read, starting with the newest."""
 _CACHED_SECONDS = 6 * 3600.0
-_MOST_CACHED = 100
-_MOST_CHECKED = 10
+_MAX_CACHED_ANSWERS = 100
+_MAX_CHECKED_REPOSITORIES = 10
 
 _SEND = "send the diff with the deploy, or use a local clone in IC_REPOSITORIES"
 _REPORT = "report each deployment with its commit to /v2/change/enqueue"
@@ -60,7 +60,7 @@ class _Missing:
     remedy: str
 
 
-_Key = tuple[Repository, Revision, tuple[Revision, ...]]
+_Key = tuple[CodeRepository, CodeRevision, tuple[CodeRevision, ...]]
 
 
 @dataclass(slots=True)
@@ -103,11 +103,15 @@ class DeployDiffs:
         self._repositories = load_repositories(at.repositories, "gitlab" if only_gitlab else "github")
         self._github = GitHub(at.github_url, at.github_token)
         self._gitlab = GitLab(at.gitlab_url, at.gitlab_token)
-        self._hosts: Mapping[HostKind, Host] = {"github": self._github, "gitlab": self._gitlab, "local": Clones()}
+        self._hosts: Mapping[HostKind, RepositoryHost] = {
+            "github": self._github,
+            "gitlab": self._gitlab,
+            "local": Clones(),
+        }
         self._earlier = earlier
         self._seconds = seconds
         self._cache: TtlCache[_Key, Diff | _Missing] = TtlCache(
-            _CACHED_SECONDS, _MOST_CACHED, lacking=lambda answer: isinstance(answer, _Missing)
+            _CACHED_SECONDS, _MAX_CACHED_ANSWERS, lacking=lambda answer: isinstance(answer, _Missing)
         )
         self._last = LastSeen("repositories")
 
@@ -123,11 +127,15 @@ class DeployDiffs:
             await self._read(changes, lacking, read)
             self._note(read)
         gaps = [
-            Gap(signal="changes", reason=f"no full diff of {some_of(deploys, 3)}: {each.reason}", remedy=each.remedy)
+            Gap(
+                signal="changes",
+                reason=f"no full diff of {format_shortened_list(deploys, 3)}: {each.reason}",
+                remedy=each.remedy,
+            )
             for each, deploys in read.missing.items()
         ]
         found = (_with_diff(each, read.diffs.get(id(each))) for each in changes)
-        known = gaps_of(changes)
+        known = get_result_gaps(changes)
         return Incomplete(found, (*known, *gaps)) if known or gaps else tuple(found)
 
     def seen(self) -> SourceState:
@@ -137,9 +145,9 @@ class DeployDiffs:
     async def check(self) -> SourceState:
         """Check that the configured repositories can be read, and return the state of the source."""
         every = tuple(dict.fromkeys(self._repositories.values()))
-        some = tuple({(each.host, each.name): each for each in every}.values())[:_MOST_CHECKED]
+        some = tuple({(each.host, each.name): each for each in every}.values())[:_MAX_CHECKED_REPOSITORIES]
 
-        async def trouble(repository: Repository) -> str:
+        async def trouble(repository: CodeRepository) -> str:
             try:
                 await self._hosts[repository.host].check(repository.name)
             except RepositoryError as error:
@@ -150,7 +158,9 @@ class DeployDiffs:
         if troubles:
             told = f"{len(troubles)} of {len(some)} repositories cannot be read: {troubles[0]}"
             return self._last.note("down" if len(troubles) == len(some) else "degraded", told)
-        return self._last.note("ok", f"all repositories of {counted(len(self._repositories), 'service')} can be read")
+        return self._last.note(
+            "ok", f"all repositories of {format_count(len(self._repositories), 'service')} can be read"
+        )
 
     async def close(self) -> None:
         """Cancel running reads and close the connections."""
@@ -160,9 +170,9 @@ class DeployDiffs:
 
     async def _read(self, changes: Sequence[Change], lacking: Sequence[Change], read: _Read) -> None:
         newest = sorted(lacking, key=lambda change: change.at, reverse=True)
-        for change in newest[MOST_DEPLOYS:]:
-            read.lacks(change, _Missing(f"only the newest {MOST_DEPLOYS} deploys are compared", _SEND))
-        reading = {asyncio.ensure_future(self._one(each, changes, read)): each for each in newest[:MOST_DEPLOYS]}
+        for change in newest[MAX_DEPLOYS:]:
+            read.lacks(change, _Missing(f"only the newest {MAX_DEPLOYS} deploys are compared", _SEND))
+        reading = {asyncio.ensure_future(self._one(each, changes, read)): each for each in newest[:MAX_DEPLOYS]}
         _, late = await asyncio.wait(reading, timeout=self._seconds)
         for task in late:
             task.cancel()
@@ -178,14 +188,14 @@ class DeployDiffs:
             what = "the service has no repository" if deploy.service is not None else "the deployment has no service"
             read.lacks(deploy, _Missing(what, "add the service to IC_REPOSITORIES" if deploy.service else _REPORT))
             return
-        new = revision_of(deploy)
+        new = find_deployed_revision(deploy)
         if new is None:
             others = (each for each in changes if each.kind == "deploy" and each.service == deploy.service)
             # Several sources may report a deploy, and one of them with its revision is enough.
-            if not any(revision_of(each) for each in others):
+            if not any(find_deployed_revision(each) for each in others):
                 read.lacks(deploy, _Missing("the deployment has no commit, version or image", _REPORT))
             return
-        old = await replaced_revisions(deploy, new, changes, self._earlier)
+        old = await find_replaced_revisions(deploy, new, changes, self._earlier)
         if old is None:
             return
         if not old:
@@ -197,10 +207,12 @@ class DeployDiffs:
             return
         read.diffs[id(deploy)] = answer
         if answer.left_out:
-            what = f"the diff is too large and omits {some_of(answer.left_out, 3)}"
+            what = f"the diff is too large and omits {format_shortened_list(answer.left_out, 3)}"
             read.lacks(deploy, _Missing(what, "name the service's folders under `paths` in IC_REPOSITORIES"))
 
-    async def _compare(self, repository: Repository, new: Revision, old: Sequence[Revision]) -> Diff | _Missing:
+    async def _compare(
+        self, repository: CodeRepository, new: CodeRevision, old: Sequence[CodeRevision]
+    ) -> Diff | _Missing:
         """Return the diff between the new revision and the one that it replaced.
 
         Revisions in `old` that resolve to the same commit as the new revision are skipped.
@@ -212,7 +224,7 @@ class DeployDiffs:
                 since = await _commit(host, repository, each)
                 if since != to:
                     comparison = await host.compare(repository.name, since, to)
-                    found = await asyncio.to_thread(diff_of, comparison, repository.paths)
+                    found = await asyncio.to_thread(build_diff, comparison, repository.paths)
                     return replace(found, text=f"diff {since[:7]}...{to[:7]} of {repository}\n{found.text}")
         except RepositoryError as error:
             return _Missing(error.reason, error.remedy)
@@ -221,9 +233,9 @@ class DeployDiffs:
     def _note(self, read: _Read) -> None:
         if read.missing:
             first = next(iter(read.missing))
-            self._last.note("degraded", f"{counted(len(read.diffs), 'diff')} read; {first.reason}; {first.remedy}")
+            self._last.note("degraded", f"{format_count(len(read.diffs), 'diff')} read; {first.reason}; {first.remedy}")
         else:
-            self._last.note("ok", f"{counted(len(read.diffs), 'diff')} read")
+            self._last.note("ok", f"{format_count(len(read.diffs), 'diff')} read")
 
 
 class _WithDiffs:
@@ -238,7 +250,7 @@ class _WithDiffs:
         return await self._diffs.add(await self._changes.changes(window))
 
 
-async def _commit(host: Host, repository: Repository, revision: Revision) -> str:
+async def _commit(host: RepositoryHost, repository: CodeRepository, revision: CodeRevision) -> str:
     """Resolve a revision to a commit hash.
 
     Raises:

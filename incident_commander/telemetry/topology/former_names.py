@@ -4,11 +4,11 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.programs import program_named
+from incident_commander.core.discovery.programs import find_program_by_name
 from incident_commander.core.telemetry import FormerName, Inference, Service, Topology
 
 
-def merged_former_names(parts: Sequence[Topology], better: Mapping[str, ServiceName]) -> tuple[FormerName, ...]:
+def merge_former_names(parts: Sequence[Topology], better: Mapping[str, ServiceName]) -> tuple[FormerName, ...]:
     """Return the former names of several topologies, for the names that their services have after merging.
 
     Args:
@@ -20,7 +20,7 @@ def merged_former_names(parts: Sequence[Topology], better: Mapping[str, ServiceN
     given = confirmed | {name.lower() for name in listed}
     recorded = (kept for part in parts for each in part.former_names for kept in _without_given_names(each, given))
     found = (*_joined_by_resources(parts, better, given), *recorded)
-    merged = (new for each in found for new in _merged(each, better, confirmed))
+    merged = (new for each in found for new in _update_former_name(each, better, confirmed))
     return tuple(dict.fromkeys(each.updated({"was_listed": each.name in listed}) for each in merged))
 
 
@@ -43,14 +43,16 @@ def _joined_by_resources(
         owner = next(filter(None, map(owners.get, names)), None)
         if owner is None or not given.isdisjoint(names):
             continue
-        is_only_instance = each.program and each.program == program_named(owner)
+        is_only_instance = each.program and each.program == find_program_by_name(owner)
         if each.name.lower() in better and not is_only_instance:
             yield FormerName(name=each.name, service=owner, aliases=tuple(names))
         elif better.get(owner.lower()) == each.name:
             yield FormerName(name=owner, service=each.name, aliases=(owner,))
 
 
-def _merged(former: FormerName, better: Mapping[str, ServiceName], confirmed: set[str]) -> Iterator[FormerName]:
+def _update_former_name(
+    former: FormerName, better: Mapping[str, ServiceName], confirmed: set[str]
+) -> Iterator[FormerName]:
     service = better.get(former.service.lower(), former.service)
     name = better[former.name.lower()] if former.name.lower() in confirmed else former.name
     if former.is_joined and better.get(former.name.lower(), service) != service:
@@ -62,7 +64,7 @@ def _merged(former: FormerName, better: Mapping[str, ServiceName], confirmed: se
         yield FormerName(name=former.service, service=service, aliases=(former.service,))
 
 
-def with_inherited_facts(topology: Topology) -> Topology:
+def add_inherited_facts(topology: Topology) -> Topology:
     """Give the parts of a split service its tier, its kind and its calls, if it is still listed under its old name.
 
     These count as inferred, so that a label which makes a service such a part grants no permission.

@@ -4,16 +4,16 @@ import re
 from collections.abc import Sequence
 from itertools import islice
 
-from incident_commander.core.discovery.draft import Draft
-from incident_commander.core.discovery.mentions import dependencies_in
+from incident_commander.core.discovery.draft import TopologyDraft
+from incident_commander.core.discovery.mentions import find_mentioned_dependencies
 from incident_commander.core.telemetry import LogRecord, Topology
 
 from .proxied_calls import add_proxied_calls
 
-MOST_MESSAGES = 2000
+MAX_MESSAGES = 2000
 """The maximum number of different messages that are read, newest first."""
 
-_LONGEST = 600
+_MAX_MESSAGE_LENGTH = 600
 _ABOUT_A_CALL = re.compile(
     r"connect|refus|timed? ?out|unreachable|unavailable|upstream|resol|lookup|denied|reset|fail|error|could not",
     re.IGNORECASE,
@@ -21,18 +21,18 @@ _ABOUT_A_CALL = re.compile(
 _NUMBERS = re.compile(r"(?<![:.\d])\d+(?![.\d])")
 
 
-def with_logged_calls(topology: Topology, logs: Sequence[LogRecord]) -> Topology:
+def add_logged_calls(topology: Topology, logs: Sequence[LogRecord]) -> Topology:
     """Return the topology with the calls that proxies' logs and errors show. A server without telemetry is added."""
-    draft = Draft(topology)
+    draft = TopologyDraft(topology)
     add_proxied_calls(draft, logs)
     messages = {
-        (each.service, _NUMBERS.sub("0", each.message[:_LONGEST])): each.message[:_LONGEST]
+        (each.service, _NUMBERS.sub("0", each.message[:_MAX_MESSAGE_LENGTH])): each.message[:_MAX_MESSAGE_LENGTH]
         for each in logs
         if each.level in ("WARN", "ERROR", "FATAL") and each.service in draft.services
     }
-    for (caller, _), message in islice(reversed(messages.items()), MOST_MESSAGES):
+    for (caller, _), message in islice(reversed(messages.items()), MAX_MESSAGES):
         for callee, reason in (
-            dependencies_in(draft, caller, message, add=True) if _ABOUT_A_CALL.search(message) else ()
+            find_mentioned_dependencies(draft, caller, message, add=True) if _ABOUT_A_CALL.search(message) else ()
         ):
             draft.add_call(caller, callee, reason)
     return draft.topology()

@@ -4,20 +4,20 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.joining import joined
+from incident_commander.core.discovery.joining import group_equivalent_names
 from incident_commander.core.telemetry import AccountNames, Inference, Machine, Service, Topology
 
-from .former_names import merged_former_names, with_inherited_facts
-from .shared_services import shared_services
+from .former_names import add_inherited_facts, merge_former_names
+from .shared_services import find_shared_services
 
 
-def merged_topology(parts: Sequence[Topology]) -> Topology:
+def merge_topologies(parts: Sequence[Topology]) -> Topology:
     """Combine the services, calls and gaps of several topologies, with one name for each service."""
     ordered = sorted(parts, key=lambda part: not part.is_stated)
     stated = [part for part in ordered if part.is_stated]
     better, reasons = _better_names(ordered)
-    former_names = merged_former_names(ordered, better)
-    ordered = [_renamed(part, better) for part in ordered] if better else ordered
+    former_names = merge_former_names(ordered, better)
+    ordered = [_rename_services(part, better) for part in ordered] if better else ordered
     known = [part.established() for part in ordered]
     wanted = {each.name for part in known for each in part.services}
     denied = {name for part in stated for name in part.not_services}
@@ -26,11 +26,11 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     versions: dict[ServiceName, list[Service]] = {}
     for service in (each for part in known for each in part.services):
         versions.setdefault(service.name, []).append(service)
-    facts = {name: reduce(_completed, several) for name, several in versions.items()}
+    facts = {name: reduce(_merge_service, several) for name, several in versions.items()}
     services = dict(facts)
     for service in (each for part in ordered if part.inferred for each in part.services):
         first = services.get(service.name, service)
-        services[service.name] = _completed(first, service).updated({"tier": first.tier})
+        services[service.name] = _merge_service(first, service).updated({"tier": first.tier})
     with_known_calls = _with_known_calls(ordered)
     services = {name: each.updated({"calls_known": name in with_known_calls}) for name, each in services.items()}
     calls = dict.fromkeys(call for part in ordered for call in part.calls if not_services.isdisjoint(call))
@@ -53,7 +53,7 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     remaining = _claims(merged) - {claim for claim in _claims(certain) if claim[1] != "alias"} - by_hand
     remaining -= {(name, "tool", "") for name in denied}
     unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
-    return with_inherited_facts(merged.updated({"inferred": tuple(reversed(unique.values()))}))
+    return add_inherited_facts(merged.updated({"inferred": tuple(reversed(unique.values()))}))
 
 
 def _with_known_calls(parts: Sequence[Topology]) -> set[ServiceName]:
@@ -74,8 +74,8 @@ def _better_names(parts: Sequence[Topology]) -> tuple[dict[str, ServiceName], li
     stated = [each for part in parts if part.is_stated for each in part.services]
     better = {alias.lower(): each.name for each in reversed(stated) for alias in each.aliases}
     reasons: list[Inference] = []
-    evidence = list(shared_services(parts))
-    for group in joined(evidence):
+    evidence = list(find_shared_services(parts))
+    for group in group_equivalent_names(evidence):
         name = ServiceName(group.name)
         better |= {each.alias.lower(): name for each in group.aliases}
         reasons += (
@@ -91,7 +91,7 @@ def _better_names(parts: Sequence[Topology]) -> tuple[dict[str, ServiceName], li
     return {name: apart[name] for name in aliases & apart.keys()} | respelt | better, reasons
 
 
-def _renamed(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
+def _rename_services(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
     def name(old: str) -> ServiceName:
         return better.get(old.lower(), ServiceName(old))
 
@@ -120,7 +120,7 @@ def _renamed(part: Topology, better: Mapping[str, ServiceName]) -> Topology:
     )
 
 
-def _completed(known: Service, other: Service) -> Service:
+def _merge_service(known: Service, other: Service) -> Service:
     return Service(
         name=known.name,
         kind=other.kind if known.kind == "unknown" else known.kind,

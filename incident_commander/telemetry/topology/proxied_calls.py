@@ -5,21 +5,25 @@ from dataclasses import replace
 from itertools import islice
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
-from incident_commander.core.discovery.joining import Basis, Evidence, joined
-from incident_commander.core.discovery.listeners import backend_named, listener_at, only_application_on
-from incident_commander.core.discovery.proxy_logs import Forwarding, forwarding_in
+from incident_commander.core.discovery.joining import AliasEvidence, Basis, group_equivalent_names
+from incident_commander.core.discovery.listeners import (
+    find_backend_service,
+    find_listening_service,
+    find_only_application,
+)
+from incident_commander.core.discovery.proxy_logs import ProxyForwarding, parse_proxy_forwarding
 from incident_commander.core.telemetry import LogRecord
 
 MAX_FORWARDINGS = 500
 """The maximum number of different destinations that are looked up, because each lookup may visit every service."""
 
 
-def add_proxied_calls(draft: Draft, logs: Iterable[LogRecord]) -> None:
+def add_proxied_calls(draft: TopologyDraft, logs: Iterable[LogRecord]) -> None:
     """Add the calls that proxies' logs show, and make the names of their backends aliases."""
     forwardings = list(islice(_distinct_forwardings(draft, logs), MAX_FORWARDINGS))
-    for group in joined(_ip_addresses(draft, (each for _, each in forwardings))):
+    for group in group_equivalent_names(_ip_addresses(draft, (each for _, each in forwardings))):
         draft.add_machine(group.name, *(each.alias for each in group.aliases))
     evidence = []
     for proxy, forwarding in forwardings:
@@ -28,7 +32,7 @@ def add_proxied_calls(draft: Draft, logs: Iterable[LogRecord]) -> None:
         if backend := _known_backend(draft, proxy, forwarding, address):
             draft.add_call(proxy, backend, reason)
             evidence += [
-                Evidence(Basis.BACKEND, alias, backend, reason) for alias in (forwarding.backend, address.socket)
+                AliasEvidence(Basis.BACKEND, alias, backend, reason) for alias in (forwarding.backend, address.socket)
             ]
         elif backend := _likely_backend(draft, address):
             draft.add_call(proxy, backend, f"{reason} {backend} is the only known service that fits.", assumed=True)
@@ -36,49 +40,53 @@ def add_proxied_calls(draft: Draft, logs: Iterable[LogRecord]) -> None:
     draft.join(evidence)
 
 
-def _distinct_forwardings(draft: Draft, logs: Iterable[LogRecord]) -> Iterator[tuple[ServiceName, Forwarding]]:
+def _distinct_forwardings(
+    draft: TopologyDraft, logs: Iterable[LogRecord]
+) -> Iterator[tuple[ServiceName, ProxyForwarding]]:
     # A proxy may have any name, and an application may have a sidecar.
     proxies = {name for name, each in draft.services.items() if each.kind == "edge" or not each.program}
-    forwardings = ((each.service, forwarding_in(each)) for each in logs if each.service in proxies)
+    forwardings = ((each.service, parse_proxy_forwarding(each)) for each in logs if each.service in proxies)
     return iter(dict.fromkeys((proxy, forwarding) for proxy, forwarding in forwardings if forwarding))
 
 
-def _ip_addresses(draft: Draft, forwardings: Iterable[Forwarding]) -> Iterator[Evidence]:
+def _ip_addresses(draft: TopologyDraft, forwardings: Iterable[ProxyForwarding]) -> Iterator[AliasEvidence]:
     """Yield the IP addresses that a proxy has logged together with the name of a known machine."""
     for each in forwardings:
         address, machine = Address.of(each.address), draft.machine_of(Address.of(each.host))
         if machine and address.host != "localhost" and not draft.machine_of(address):
-            yield Evidence(Basis.HOST, address.host, machine, f"A proxy resolved {each.host} to {address.host}.")
+            yield AliasEvidence(Basis.HOST, address.host, machine, f"A proxy resolved {each.host} to {address.host}.")
 
 
-def _seen_from_outside(draft: Draft, proxy: ServiceName, address: Address) -> Address:
+def _seen_from_outside(draft: TopologyDraft, proxy: ServiceName, address: Address) -> Address:
     """Replace `localhost` with the proxy's machine."""
     machines = draft.services[proxy].runs_on
     return replace(address, host=machines[0].lower()) if address.host == "localhost" and machines else address
 
 
-def _known_backend(draft: Draft, proxy: ServiceName, forwarding: Forwarding, address: Address) -> ServiceName | None:
+def _known_backend(
+    draft: TopologyDraft, proxy: ServiceName, forwarding: ProxyForwarding, address: Address
+) -> ServiceName | None:
     candidates = (
-        listener_at(draft, address),
+        find_listening_service(draft, address),
         draft.named_like_host(address),
         draft.named(forwarding.server),
-        backend_named(draft, forwarding.backend.partition("@")[0]),
+        find_backend_service(draft, forwarding.backend.partition("@")[0]),
         draft.named_like_host(Address.of(forwarding.backend)),
     )
     return next((each for each in candidates if each and each != proxy), None)
 
 
-def _likely_backend(draft: Draft, address: Address) -> ServiceName | None:
+def _likely_backend(draft: TopologyDraft, address: Address) -> ServiceName | None:
     """Return the only service with an address's port, or else the only application on its machine."""
     if address.port not in WEB_PORTS:
         port = f":{address.port}"
         with_port = [name for name, each in draft.services.items() if any(a.endswith(port) for a in each.aliases)]
         if len(candidates := [name for name in with_port if not draft.is_elsewhere(name, address)]) == 1:
             return candidates[0]
-    return only_application_on(draft, draft.machine_of(address))
+    return find_only_application(draft, draft.machine_of(address))
 
 
-def _add_site(draft: Draft, proxy: ServiceName, host: str, backend: ServiceName | None) -> None:
+def _add_site(draft: TopologyDraft, proxy: ServiceName, host: str, backend: ServiceName | None) -> None:
     """Connect a site that only a probe knows to the proxy and the backend that serve it."""
     site = draft.named(host)
     if site and "." in host and site.lower() == host.lower():

@@ -17,7 +17,7 @@ from incident_commander.core.telemetry import (
     Suspect,
     Topology,
     Window,
-    with_gaps_of,
+    copy_result_gaps,
 )
 
 from ..unconfigured import NoTelemetry
@@ -27,7 +27,7 @@ _OF_PROBE = "probe_"
 T = TypeVar("T", MetricSeries, LogRecord, Span)
 
 
-def under_main_names(environment: Environment, names: NamesPort) -> Environment:
+def apply_main_names(environment: Environment, names: NamesPort) -> Environment:
     """Return the environment with ports that replace each alias with the name of its service."""
     renaming = _Renaming(environment, names)
     signals = ("metrics", "logs", "traces", "changes")
@@ -36,7 +36,7 @@ def under_main_names(environment: Environment, names: NamesPort) -> Environment:
     return replace(environment, details=details, **connected)  # type: ignore[arg-type]
 
 
-def under_service_names(read: Sequence[MetricSeries], topology: Topology) -> list[MetricSeries]:
+def rename_metric_series(read: Sequence[MetricSeries], topology: Topology) -> list[MetricSeries]:
     """Return one series for each service and metric, under the main names of services and machines."""
     names, hidden = _names(topology), frozenset(topology.not_services)
     machines = {alias.lower(): ServiceName(each.name) for each in topology.machines for alias in each.aliases}
@@ -69,20 +69,20 @@ class _Renaming:
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         read = await self._read.metrics.metrics(window)
-        return with_gaps_of(read, under_service_names(read, await self._names.service_names()))
+        return copy_result_gaps(read, rename_metric_series(read, await self._names.service_names()))
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         read = await self._read.logs.logs(window)
-        return with_gaps_of(read, _renamed(read, _names(await self._names.service_names())))
+        return copy_result_gaps(read, _rename_items(read, _names(await self._names.service_names())))
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
         read = await self._read.traces.traces(window)
-        return with_gaps_of(read, _renamed(read, _names(await self._names.service_names())))
+        return copy_result_gaps(read, _rename_items(read, _names(await self._names.service_names())))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         read, names = await self._read.changes.changes(window), _names(await self._names.service_names())
         renamed = (each.updated({"service": names.get((each.service or "").lower(), each.service)}) for each in read)
-        return with_gaps_of(read, renamed)
+        return copy_result_gaps(read, renamed)
 
 
 class _RenamingDetails:
@@ -96,9 +96,9 @@ class _RenamingDetails:
         found = await self._source.details(known, window)
         return replace(
             found,
-            instances=tuple(_renamed(_from_one_name(found.instances, names), names)),
-            discovered=tuple(_renamed(found.discovered, names)),
-            constant=tuple(_renamed(found.constant, names)),
+            instances=tuple(_rename_items(_from_one_name(found.instances, names), names)),
+            discovered=tuple(_rename_items(found.discovered, names)),
+            constant=tuple(_rename_items(found.constant, names)),
         )
 
 
@@ -114,7 +114,7 @@ def _names(topology: Topology) -> dict[str, ServiceName]:
     return {alias.lower(): each.name for each in reversed(topology.services) for alias in each.aliases}
 
 
-def _renamed(read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:
+def _rename_items(read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:
     for each in read:
         name = names.get(each.service.lower(), each.service)
         yield each if name == each.service else replace(each, service=name)

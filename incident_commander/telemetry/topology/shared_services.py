@@ -3,12 +3,12 @@
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.programs import program, program_named
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.programs import find_program_by_name, get_program
 from incident_commander.core.telemetry import Service, Topology
 
 
-def shared_services(parts: Sequence[Topology]) -> Iterator[Evidence]:
+def find_shared_services(parts: Sequence[Topology]) -> Iterator[AliasEvidence]:
     """Yield the evidence for joining the discovered services of some topologies with the others.
 
     A name that is already known becomes the main name. A workload keeps its own name, unless a person chose another.
@@ -25,7 +25,7 @@ def shared_services(parts: Sequence[Topology]) -> Iterator[Evidence]:
             yield from _with_same_name(each, same, known)
         elif each.program and len(instances[each.program]) == 1 and (other := known.only_instance(each)):
             reason = f"The metrics of {other} are stored under the name {each.name}, the only {each.program} server."
-            yield Evidence(Basis.ONLY_INSTANCE, each.name, other, reason)
+            yield AliasEvidence(Basis.ONLY_INSTANCE, each.name, other, reason)
 
 
 class _KnownServices:
@@ -44,7 +44,7 @@ class _KnownServices:
         taken = {name.lower() for each in discovered for name in (each.name, *each.aliases)}
         self._by_program: dict[str, list[Service]] = defaultdict(list)
         for name, each in self._services.items():
-            if name not in taken and (key := program_named(name)):
+            if name not in taken and (key := find_program_by_name(name)):
                 self._by_program[key].append(each)
 
     def under_names_of(self, service: Service) -> list[str]:
@@ -56,7 +56,7 @@ class _KnownServices:
     def only_instance(self, service: Service) -> str:
         """Return the one known service that is named after a discovered service's software, or an empty string."""
         # A probe of a port may show only the protocol, such as DNS. The one known server for it is then meant.
-        offering = (key for key in self._by_program if service.program in program(key).offers)
+        offering = (key for key in self._by_program if service.program in get_program(key).offers)
         candidates = self._by_program.get(service.program) or [
             each for key in offering for each in self._by_program[key]
         ]
@@ -71,7 +71,7 @@ class _KnownServices:
         return any(one in names and other in names for names in self._lists)
 
 
-def _with_same_name(service: Service, same: Sequence[str], known: _KnownServices) -> Iterator[Evidence]:
+def _with_same_name(service: Service, same: Sequence[str], known: _KnownServices) -> Iterator[AliasEvidence]:
     is_known_itself = same[0].lower() == service.name.lower()
     stated = [name for name in same if name in known.stated]
     if stated and not is_known_itself:
@@ -83,4 +83,4 @@ def _with_same_name(service: Service, same: Sequence[str], known: _KnownServices
     others = (name for name in same if name not in known.stated and not known.are_apart(name, main))
     for name in (service.name, *others):
         if name != main:
-            yield Evidence(Basis.NAME, name, main, f"The metrics of {main} are stored under the name {name}.")
+            yield AliasEvidence(Basis.NAME, name, main, f"The metrics of {main} are stored under the name {name}.")

@@ -8,7 +8,7 @@ import httpx
 
 from incident_commander.core.utilities.breaker import Breaker
 
-from ..json_api import checked_user
+from ..json_api import parse_basic_auth
 from ..source import SourceMisconfigured
 from .client import TracesClient
 
@@ -34,7 +34,7 @@ class ServerAt:
     match: str = ""
 
 
-def client_of(
+def create_traces_client(
     product: Literal["Tempo", "Jaeger"], at: ServerAt, seconds: float, breaker: Breaker | None = None
 ) -> TracesClient:
     """Create a client for a trace server, without making a network call.
@@ -54,7 +54,7 @@ def client_of(
         raise SourceMisconfigured(f"{settings}_URL contains credentials; move them to {settings}_BASIC_AUTH")
     if not valid:
         raise SourceMisconfigured(f"{settings}_URL is {at.url!r}; {_such_as(product)}")
-    user = checked_user(settings, at.basic_auth, at.token)
+    user = parse_basic_auth(settings, at.basic_auth, at.token)
     # httpx would name an invalid value, which may be a secret, in its error.
     if not _sendable(at.token):
         raise SourceMisconfigured(f"{settings}_TOKEN contains a character that is not valid in a header; copy it again")

@@ -5,7 +5,7 @@ import httpx
 from incident_commander.core.utilities.breaker import Breaker
 
 from ..http_answers import is_late
-from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, name_of, plain_text
+from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name, summarise_error_body
 
 
 class TracesClient(JsonApi):
@@ -25,7 +25,7 @@ class TracesClient(JsonApi):
             url=f"set {self._settings}_URL to the HTTP API of a {product}",
             smaller="look at the largest traces there: an application may record too many spans",
         )
-        super().__init__(name_of(product, url), url, http, remedies, seconds, breaker)
+        super().__init__(format_server_name(product, url), url, http, remedies, seconds, breaker)
 
     async def get(self, kind: type[A], path: str, parameters: Parameters | None = None) -> A:
         """Send a GET request, and parse the response as the given model. See `ask`."""
@@ -49,4 +49,4 @@ class TracesClient(JsonApi):
         remedy = self._remedies.url if status < 500 else self._remedies.reach
         if status == 400 and self._product == "Tempo":
             remedy = "correct the condition in IC_TEMPO_MATCH"
-        return ApiError(self._answered(status, plain_text(body)), remedy)
+        return ApiError(self._answered(status, summarise_error_body(body)), remedy)

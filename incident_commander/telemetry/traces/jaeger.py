@@ -7,14 +7,24 @@ from incident_commander.core.base import ServiceName
 
 from .client import TracesClient
 from .jaeger_api import JaegerApi
-from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, slow_from, split
+from .sampling import (
+    FAILING,
+    LOOKED_SECONDS,
+    RECENT,
+    SLOW,
+    USUAL,
+    SampledSpans,
+    SamplingPeriod,
+    compute_slow_threshold,
+    split_trace_window,
+)
 from .spans import Call, ReportedSpan
 
-MOST_SERVICES = 100
+MAX_SERVICES = 100
 """The maximum number of services that are searched."""
-MOST_ENTRIES = 10
+MAX_ENTRY_POINTS = 10
 """The maximum number of entry-point services that are searched for slow and normal requests."""
-LEAST = 3
+MIN_TRACES_PER_SEARCH = 3
 """The minimum number of traces that a search requests."""
 PARTS = 3
 """The number of parts in the baseline period. The period is split because a search returns only the newest traces."""
@@ -38,7 +48,7 @@ class JaegerReader:
     async def read(self, start: float, end: float) -> SampledSpans:
         """Read a few traces from every service, and then more traces from the entry-point services."""
         reading = SampledSpans()
-        before, trouble = split(start, end)
+        before, trouble = split_trace_window(start, end)
         services = await self._services(reading)
         failing, usual = _each(FAILING, services), _each(USUAL, services)
         searches: list[_Search] = []
@@ -52,11 +62,11 @@ class JaegerReader:
                 ordinary = durations.setdefault(span.service, [])
                 if span.start.timestamp() < before.end:
                     ordinary.append(span.duration_ms)
-        entries = sorted(durations, key=lambda service: -len(durations[service]))[:MOST_ENTRIES]
+        entries = sorted(durations, key=lambda service: -len(durations[service]))[:MAX_ENTRY_POINTS]
         slow, recent, usual = _each(SLOW, entries), _each(RECENT, entries), _each(USUAL, entries)
         searches = []
         for service in entries:
-            limit_ms = slow_from(durations[service])
+            limit_ms = compute_slow_threshold(durations[service])
             if limit_ms is not None:
                 searches.append(self._api.traces(service, trouble, slow, slow_ms=limit_ms))
             searches.append(self._api.traces(service, trouble, recent))
@@ -69,7 +79,10 @@ class JaegerReader:
         """Read a few traces of each service, to find the calls between services."""
         reading = SampledSpans()
         services = await self._services(reading)
-        await self._add(reading, [self._api.traces(service, Period(start, end), LEAST) for service in services])
+        await self._add(
+            reading,
+            [self._api.traces(service, SamplingPeriod(start, end), MIN_TRACES_PER_SEARCH) for service in services],
+        )
         return reading
 
     async def calls(self, end: float) -> tuple[Call, ...]:
@@ -82,7 +95,7 @@ class JaegerReader:
 
         Several searches might be needed, because Jaeger also lists inactive services.
         """
-        reading, lately = SampledSpans(), Period(end - LOOKED_SECONDS, end)
+        reading, lately = SampledSpans(), SamplingPeriod(end - LOOKED_SECONDS, end)
         services = await self._services(reading)
         for first in range(0, len(services), TracesClient.at_once):
             some = services[first : first + TracesClient.at_once]
@@ -93,10 +106,10 @@ class JaegerReader:
 
     async def _services(self, reading: SampledSpans) -> Sequence[str]:
         found = [name for names in await reading.ask([self._api.services()]) for name in names if name not in _OWN]
-        if len(found) > MOST_SERVICES:
-            reason = f"{self.name} has {len(found):,} services, and only {MOST_SERVICES} are searched for traces"
+        if len(found) > MAX_SERVICES:
+            reason = f"{self.name} has {len(found):,} services, and only {MAX_SERVICES} are searched for traces"
             reading.notes.append((reason, "use Tempo, which searches all services at once"))
-        return found[:MOST_SERVICES]
+        return found[:MAX_SERVICES]
 
     async def _add(self, reading: SampledSpans, searches: Sequence[_Search]) -> None:
         for spans, unreadable, error in await reading.ask(searches):
@@ -108,4 +121,4 @@ class JaegerReader:
 
 def _each(most: int, services: Sequence[str]) -> int:
     """Return how many traces to request per service, to get about `most` in total."""
-    return max(LEAST, most // max(1, len(services)))
+    return max(MIN_TRACES_PER_SEARCH, most // max(1, len(services)))

@@ -14,13 +14,13 @@ from datetime import timedelta
 
 from pydantic import BaseModel
 
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
 from ..json_api import ApiError
 from .client import TracesClient
 from .jaeger_spans import JaegerTrace, read_jaeger
 from .otlp import OtlpTraces, Several, read_otlp
-from .sampling import Period
+from .sampling import SamplingPeriod
 from .spans import ReportedSpan
 
 _FAILED = json.dumps({"error": "true"})
@@ -89,7 +89,7 @@ class JaegerApi:
         return tuple(sorted(set(found)))
 
     async def traces(
-        self, service: str, period: Period, most: int, *, failed: bool = False, slow_ms: float | None = None
+        self, service: str, period: SamplingPeriod, most: int, *, failed: bool = False, slow_ms: float | None = None
     ) -> tuple[list[ReportedSpan], int, str]:
         """Search for a service's traces. Return their spans, the number of unreadable spans, and any error message.
 
@@ -143,4 +143,4 @@ class JaegerApi:
 
 
 def _written(seconds: float) -> str:
-    return from_epoch(seconds).isoformat(timespec="microseconds").replace("+00:00", "Z")
+    return convert_epoch_to_utc(seconds).isoformat(timespec="microseconds").replace("+00:00", "Z")

@@ -8,10 +8,10 @@ from collections.abc import Mapping
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
 from .otlp import Several
-from .spans import ReportedSpan, known_attributes
+from .spans import ReportedSpan, select_known_attributes
 
 _CALLING = ("client", "producer")
 _FAILURES = ("error", "exception")
@@ -64,16 +64,16 @@ class JaegerTrace(BaseModel):
 def read_jaeger(trace: JaegerTrace) -> tuple[list[ReportedSpan], int]:
     """Return the spans of a trace, and the number of spans that could not be parsed."""
     processes = trace.processes or {}
-    read = [_reported(document, processes) for document in trace.spans]
+    read = [_parse_span(document, processes) for document in trace.spans]
     found = [span for span in read if span is not None]
     return found, len(read) - len(found)
 
 
-def _reported(document: JsonValue, processes: Mapping[str, _Process]) -> ReportedSpan | None:
+def _parse_span(document: JsonValue, processes: Mapping[str, _Process]) -> ReportedSpan | None:
     """Parse one span. Return None if it is invalid."""
     try:
         span = _Span.model_validate(document)
-        start = from_epoch(span.start_us / 1e6)
+        start = convert_epoch_to_utc(span.start_us / 1e6)
     except (ValidationError, ValueError, OverflowError, OSError):
         return None
     process = span.process or processes.get(span.process_id)
@@ -96,7 +96,7 @@ def _reported(document: JsonValue, processes: Mapping[str, _Process]) -> Reporte
         duration_ms=max(0, span.duration_us) / 1000,
         error=tags.get("error") == "true" or tags.get("otel.status_code") == "ERROR",
         calls=tags.get("span.kind") in _CALLING,
-        attributes=known_attributes((*tags.items(), *said)),
+        attributes=select_known_attributes((*tags.items(), *said)),
     )
 
 

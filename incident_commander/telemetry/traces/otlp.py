@@ -13,9 +13,9 @@ from pydantic import AliasChoices, BaseModel, BeforeValidator, ConfigDict, Field
 from pydantic.alias_generators import to_camel
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
-from .spans import ReportedSpan, known_attributes
+from .spans import ReportedSpan, select_known_attributes
 
 T = TypeVar("T")
 
@@ -91,7 +91,7 @@ def read_otlp(traces: OtlpTraces) -> tuple[list[ReportedSpan], int]:
         resource = dict(_pairs(group.resource.attributes)) if group.resource else {}
         service = ServiceName(resource.get("service.name", ""))
         for document in (each for scope in group.scope_spans for each in scope.spans):
-            span = _reported(document, service) if service else None
+            span = _parse_span(document, service) if service else None
             if span is None:
                 unreadable += 1
             else:
@@ -99,13 +99,13 @@ def read_otlp(traces: OtlpTraces) -> tuple[list[ReportedSpan], int]:
     return found, unreadable
 
 
-def _reported(document: JsonValue, service: ServiceName) -> ReportedSpan | None:
+def _parse_span(document: JsonValue, service: ServiceName) -> ReportedSpan | None:
     """Parse one span. Return None if it is invalid."""
     try:
         span = _Span.model_validate(document)
         trace_id, span_id = _hex(span.trace_id).zfill(32), _hex(span.span_id)
         parent_id = _hex(span.parent_span_id or "")
-        start = from_epoch(span.start_time_unix_nano / 1e9)
+        start = convert_epoch_to_utc(span.start_time_unix_nano / 1e9)
     except (ValidationError, ValueError, OverflowError, OSError):
         return None
     if not span_id.strip("0"):
@@ -121,7 +121,7 @@ def _reported(document: JsonValue, service: ServiceName) -> ReportedSpan | None:
         duration_ms=max(0, span.end_time_unix_nano - span.start_time_unix_nano) / 1e6,
         error=status.code in _FAILED,
         calls=span.kind in _CALLING,
-        attributes=known_attributes(
+        attributes=select_known_attributes(
             (
                 *_pairs(span.attributes),
                 *(pair for event in span.events if event.name == "exception" for pair in _pairs(event.attributes)),

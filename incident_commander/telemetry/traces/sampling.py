@@ -27,23 +27,23 @@ READ_SECONDS = 20.0
 """The total time limit for the requests for one window."""
 LOOKED_SECONDS = 3600
 """How far back a connection check searches for a trace."""
-MOST_SPANS = 100_000
+MAX_SPANS = 100_000
 """The maximum number of spans that are read for one window."""
 
 _SLOW_FACTOR = 1.5
-_LEAST_SLOW_MS = 50.0
+_MIN_SLOW_MS = 50.0
 """A slow request takes at least this long, and at least `_SLOW_FACTOR` times the usual 95th percentile."""
-_MOST_GAPS = 3
+_MAX_GAPS = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Period:
+class SamplingPeriod:
     """A time range, in seconds since the epoch."""
 
     start: float
     end: float
 
-    def parts(self, number: int) -> tuple["Period", ...]:
+    def parts(self, number: int) -> tuple["SamplingPeriod", ...]:
         """Split the period into equal parts. An empty period has no parts.
 
         Servers return the first traces that they find, often all from the same minute. Searching each part separately
@@ -52,21 +52,23 @@ class Period:
         length = (self.end - self.start) / number
         if length <= 0:
             return ()
-        return tuple(Period(self.start + part * length, self.start + (part + 1) * length) for part in range(number))
+        return tuple(
+            SamplingPeriod(self.start + part * length, self.start + (part + 1) * length) for part in range(number)
+        )
 
 
-def split(start: float, end: float) -> tuple[Period, Period]:
+def split_trace_window(start: float, end: float) -> tuple[SamplingPeriod, SamplingPeriod]:
     """Split a window into the baseline period and the incident period."""
     middle = start + min(USUAL_SECONDS, USUAL_SHARE * max(0.0, end - start))
-    return Period(start, middle), Period(middle, end)
+    return SamplingPeriod(start, middle), SamplingPeriod(middle, end)
 
 
-def evenly(found: Sequence[T], most: int) -> Sequence[T]:
+def sample_evenly(found: Sequence[T], most: int) -> Sequence[T]:
     """Return up to `most` items, evenly spaced through the sequence."""
     return found[:: max(1, -(-len(found) // most))]
 
 
-def slow_from(durations_ms: Iterable[float]) -> float | None:
+def compute_slow_threshold(durations_ms: Iterable[float]) -> float | None:
     """Return the duration in ms above which a request counts as slow, based on the durations of normal requests.
 
     Return None if no durations are given.
@@ -74,7 +76,7 @@ def slow_from(durations_ms: Iterable[float]) -> float | None:
     ordered = sorted(durations_ms)
     if not ordered:
         return None
-    return max(_LEAST_SLOW_MS, _SLOW_FACTOR * ordered[int(0.95 * (len(ordered) - 1))])
+    return max(_MIN_SLOW_MS, _SLOW_FACTOR * ordered[int(0.95 * (len(ordered) - 1))])
 
 
 @dataclass(slots=True)
@@ -127,7 +129,7 @@ class SampledSpans:
         """Add the spans of a response, without duplicates and up to the limit."""
         for span in spans:
             key = (span.trace_id, span.span_id)
-            if key in self.found or len(self.found) < MOST_SPANS:
+            if key in self.found or len(self.found) < MAX_SPANS:
                 self.found[key] = span
             else:
                 self.left_out += 1
@@ -137,15 +139,15 @@ class SampledSpans:
         """Return the gaps for missing data. If the server is down, its other errors are omitted."""
         down = next((error for error in self.errors if error.down), None)
         errors = {error.reason: error.remedy for error in ([down] if down else self.errors)}
-        said = [*list(errors.items())[:_MOST_GAPS], *self.notes]
-        if len(errors) > _MOST_GAPS:
-            said.append((f"{name} failed in {len(errors) - _MOST_GAPS} other ways too", "look at its own log"))
+        said = [*list(errors.items())[:_MAX_GAPS], *self.notes]
+        if len(errors) > _MAX_GAPS:
+            said.append((f"{name} failed in {len(errors) - _MAX_GAPS} other ways too", "look at its own log"))
         if self.late:
             said.append((f"{name} did not answer {self.late} requests within {READ_SECONDS:g} s", "check its load"))
         if self.partial:
             said.append((f"{name} returned only parts of {self.partial} traces", "raise its limit for a trace's size"))
         if self.left_out:
-            reason = f"{name} has {self.left_out:,} more spans, and {MOST_SPANS:,} are read"
+            reason = f"{name} has {self.left_out:,} more spans, and {MAX_SPANS:,} are read"
             said.append((reason, "let applications record fewer spans for a request"))
         if self.unreadable:
             said.append(

@@ -7,19 +7,19 @@ from typing import Protocol
 
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, Service, Signal, Span, Topology, Window
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.utilities.breaker import Breaker
-from incident_commander.diagnosis.call_graph import span_edges
+from incident_commander.diagnosis.call_graph import find_span_edges
 
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError
 from ..source import SourceState
 from ..ttl_cache import TtlCache
-from .access import ServerAt, client_of
+from .access import ServerAt, create_traces_client
 from .client import TracesClient
 from .jaeger import JaegerReader
 from .sampling import SampledSpans
-from .spans import Call, services_in, spans_of
+from .spans import Call, build_spans, list_span_services
 from .tempo import TempoReader
 
 CACHED_SECONDS = 60
@@ -57,23 +57,27 @@ class TraceReader(Protocol):
         ...
 
 
-def tempo_source(at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> "TracesSource":
+def create_tempo_source(
+    at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None
+) -> "TracesSource":
     """Create a Tempo source, without making a network call.
 
     Raises:
         SourceMisconfigured: A setting is not valid.
     """
-    client = client_of("Tempo", at, seconds, breaker)
+    client = create_traces_client("Tempo", at, seconds, breaker)
     return TracesSource(client, TempoReader(client, at.match))
 
 
-def jaeger_source(at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> "TracesSource":
+def create_jaeger_source(
+    at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None
+) -> "TracesSource":
     """Create a Jaeger source, without making a network call.
 
     Raises:
         SourceMisconfigured: A setting is not valid.
     """
-    client = client_of("Jaeger", at, seconds, breaker)
+    client = create_traces_client("Jaeger", at, seconds, breaker)
     return TracesSource(client, JaegerReader(client), jaeger_url=client.url)
 
 
@@ -125,7 +129,9 @@ class TracesSource(HttpSource):
             return self._last.note("degraded", detail)
         if gaps := gaps or (await self._listed(end))[1]:
             return self._problem("degraded", gaps[0])
-        return self._last.note("ok", f"it has traces of {some_of(sorted({span.service for span in spans}), 3)}")
+        return self._last.note(
+            "ok", f"it has traces of {format_shortened_list(sorted({span.service for span in spans}), 3)}"
+        )
 
     async def _read(self, start: int, end: int) -> tuple[Span, ...]:
         if end <= start:
@@ -141,8 +147,8 @@ class TracesSource(HttpSource):
         listed, unlisted = await self._listed(end)
         spans, gaps = await self._spans(await self._reader.sample(end - GRAPH_SECONDS, end), "topology")
         gaps += unlisted
-        calls = tuple(dict.fromkeys((*listed, *span_edges(spans))))
-        known = services_in(spans)
+        calls = tuple(dict.fromkeys((*listed, *find_span_edges(spans))))
+        known = list_span_services(spans)
         others = dict.fromkeys(name for call in calls for name in call if name not in {each.name for each in known})
         return Topology(
             services=(*known, *(Service(name=name, kind="unknown") for name in others)),
@@ -169,7 +175,7 @@ class TracesSource(HttpSource):
         gaps = reading.gaps(self._reader.name, signal)
         if gaps and not reading.found:
             raise SourceUnavailable(*gaps)
-        return await asyncio.to_thread(spans_of, reading.found.values(), self._reader.name, self._jaeger_url), gaps
+        return await asyncio.to_thread(build_spans, reading.found.values(), self._reader.name, self._jaeger_url), gaps
 
     def _nothing(self, signal: Signal) -> Gap:
         return Gap(

@@ -14,7 +14,7 @@ from incident_commander.core.telemetry import Service, ServiceKind, Span
 
 Call = tuple[ServiceName, ServiceName]
 """A (caller, callee) pair of service names."""
-MOST_CHARACTERS = 500
+MAX_ATTRIBUTE_LENGTH = 500
 """The maximum length of an attribute value."""
 
 _ATTRIBUTES: Mapping[str, str] = {
@@ -71,17 +71,17 @@ class ReportedSpan:
     attributes: Mapping[str, str]
 
 
-def known_attributes(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
+def select_known_attributes(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
     """Return the recognized attributes under their normalized names. If a name repeats, the first value is used."""
     found: dict[str, str] = {}
     for name, text in pairs:
         known = _ATTRIBUTES.get(name)
         if known is not None and text:
-            found.setdefault(known, text[:MOST_CHARACTERS])
+            found.setdefault(known, text[:MAX_ATTRIBUTE_LENGTH])
     return found
 
 
-def spans_of(reported: Iterable[ReportedSpan], source: str, jaeger_url: str = "") -> tuple[Span, ...]:
+def build_spans(reported: Iterable[ReportedSpan], source: str, jaeger_url: str = "") -> tuple[Span, ...]:
     """Return the spans in time order, without duplicates.
 
     A span is added for each call to a database, queue or host that reported no span of its own.
@@ -106,7 +106,7 @@ def spans_of(reported: Iterable[ReportedSpan], source: str, jaeger_url: str = ""
     return tuple(sorted(found, key=lambda span: span.start))
 
 
-def services_in(spans: Sequence[Span]) -> tuple[Service, ...]:
+def list_span_services(spans: Sequence[Span]) -> tuple[Service, ...]:
     """Return the services in the spans. The kind is known only for dependencies inferred from their callers."""
     kinds: dict[ServiceName, ServiceKind] = {}
     for span in spans:
@@ -139,7 +139,7 @@ def _callee(span: ReportedSpan) -> ServiceName | None:
     said = span.attributes
     if "peer.service" in said:
         return ServiceName(said["peer.service"])
-    host = _named(said.get("server.address", ""))
+    host = _derive_service_name(said.get("server.address", ""))
     if host:
         return ServiceName(host)
     system = said.get("db.system") or said.get("messaging.system")
@@ -148,7 +148,7 @@ def _callee(span: ReportedSpan) -> ServiceName | None:
     return ServiceName(f"{said['db.name']}-{system}" if "db.name" in said else system)
 
 
-def _named(host: str) -> str:
+def _derive_service_name(host: str) -> str:
     """Derive a service name from a host name. Return an empty string for an IP address or localhost."""
     host = host.rstrip(".").lower()
     try:

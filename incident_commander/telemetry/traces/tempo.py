@@ -9,15 +9,26 @@ from itertools import chain, zip_longest
 
 from pydantic import BaseModel, Field
 
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
 from ..json_api import ApiError
 from .client import TracesClient
 from .otlp import OtlpTraces, Several, read_otlp
-from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, evenly, slow_from, split
+from .sampling import (
+    FAILING,
+    LOOKED_SECONDS,
+    RECENT,
+    SLOW,
+    USUAL,
+    SampledSpans,
+    SamplingPeriod,
+    compute_slow_threshold,
+    sample_evenly,
+    split_trace_window,
+)
 from .spans import Call, ReportedSpan
 
-LISTED = 100
+MAX_TRACES_PER_SEARCH = 100
 """The maximum number of traces that one search returns."""
 MARGIN_SECONDS = 1800
 """The margin added around a trace's time when fetching the trace. Tempo reads only the storage blocks in that range."""
@@ -59,21 +70,26 @@ class TempoReader:
     async def read(self, start: float, end: float) -> SampledSpans:
         """Read failed, slow and other traces from the incident period, and normal traces from before it."""
         reading = SampledSpans()
-        before, trouble = split(start, end)
+        before, trouble = split_trace_window(start, end)
         usual, failing, recent = await self._searches(reading, (before, ""), (trouble, "status = error"), (trouble, ""))
-        slow_ms = slow_from(each.duration_ms for each in usual)
+        slow_ms = compute_slow_threshold(each.duration_ms for each in usual)
         slow: Sequence[_Listed] = ()
         if slow_ms is not None:
             (slow,) = await self._searches(reading, (trouble, f"duration > {slow_ms:.0f}ms"))
         # One of each kind in turn, so that a slow server still returns something to compare with.
-        kinds = (evenly(failing, FAILING), evenly(slow, SLOW), evenly(usual, USUAL), evenly(recent, RECENT))
+        kinds = (
+            sample_evenly(failing, FAILING),
+            sample_evenly(slow, SLOW),
+            sample_evenly(usual, USUAL),
+            sample_evenly(recent, RECENT),
+        )
         await self._fetch(reading, [each for each in chain(*zip_longest(*kinds)) if each is not None])
         return reading
 
     async def sample(self, start: float, end: float) -> SampledSpans:
         """Read a sample of traces, preferring those with different root spans."""
         reading = SampledSpans()
-        (found,) = await self._searches(reading, (Period(start, end), ""))
+        (found,) = await self._searches(reading, (SamplingPeriod(start, end), ""))
         alike: dict[tuple[str, str], list[_Listed]] = {}
         for each in found:
             alike.setdefault((each.service, each.name), []).append(each)
@@ -88,15 +104,15 @@ class TempoReader:
     async def look(self, end: float) -> SampledSpans:
         """Test the connection by finding and fetching one recent trace."""
         reading = SampledSpans()
-        for found in await reading.ask([self._search(Period(end - LOOKED_SECONDS, end), "", 1)]):
+        for found in await reading.ask([self._search(SamplingPeriod(end - LOOKED_SECONDS, end), "", 1)]):
             await self._fetch(reading, found[:1])
         return reading
 
-    async def _searches(self, reading: SampledSpans, *asked: tuple[Period, str]) -> list[Sequence[_Listed]]:
+    async def _searches(self, reading: SampledSpans, *asked: tuple[SamplingPeriod, str]) -> list[Sequence[_Listed]]:
         """Return the distinct matching traces for each (period, condition) pair, in time order."""
 
-        async def part(number: int, period: Period, condition: str) -> tuple[int, Sequence[_Listed]]:
-            return number, await self._search(period, condition, LISTED)
+        async def part(number: int, period: SamplingPeriod, condition: str) -> tuple[int, Sequence[_Listed]]:
+            return number, await self._search(period, condition, MAX_TRACES_PER_SEARCH)
 
         found: list[dict[str, _Listed]] = [{} for _ in asked]
         for number, listed in await reading.ask(
@@ -107,7 +123,7 @@ class TempoReader:
             found[number].update((each.trace_id, each) for each in listed)
         return [sorted(each.values(), key=lambda trace: trace.start) for each in found]
 
-    async def _search(self, period: Period, condition: str, most: int) -> Sequence[_Listed]:
+    async def _search(self, period: SamplingPeriod, condition: str, most: int) -> Sequence[_Listed]:
         wanted = " && ".join(each for each in (condition, f"({self._match})" if self._match else "") if each)
         asked = {
             "q": f"{{ {wanted} }}" if wanted else "{ }",
@@ -122,7 +138,7 @@ class TempoReader:
         answers = await reading.ask(self._trace(each) for each in traces.values())
         # The second API answers with status 200 and no spans for a trace that it does not find.
         if missing := sum(not spans and not unreadable for spans, unreadable, _ in answers):
-            reason = f"{self.name} listed {counted(missing, 'trace')} that it did not return"
+            reason = f"{self.name} listed {format_count(missing, 'trace')} that it did not return"
             reading.notes.append((reason, "check that IC_TEMPO_URL is its query frontend, and look at its own log"))
         for spans, unreadable, partial in answers:
             reading.add(spans, unreadable)

@@ -16,30 +16,30 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.store import UnknownIncident
 from incident_commander.incidents.fixing.approvers import may_approve
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.manual import NotPossible
 from incident_commander.incidents.people.permission import Permission
-from incident_commander.oncall.decisions.histories import standing
+from incident_commander.oncall.decisions.histories import load_paging_state
 from incident_commander.oncall.decisions.paging_plan import PagingPlan
-from incident_commander.oncall.decisions.teams import Responder, Share, foreign_alerts, share_in
-from incident_commander.oncall.decisions.upcoming import upcoming_page
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.decisions.teams import Responder, Share, compute_responder_share, find_foreign_alerts
+from incident_commander.oncall.decisions.upcoming import predict_next_page
+from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.links import PATH, BadLink
 from incident_commander.oncall.service import Notifications
 
-from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
-from ..views.card.choices import Choice, incident_link, offer_for
-from ..views.card.content import summary_of
-from ..views.card.html import approval_page, card_page, refusal_page
-from ..views.operator import ApprovalRow, approval_rows
-from .cards import card_response
+from ..views.card.approval import KILL_SWITCH_IS_ON, describe_approval_refusal
+from ..views.card.choices import CardChoice, build_card_offer, build_incident_link
+from ..views.card.content import build_card_summary
+from ..views.card.html import render_approval_page, render_card_page, render_refusal_page
+from ..views.operator import ApprovalRow, build_approval_rows
+from .cards import build_card_response
 from .incidents.routes import IncidentKey
 from .services import ApiServices
 
 ROUTE = f"{PATH}/{{incident_id}}/{{token}}"
 
 
-def acknowledge_router(services: ApiServices, notifications: Notifications, permission: Permission) -> APIRouter:
+def build_acknowledge_router(services: ApiServices, notifications: Notifications, permission: Permission) -> APIRouter:
     """Create the routes for acknowledgement links.
 
     `GET` only shows the incident, because mail scanners and chat previews open links. `POST` acknowledges it. The link
@@ -54,36 +54,38 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         return who if who.proof or origins.admits_read(request) else replace(who, name="", rights=Rights())
 
     async def card(request: Request, incident_id: IncidentId, person: str, *, confirmed: bool, review: bool) -> str:
-        incident, paging, newest = await standing(database, routing, incident_id)
-        reader, url = await reader_of(request), page_of(notifications.page, incident_id)
+        incident, paging, newest = await load_paging_state(database, routing, incident_id)
+        reader, url = await reader_of(request), build_incident_url(notifications.page, incident_id)
         responder = Responder.recognised(routing, person)
-        share = share_in(paging, responder)
+        share = compute_responder_share(paging, responder)
         if share.holder and routing.person(share.holder) == routing.person(person):
             share = replace(share, holder=person)  # they acknowledged under the name of their account
-        upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
+        upcoming = None if share.holder else await predict_next_page(database, routing, incident_id, person)
         may_read, may_quote = _may_read(reader, incident), _may_quote_model(notifications, reader, person)
         with limit_logs_to(_find_log_access(notifications, reader, person)):
-            summary = await summary_of(database, incident, upcoming, may_read=may_read, may_quote_model=may_quote)
+            summary = await build_card_summary(
+                database, incident, upcoming, may_read=may_read, may_quote_model=may_quote
+            )
             options, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
-        onward: tuple[Choice, ...] = (incident_link(summary, url),)
+        onward: tuple[CardChoice, ...] = (build_incident_link(summary, url),)
         summary = replace(summary, approval_refusal=refusal)
         if options:
             if review:
-                return approval_page(summary, options, reader.name, url)
-            onward = (Choice("Review fix", "?review=true"), *onward)
+                return render_approval_page(summary, options, reader.name, url)
+            onward = (CardChoice("Review fix", "?review=true"), *onward)
         elif summary.needs_approval and not reader.name and not refusal:
-            onward = (Choice("Sign in to approve", f"{url}?approve"), *onward)
-        for_all = not foreign_alerts(paging, responder)
-        return card_page(
-            summary, offer_for(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
+            onward = (CardChoice("Sign in to approve", f"{url}?approve"), *onward)
+        for_all = not find_foreign_alerts(paging, responder)
+        return render_card_page(
+            summary, build_card_offer(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
         )
 
     async def acknowledge(incident_id: IncidentId, person: str, seen: int | None, all_teams: bool) -> None:
-        _, paging, newest = await standing(database, routing, incident_id)
+        _, paging, newest = await load_paging_state(database, routing, incident_id)
         reason, seen = "acknowledged with the link in a message", newest if seen is None else min(seen, newest)
         share = _share(paging, Responder.recognised(routing, person), all_teams=all_teams)
         with suppress(NotPossible):  # it has ended, which the card says
-            await take(database, incident_id, person, person, reason, seen=seen, share=share)
+            await record_acknowledgement(database, incident_id, person, person, reason, seen=seen, share=share)
 
     async def answer(
         request: Request,
@@ -102,11 +104,14 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
                 await acknowledge(incident_id, person, seen, all_teams)
             page, status = await card(request, incident_id, person, confirmed=confirms, review=review), 200
         except BadLink as error:
-            onward = Choice("Open incident", page_of(notifications.page, incident_id))
-            page, status = refusal_page("This link cannot be used", str(error), onward), 403
+            onward = CardChoice("Open incident", build_incident_url(notifications.page, incident_id))
+            page, status = render_refusal_page("This link cannot be used", str(error), onward), 403
         except UnknownIncident:
-            page, status = refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
-        return await card_response(database, page, status)
+            page, status = (
+                render_refusal_page("This incident no longer exists", "There is nothing to acknowledge."),
+                404,
+            )
+        return await build_card_response(database, page, status)
 
     @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
     async def show(
@@ -132,8 +137,8 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
 
 def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Share:
     """Return what a button acknowledges. An earlier card may offer all teams to somebody who is no longer entitled."""
-    own = share_in(paging, responder)
-    return Share(answers=own.answers) if all_teams and not foreign_alerts(paging, responder) else own
+    own = compute_responder_share(paging, responder)
+    return Share(answers=own.answers) if all_teams and not find_foreign_alerts(paging, responder) else own
 
 
 async def _to_approve(
@@ -153,10 +158,10 @@ async def _to_approve(
     }
     if may_read and permitted:
         warning = KILL_SWITCH_IS_ON if (await services.operations.trust.kill_switch()).on else ""
-        return tuple(row for row in approval_rows(asked) if row.plan in permitted), warning
+        return tuple(row for row in build_approval_rows(asked) if row.plan in permitted), warning
     people = services.routing.file.people if services.routing.file else {}
     account = people[person].account if person in people else ""
-    return (), await approval_refusal(accounts, asked, reader, account, may_read=may_read)
+    return (), await describe_approval_refusal(accounts, asked, reader, account, may_read=may_read)
 
 
 def _may_read(reader: Operator, incident: Incident) -> bool:

@@ -10,51 +10,51 @@ from incident_commander.oncall.routes.editor import RoutesEditor
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from ..views.reports.status.file import load_status_file
-from .acknowledge import acknowledge_router
-from .alerts.pagerduty import pagerduty_router
-from .alerts.routes import alerts_router
+from .acknowledge import build_acknowledge_router
+from .alerts.pagerduty import build_pagerduty_router
+from .alerts.routes import build_alerts_router
 from .alerts.shortcut import AlertShortcut
-from .alerts.sns import sns_router
+from .alerts.sns import build_sns_router
 from .alerts.wrong_paths import NearMisses
-from .controls import controls_router
-from .guards.accounts import accounts_router
-from .guards.devices import devices_router
+from .controls import build_controls_router
+from .guards.accounts import build_accounts_router
+from .guards.devices import build_devices_router
 from .guards.gate import RequestGate, limit_to_reader
 from .guards.headers import SecurityHeaders
-from .guards.sessions import sessions_router
-from .health import health_router
-from .incidents.action_items import action_items_router
-from .incidents.approvals import approvals_router
-from .incidents.assignment import taking_router
-from .incidents.declaring import declaring_router
-from .incidents.learning import learning_router
-from .incidents.manual import manual_router
-from .incidents.memory import memory_router
-from .incidents.people import people_router
-from .incidents.regrouping import regrouping_router
-from .incidents.routes import incidents_router
-from .mcp.route import mcp_router
-from .notify import notify_router
-from .on_call.absences import absences_router
-from .on_call.cover_links import cover_links_router
-from .on_call.editing import editing_router
-from .on_call.overrides import overrides_router
-from .on_call.schedules import schedules_router
+from .guards.sessions import build_sessions_router
+from .health import build_health_router
+from .incidents.action_items import build_action_items_router
+from .incidents.approvals import build_approvals_router
+from .incidents.assignment import build_assignment_router
+from .incidents.declaring import build_declaring_router
+from .incidents.learning import build_learning_router
+from .incidents.manual import build_manual_router
+from .incidents.memory import build_memory_router
+from .incidents.people import build_people_router
+from .incidents.regrouping import build_regrouping_router
+from .incidents.routes import build_incidents_router
+from .mcp.route import build_mcp_router
+from .notify import build_notify_router
+from .on_call.absences import build_absences_router
+from .on_call.cover_links import build_cover_links_router
+from .on_call.editing import build_editing_router
+from .on_call.overrides import build_overrides_router
+from .on_call.schedules import build_schedules_router
 from .opsgenie import OpsgeniePaths, opsgenie_alerts_router, opsgenie_heartbeats_router
-from .pagerduty_webhook import pagerduty_webhook_router
-from .practice import practice_router
-from .probes import probes_router
+from .pagerduty_webhook import build_pagerduty_webhook_router
+from .practice import build_practice_router
+from .probes import build_probes_router
 from .problems import map_errors
-from .reports.executive import executive_router
-from .reports.postmortems import postmortems_router
-from .reports.status_page import status_page_router
-from .results import results_router
-from .risks import risks_router
+from .reports.executive import build_executive_router
+from .reports.postmortems import build_postmortems_router
+from .reports.status_page import build_status_page_router
+from .results import build_results_router
+from .risks import build_risks_router
 from .services import ApiServices
-from .slack import slack_router
-from .trial_mode import trial_mode_router
-from .twilio import twilio_router
-from .usage import usage_router
+from .slack import build_slack_router
+from .trial_mode import build_trial_mode_router
+from .twilio import build_twilio_router
+from .usage import build_usage_router
 
 _ABOUT = """Send alerts, read incidents, and control the response.
 
@@ -86,53 +86,53 @@ def build_api(services: ApiServices) -> FastAPI:
     shortcut = app.state.alert_shortcut = AlertShortcut(app, services, gate)
     app.add_middleware(shortcut.before)
     for router in (
-        alerts_router(services),
-        pagerduty_router(services),
+        build_alerts_router(services),
+        build_pagerduty_router(services),
         *opsgenie,
-        pagerduty_webhook_router(services),
-        sns_router(services),
-        practice_router(services, permission),
-        incidents_router(services),
-        taking_router(services),
-        declaring_router(services),
-        people_router(services),
-        postmortems_router(services.database, status),
-        status_page_router(services.database, status),
-        regrouping_router(services),
-        action_items_router(services),
-        approvals_router(services),
-        slack_router(services),
-        controls_router(services),
-        memory_router(services),
-        learning_router(services),
-        risks_router(services),
-        sessions_router(permission.identity),
-        accounts_router(services, permission.identity),
-        devices_router(services, permission.identity),
-        usage_router(services),
-        results_router(services),
-        executive_router(services),
-        health_router(services, permission.identity),
-        probes_router(services),
+        build_pagerduty_webhook_router(services),
+        build_sns_router(services),
+        build_practice_router(services, permission),
+        build_incidents_router(services),
+        build_assignment_router(services),
+        build_declaring_router(services),
+        build_people_router(services),
+        build_postmortems_router(services.database, status),
+        build_status_page_router(services.database, status),
+        build_regrouping_router(services),
+        build_action_items_router(services),
+        build_approvals_router(services),
+        build_slack_router(services),
+        build_controls_router(services),
+        build_memory_router(services),
+        build_learning_router(services),
+        build_risks_router(services),
+        build_sessions_router(permission.identity),
+        build_accounts_router(services, permission.identity),
+        build_devices_router(services, permission.identity),
+        build_usage_router(services),
+        build_results_router(services),
+        build_executive_router(services),
+        build_health_router(services, permission.identity),
+        build_probes_router(services),
     ):
         app.include_router(router)
     if services.notifications is not None:
-        app.include_router(notify_router(services.notifications))
-        app.include_router(trial_mode_router(TrialModeSwitch(services.database, services.notifications)))
-        app.include_router(acknowledge_router(services, services.notifications, permission))
-        app.include_router(twilio_router(services.database, services.notifications))
+        app.include_router(build_notify_router(services.notifications))
+        app.include_router(build_trial_mode_router(TrialModeSwitch(services.database, services.notifications)))
+        app.include_router(build_acknowledge_router(services, services.notifications, permission))
+        app.include_router(build_twilio_router(services.database, services.notifications))
     if services.manual is not None:
-        app.include_router(manual_router(services, services.manual))
+        app.include_router(build_manual_router(services, services.manual))
     if services.overrides is not None and services.notifications is not None:
         settings = permission.identity.settings
         server = settings.backend_url.rstrip("/") or settings.resolved_public_url()
-        app.include_router(schedules_router(services.database, services.notifications, server))
-        app.include_router(overrides_router(services.overrides))
-        app.include_router(absences_router(services.operations))
-        app.include_router(cover_links_router(services.operations))
-        app.include_router(editing_router(RoutesEditor(services.database, services.notifications)))
+        app.include_router(build_schedules_router(services.database, services.notifications, server))
+        app.include_router(build_overrides_router(services.overrides))
+        app.include_router(build_absences_router(services.operations))
+        app.include_router(build_cover_links_router(services.operations))
+        app.include_router(build_editing_router(RoutesEditor(services.database, services.notifications)))
     if services.assistance is not None:
-        app.include_router(mcp_router(services.assistance, permission))
+        app.include_router(build_mcp_router(services.assistance, permission))
     return app
 
 

@@ -5,8 +5,8 @@ from typing import Annotated
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from incident_commander.core.access import reason_of
-from incident_commander.core.access.reason import LONGEST_REASON
+from incident_commander.core.access import validate_reason
+from incident_commander.core.access.reason import MAX_REASON_LENGTH
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import Quarantined, Voter
 from incident_commander.core.fixes.operator import KillSwitch, TrustChange, TrustRow
@@ -14,16 +14,16 @@ from incident_commander.core.fixes.plan import ActionName, TrustLevel
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.traits import World
 
-from .alerts.body import body_of, read_as
+from .alerts.body import build_model_body_schema, read_as
 from .incidents.routes import IncidentKey
-from .operators import GUARDED, Acting, incident_refusals
+from .operators import GUARDED, Acting, build_incident_error_docs
 from .problems import Problem
 from .services import ApiServices
 
 Reason = Annotated[
     str,
-    AfterValidator(reason_of),
-    Field(min_length=1, max_length=LONGEST_REASON, description="The reason, which is recorded in the ledger."),
+    AfterValidator(validate_reason),
+    Field(min_length=1, max_length=MAX_REASON_LENGTH, description="The reason, which is recorded in the ledger."),
 ]
 
 
@@ -58,7 +58,7 @@ class AdviceAsked(_Asked):
     right: bool
 
 
-class ReleaseAsked(_Asked):
+class QuarantineReleaseAsked(_Asked):
     """A request to release an agent from quarantine, with the reason."""
 
 
@@ -89,7 +89,7 @@ class AdviceCounted(BaseModel):
     change: TrustChange | None
 
 
-def controls_router(services: ApiServices) -> APIRouter:
+def build_controls_router(services: ApiServices) -> APIRouter:
     """Create the routes for the operators' controls.
 
     The routes are under `/api/kill-switch`, `/api/trust`, `/api/faults` and `/api/agents`. Each incident also has an
@@ -107,7 +107,7 @@ def controls_router(services: ApiServices) -> APIRouter:
         "/api/kill-switch",
         responses=GUARDED,
         summary="Switch the kill switch on or off, at once for all workers",
-        openapi_extra=body_of(KillSwitchAsked),
+        openapi_extra=build_model_body_schema(KillSwitchAsked),
     )
     async def throw_kill_switch(request: Request, operator: Acting) -> KillSwitch:
         asked = await read_as(KillSwitchAsked, request)
@@ -121,7 +121,7 @@ def controls_router(services: ApiServices) -> APIRouter:
         "/api/trust/{action}",
         responses=GUARDED,
         summary="Set the trust level of a class of actions",
-        openapi_extra=body_of(TrustAsked),
+        openapi_extra=build_model_body_schema(TrustAsked),
     )
     async def set_trust(action: ActionName, request: Request, operator: Acting) -> TrustChange:
         asked = await read_as(TrustAsked, request)
@@ -129,9 +129,9 @@ def controls_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/advice",
-        responses=incident_refusals("The incident has no plan that was only recorded or recommended."),
+        responses=build_incident_error_docs("The incident has no plan that was only recorded or recommended."),
         summary="Say whether a plan that was only recorded or recommended was right",
-        openapi_extra=body_of(AdviceAsked),
+        openapi_extra=build_model_body_schema(AdviceAsked),
     )
     async def advice(incident_id: IncidentKey, request: Request, operator: Acting) -> AdviceCounted:
         asked = await read_as(AdviceAsked, request)
@@ -146,7 +146,7 @@ def controls_router(services: ApiServices) -> APIRouter:
         "/api/faults/{voter}",
         responses=GUARDED,
         summary="Inject a fault into a live voter, or remove it",
-        openapi_extra=body_of(FaultAsked),
+        openapi_extra=build_model_body_schema(FaultAsked),
     )
     async def inject_fault(voter: Voter, request: Request, operator: Acting) -> Faults:
         asked = await read_as(FaultAsked, request)
@@ -161,10 +161,10 @@ def controls_router(services: ApiServices) -> APIRouter:
         "/api/agents/{voter}/release",
         responses={**GUARDED, 409: {"model": Problem, "description": "The agent is not quarantined."}},
         summary="Release a voter from quarantine",
-        openapi_extra=body_of(ReleaseAsked),
+        openapi_extra=build_model_body_schema(QuarantineReleaseAsked),
     )
     async def release(voter: Voter, request: Request, operator: Acting) -> QuarantinedVoters:
-        asked = await read_as(ReleaseAsked, request)
+        asked = await read_as(QuarantineReleaseAsked, request)
         await operations.quarantine.release(voter, operator.name, asked.reason)
         return QuarantinedVoters(quarantined=await operations.quarantine.held())
 

@@ -11,7 +11,7 @@ from incident_commander.core.access.identity import Identity
 from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, LedgerReport
-from incident_commander.core.store.upkeep.readiness import Readiness
+from incident_commander.core.store.upkeep.readiness import DatabaseReadiness
 
 from .problems import Problem
 from .services import ApiServices
@@ -39,10 +39,10 @@ class Health(BaseModel):
     )
 
 
-def health_router(services: ApiServices, identity: Identity) -> APIRouter:
+def build_health_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the routes `GET /health` and `GET /api/ledger/verify`."""
     router = APIRouter(tags=["operations"])
-    readiness = Readiness(services.database)
+    readiness = DatabaseReadiness(services.database)
 
     @router.get("/health", summary="200 while the process serves")
     async def health(request: Request) -> Health:

@@ -6,7 +6,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from incident_commander.oncall.pager_testing import Tested, UnknownRecipient
 from incident_commander.oncall.service import Notifications
 
-from .alerts.body import body_of, read_as
+from .alerts.body import build_model_body_schema, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 
@@ -29,7 +29,7 @@ class Trial(BaseModel):
     channels: tuple[Tested, ...]
 
 
-def notify_router(notifications: Notifications) -> APIRouter:
+def build_notify_router(notifications: Notifications) -> APIRouter:
     """Create the route `POST /api/notify/test`."""
     router = APIRouter(tags=["on call"])
 
@@ -38,7 +38,7 @@ def notify_router(notifications: Notifications) -> APIRouter:
         responses=GUARDED
         | {429: {"model": Problem, "description": "Too many test pages were sent, or too many tokens were wrong."}},
         summary="Send a real test page, and report what became of it on each channel",
-        openapi_extra=body_of(TrialAsked),
+        openapi_extra=build_model_body_schema(TrialAsked),
     )
     async def test_page(request: Request, operator: Acting) -> Trial:
         name = (await read_as(TrialAsked, request)).name

@@ -36,7 +36,7 @@ _BEARER = HTTPBearer(
 _NAME = Header(alias=NAME_HEADER, description="With the operator token: your name, 1 to 64 characters in UTF-8.")
 
 
-async def admitted(
+async def require_operator(
     request: Request,
     shown: Annotated[HTTPAuthorizationCredentials | None, Security(_BEARER)],
     operator_name: Annotated[str, _NAME] = "",
@@ -46,15 +46,15 @@ async def admitted(
     return operator
 
 
-Acting = Annotated[Operator, Depends(admitted)]
+Acting = Annotated[Operator, Depends(require_operator)]
 
 
-def incident_refusals(conflict: str) -> dict[int | str, dict[str, object]]:
+def build_incident_error_docs(conflict: str) -> dict[int | str, dict[str, object]]:
     """Return the error responses of a route that changes an incident. `conflict` describes the status 409."""
     return {**GUARDED, **NO_INCIDENT, 409: {"model": Problem, "description": conflict}}
 
 
-def entitlement_of(services: ApiServices, operator: Operator) -> Entitlement:
+def build_entitlement(services: ApiServices, operator: Operator) -> Entitlement:
     """Return the checks that keep an operator from ending the escalation of another team."""
     responder = Responder.person(services.routing, operator.name, operator.rights.within("respond"))
     return Entitlement(services.database, services.routing, responder)

@@ -6,7 +6,7 @@ from fastapi import APIRouter, Request
 from pydantic import BaseModel, ValidationError
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.texts.messages import format_validation_error
 from incident_commander.incidents.people.pagerduty import EVENT_TYPES, WebhookEvent
 from incident_commander.oncall.channels.pagerduty import AlertsUnreadable
 
@@ -25,7 +25,7 @@ class WebhookResult(BaseModel):
     outcome: str
 
 
-def pagerduty_webhook_router(services: ApiServices) -> APIRouter:
+def build_pagerduty_webhook_router(services: ApiServices) -> APIRouter:
     """Create the route `POST /api/pagerduty/webhook`.
 
     The route returns status 200 even for events that it cannot use, because PagerDuty disables a subscription that
@@ -75,4 +75,4 @@ def _event_of(body: bytes) -> WebhookEvent | None:
         event = _Webhook.model_validate_json(body).event
         return WebhookEvent.model_validate(event) if event.get("event_type") in EVENT_TYPES else None
     except ValidationError as error:
-        raise Refused(422, "body", "", first_mistake(error), "use a v3 webhook subscription") from error
+        raise Refused(422, "body", "", format_validation_error(error), "use a v3 webhook subscription") from error

@@ -13,7 +13,7 @@ from incident_commander.core.practice import ApproverKind
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.incidents.people.permission import Permission
 
-from .alerts.body import body_of, read_as
+from .alerts.body import build_model_body_schema, read_as
 from .incidents.routes import ID_PATTERN
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
@@ -73,7 +73,7 @@ class UnderWay(BaseModel):
     status: Literal["running"] = "running"
 
 
-def practice_router(services: ApiServices, permission: Permission) -> APIRouter:
+def build_practice_router(services: ApiServices, permission: Permission) -> APIRouter:
     """Create the routes `POST /api/incidents/demo`, the routes under `/api/practice`, and `GET /sandbox/metrics`."""
     router = APIRouter(tags=["practice"])
 
@@ -83,7 +83,7 @@ def practice_router(services: ApiServices, permission: Permission) -> APIRouter:
         response_model=DemoStarted,
         responses={code: {"model": Problem} for code in (400, 413, 422, 429, 503)},
         summary="Start a practice run",
-        openapi_extra=body_of(DemoRequest, required=False),
+        openapi_extra=build_model_body_schema(DemoRequest, required=False),
     )
     async def demo(request: Request) -> JSONResponse:
         wanted = await read_as(DemoRequest, request, empty={})

@@ -15,23 +15,23 @@ from pydantic import BaseModel
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.store import DatabaseClosed
-from incident_commander.core.store.upkeep.outage import brief
-from incident_commander.core.store.upkeep.readiness import ANSWER_SECONDS, Readiness
+from incident_commander.core.store.upkeep.outage import summarise_database_error
+from incident_commander.core.store.upkeep.readiness import ANSWER_SECONDS, DatabaseReadiness
 from incident_commander.incidents.impact.periods import Period
 from incident_commander.incidents.impact.results import LedgerResults, Results
 
 from .practice import EXPOSITION
 from .problems import Problem
-from .results import WindowQuery, period, result_gauges
+from .results import WindowQuery, build_result_gauges, parse_requested_period
 from .services import ApiServices
 
 WINDOWS = ("7d", "30d", "all")
 """The default periods for the results in /metrics. A request can specify a period instead."""
 
 _log = logging.getLogger(__name__)
-_INCIDENTS_PER_SECOND, _LONGEST_SECONDS = 50, 300
+_INCIDENTS_PER_SECOND, _MAX_REUSE_SECONDS = 50, 300
 """Results are reused for one second for every 50 incidents that they cover, which keeps their cost below 1% CPU."""
-_MOST_PERIODS = 16
+_MAX_CACHED_PERIODS = 16
 
 
 class Live(BaseModel):
@@ -52,10 +52,10 @@ class Ready(BaseModel):
     reason: str
 
 
-def probes_router(services: ApiServices) -> APIRouter:
+def build_probes_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /health/live`, `GET /health/ready` and `GET /metrics`."""
     router = APIRouter(tags=["operations"])
-    readiness, scraped = Readiness(services.database), ScrapedResults()
+    readiness, scraped = DatabaseReadiness(services.database), ScrapedResults()
 
     @router.get("/health/live", summary="200 while the process answers; does not use the database")
     async def live() -> Live:
@@ -74,7 +74,7 @@ def probes_router(services: ApiServices) -> APIRouter:
         summary="This worker's metrics, for Prometheus",
     )
     async def metrics(window: WindowQuery = "") -> Response:
-        periods = {name: period(name) for name in ((window,) if window else WINDOWS)}
+        periods = {name: parse_requested_period(name) for name in ((window,) if window else WINDOWS)}
         gauges = [GaugeMetricFamily("ic_ready", "1 while alerts can be accepted", not await readiness.problem())]
         if (free := readiness.free_bytes()) is not None:
             gauges.append(GaugeMetricFamily("ic_disk_free_bytes", "Free space on the disk of SQLite", free))
@@ -82,9 +82,9 @@ def probes_router(services: ApiServices) -> APIRouter:
             async with asyncio.timeout(ANSWER_SECONDS):
                 gauges += await _stored_gauges(services)
                 results = services.operations.results
-                gauges += result_gauges({name: await scraped.of(results, each) for name, each in periods.items()})
+                gauges += build_result_gauges({name: await scraped.of(results, each) for name, each in periods.items()})
         except (SQLAlchemyError, DatabaseClosed, TimeoutError) as error:
-            _log.warning("error=<%s> | the metrics from the database are left out", brief(error))
+            _log.warning("error=<%s> | the metrics from the database are left out", summarise_database_error(error))
         return Response(generate_latest() + generate_latest(_Collected(gauges)), media_type=EXPOSITION)
 
     return router
@@ -128,14 +128,14 @@ class _Entry:
             return True
         results = self.computing.result()
         seconds = (results.live.incidents + results.practice.incidents) // _INCIDENTS_PER_SECOND
-        return time.monotonic() - self.began >= min(seconds, _LONGEST_SECONDS)
+        return time.monotonic() - self.began >= min(seconds, _MAX_REUSE_SECONDS)
 
 
 class ScrapedResults:
     """Provides results that are at most five minutes old."""
 
     def __init__(self) -> None:
-        self._entries = LRUCache[Period, _Entry](_MOST_PERIODS)
+        self._entries = LRUCache[Period, _Entry](_MAX_CACHED_PERIODS)
 
     async def of(self, results: LedgerResults, period: Period) -> Results:
         """Return the results of a period. If the caller stops waiting, the next scrape gets the results."""

@@ -20,12 +20,12 @@ from incident_commander.alerts import (
     SnsUnavailable,
     TooManyAlerts,
     Unverified,
-    shown,
+    format_rejected_value,
 )
 from incident_commander.alerts.parsing.bad_alert import WrongContentType
 from incident_commander.core.access import TokenUnusable, TooManyAttempts, Unauthenticated
 from incident_commander.core.access.accounts import BadAccount
-from incident_commander.core.access.identity import client_of
+from incident_commander.core.access.identity import find_client_address
 from incident_commander.core.access.passwords import BadPassword
 from incident_commander.core.access.rights import BadRole, Forbidden
 from incident_commander.core.access.senders import UnknownSender
@@ -77,11 +77,11 @@ class Refused(Exception):
 
     def __init__(self, status: int, field: str, value: object, problem: str, remedy: str) -> None:
         self.status = status
-        self.fault = Fault(field=field, value=shown(value), problem=problem, remedy=remedy)
+        self.fault = Fault(field=field, value=format_rejected_value(value), problem=problem, remedy=remedy)
         super().__init__(f"{field}: {problem}")
 
 
-class TooLarge(Refused):
+class BodyTooLarge(Refused):
     """Raised when a request body is larger than `most` bytes."""
 
     def __init__(self, most: int) -> None:
@@ -99,7 +99,9 @@ class _Refusal:
 
     async def told(self, _: Request, error: Exception) -> JSONResponse:
         """Return the response for a request that raised the exception."""
-        return answer(self.status, Fault(field=self.field, value="", problem=str(error), remedy=self.remedy))
+        return build_error_response(
+            self.status, Fault(field=self.field, value="", problem=str(error), remedy=self.remedy)
+        )
 
 
 _REFUSALS: dict[type[Exception], _Refusal] = {
@@ -120,12 +122,12 @@ _REFUSALS: dict[type[Exception], _Refusal] = {
 }
 
 
-def fault_of(bad: BadAlert) -> Fault:
+def convert_bad_alert(bad: BadAlert) -> Fault:
     """Return the error for an invalid alert."""
     return Fault(field=bad.field, value=bad.value, problem=bad.problem, remedy=bad.remedy)
 
 
-def answer(status: int, fault: Fault, headers: dict[str, str] | None = None) -> JSONResponse:
+def build_error_response(status: int, fault: Fault, headers: dict[str, str] | None = None) -> JSONResponse:
     return JSONResponse(Problem(error=fault).model_dump(), status_code=status, headers=headers)
 
 
@@ -135,7 +137,7 @@ def map_errors(app: FastAPI) -> None:
     @app.exception_handler(Refused)
     async def refused(_: Request, error: Refused) -> JSONResponse:
         retry = {"Retry-After": str(RETRY_AFTER_SECONDS)} if error.status == 503 else None
-        return answer(error.status, error.fault, retry)
+        return build_error_response(error.status, error.fault, retry)
 
     for fault_type, status in ((BadAlert, 422), (TooManyAlerts, 413), (WrongContentType, 415), (Unverified, 403)):
         app.exception_handler(fault_type)(partial(_bad_alert, status))
@@ -144,25 +146,32 @@ def map_errors(app: FastAPI) -> None:
     async def unauthenticated(request: Request, error: Unauthenticated) -> JSONResponse:
         fault = Fault(field=error.field, value="", problem=str(error), remedy=error.remedy)
         if isinstance(error, UnknownSender):
-            _log.warning("path=<%s> sender=<%s> | %s", shown(request.url.path), client_of(request), error)
-            return answer(401, fault, {"WWW-Authenticate": 'Basic realm="alerts"'})  # SNS waits for this challenge
-        return answer(401, fault, {"WWW-Authenticate": "Bearer"})
+            _log.warning(
+                "path=<%s> sender=<%s> | %s",
+                format_rejected_value(request.url.path),
+                find_client_address(request),
+                error,
+            )
+            return build_error_response(
+                401, fault, {"WWW-Authenticate": 'Basic realm="alerts"'}
+            )  # SNS waits for this challenge
+        return build_error_response(401, fault, {"WWW-Authenticate": "Bearer"})
 
     @app.exception_handler(TooManyRuns)
     async def too_many_runs(_: Request, error: TooManyRuns) -> JSONResponse:
         fault = Fault(field="request", value="", problem=str(error), remedy="try again later")
-        return answer(429, fault, {"Retry-After": str(RUNS_SECONDS)})
+        return build_error_response(429, fault, {"Retry-After": str(RUNS_SECONDS)})
 
     @app.exception_handler(TooManyTests)
     async def too_many_tests(_: Request, error: TooManyTests) -> JSONResponse:
         fault = Fault(field="name", value="", problem=str(error), remedy="try again later")
-        return answer(429, fault, {"Retry-After": str(error.retry_after_seconds)})
+        return build_error_response(429, fault, {"Retry-After": str(error.retry_after_seconds)})
 
     @app.exception_handler(TooManyAttempts)
     async def too_many(_: Request, error: TooManyAttempts) -> JSONResponse:
         remedy = f"wait {error.retry_after_seconds} seconds; make sure that it is correct"
         fault = Fault(field="token", value="", problem=str(error), remedy=remedy)
-        return answer(429, fault, {"Retry-After": str(error.retry_after_seconds)})
+        return build_error_response(429, fault, {"Retry-After": str(error.retry_after_seconds)})
 
     @app.exception_handler(TokenUnusable)
     async def token_unusable(_: Request, error: TokenUnusable) -> JSONResponse:
@@ -174,33 +183,38 @@ def map_errors(app: FastAPI) -> None:
         first = error.errors()[0]
         field = _field(first["loc"])
         remedy = "see /docs for the valid parameters"
-        return answer(
-            422, Fault(field=field, value=shown(first.get("input")), problem=str(first["msg"]), remedy=remedy)
+        return build_error_response(
+            422,
+            Fault(
+                field=field, value=format_rejected_value(first.get("input")), problem=str(first["msg"]), remedy=remedy
+            ),
         )
 
     @app.exception_handler(UnknownIncident)
     async def unknown_incident(request: Request, error: UnknownIncident) -> JSONResponse:
-        value = shown(request.path_params.get("incident_id"))
+        value = format_rejected_value(request.path_params.get("incident_id"))
         remedy = "GET /api/incidents lists all incidents"
-        return answer(404, Fault(field="incident_id", value=value, problem=str(error), remedy=remedy))
+        return build_error_response(404, Fault(field="incident_id", value=value, problem=str(error), remedy=remedy))
 
     for kind, refusal in _REFUSALS.items():
         app.add_exception_handler(kind, refusal.told)
 
     @app.exception_handler(UnknownPracticeRun)
     async def unknown_run(request: Request, error: UnknownPracticeRun) -> JSONResponse:
-        value = shown(request.path_params.get("run_id"))
+        value = format_rejected_value(request.path_params.get("run_id"))
         remedy = "POST /api/incidents/demo starts a practice run and answers with its id"
-        return answer(404, Fault(field="run_id", value=value, problem="there is no such practice run", remedy=remedy))
+        return build_error_response(
+            404, Fault(field="run_id", value=value, problem="there is no such practice run", remedy=remedy)
+        )
 
     @app.exception_handler(HTTPException)
     async def http(request: Request, error: HTTPException) -> JSONResponse:
-        value = shown(f"{request.method} {request.url.path}")
+        value = format_rejected_value(f"{request.method} {request.url.path}")
         headers = dict(error.headers) if error.headers else None
         if error.status_code == 405:
-            headers = {"Allow": _allowed(app, request.url.path)}
+            headers = {"Allow": _list_allowed_methods(app, request.url.path)}
         fault = Fault(field="request", value=value, problem=str(error.detail), remedy="see /docs for all endpoints")
-        return answer(error.status_code, fault, headers)
+        return build_error_response(error.status_code, fault, headers)
 
     @app.exception_handler(Overloaded)
     @app.exception_handler(SnsUnavailable)
@@ -212,7 +226,7 @@ def map_errors(app: FastAPI) -> None:
     @app.exception_handler(DatabaseUnusable)
     @app.exception_handler(LedgerBroken)
     async def store_down(request: Request, error: Exception) -> JSONResponse:
-        _log.error("path=<%s> | the database could not answer: %r", shown(request.url.path), error)
+        _log.error("path=<%s> | the database could not answer: %r", format_rejected_value(request.url.path), error)
         what = (
             str(error) if isinstance(error, LedgerBroken) else f"the database could not answer: {type(error).__name__}"
         )
@@ -220,21 +234,21 @@ def map_errors(app: FastAPI) -> None:
 
     @app.exception_handler(Exception)
     async def unforeseen(request: Request, error: Exception) -> JSONResponse:
-        _log.error("path=<%s> | unexpected error: %r", shown(request.url.path), error)
+        _log.error("path=<%s> | unexpected error: %r", format_rejected_value(request.url.path), error)
         fault = Fault(
             field="request",
-            value=shown(request.url.path),
+            value=format_rejected_value(request.url.path),
             problem=f"internal error: {type(error).__name__}",
             remedy="the request is not the cause; the server's log has the details",
         )
-        return answer(500, fault)
+        return build_error_response(500, fault)
 
 
 async def _bad_alert(status: int, _: Request, error: BadAlert) -> JSONResponse:
-    return answer(status, fault_of(error))
+    return build_error_response(status, convert_bad_alert(error))
 
 
-def _allowed(app: FastAPI, path: str) -> str:
+def _list_allowed_methods(app: FastAPI, path: str) -> str:
     """Return all HTTP methods that are allowed on a path. Starlette reports the methods of only one matching route."""
     found = [
         (len(convertors), operations.keys() & {"get", "put", "post", "delete", "patch"})
@@ -248,7 +262,7 @@ def _allowed(app: FastAPI, path: str) -> str:
 
 def _later(field: str, problem: str, seconds: int) -> JSONResponse:
     fault = Fault(field=field, value="", problem=problem[:500], remedy=f"send the request again in {seconds} seconds")
-    return answer(503, fault, {"Retry-After": str(seconds)})
+    return build_error_response(503, fault, {"Retry-After": str(seconds)})
 
 
 def _field(location: Sequence[int | str]) -> str:

@@ -7,7 +7,7 @@ from typing import Annotated
 from fastapi import APIRouter, Query
 from prometheus_client.core import GaugeMetricFamily
 
-from incident_commander.incidents.impact.periods import ALL, EXAMPLES, BadPeriod, Period, period_of
+from incident_commander.incidents.impact.periods import ALL, EXAMPLES, BadPeriod, Period, parse_reporting_period
 from incident_commander.incidents.impact.results import Results
 
 from .problems import Problem, Refused
@@ -17,26 +17,26 @@ WindowQuery = Annotated[str, Query(max_length=100, description=f"The period, in 
 _UNITS = {"seconds": "_seconds", "ratio": "_ratio", "USD": "_usd", "count": ""}
 
 
-def results_router(services: ApiServices) -> APIRouter:
+def build_results_router(services: ApiServices) -> APIRouter:
     """Create the route `GET /api/results`."""
     router = APIRouter(tags=["results"], responses={422: {"model": Problem}, 503: {"model": Problem}})
 
     @router.get("/api/results", summary="MTTD, MTTA, MTTR, MTBF, alert noise, costs and error budgets of a period")
     async def results(window: WindowQuery = ALL) -> Results:
-        return await services.operations.results.of(period(window), amounts="all")
+        return await services.operations.results.of(parse_requested_period(window), amounts="all")
 
     return router
 
 
-def period(window: str) -> Period:
+def parse_requested_period(window: str) -> Period:
     """Parse the period of a request. An invalid period results in a 422 response."""
     try:
-        return period_of(window, datetime.now(UTC))
+        return parse_reporting_period(window, datetime.now(UTC))
     except BadPeriod as error:
         raise Refused(422, "window", window, "this is not a period", f"write one such as {EXAMPLES}") from error
 
 
-def result_gauges(by_window: Mapping[str, Results]) -> Iterable[GaugeMetricFamily]:
+def build_result_gauges(by_window: Mapping[str, Results]) -> Iterable[GaugeMetricFamily]:
     """Return a Prometheus gauge for each figure that has a value.
 
     A range is exported as two samples, with the `bound` label set to `low` and `high`.

@@ -9,15 +9,15 @@ from pydantic import BaseModel, Field, StrictBool
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.form_fields import Ahead
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.diagnosis.risk import RiskScore, TrackedRisk
 from incident_commander.core.privacy.concealment import conceal_risk
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.risks.service import ScanSource, UnknownRisk
 
-from ..views.pages.risks import snooze_notice
-from .alerts.body import body_of, read_as
+from ..views.pages.risks import format_snooze_notice
+from .alerts.body import build_model_body_schema, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices
@@ -70,7 +70,7 @@ class SwitchAsked(Value):
     )
 
 
-def risks_router(services: ApiServices) -> APIRouter:
+def build_risks_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/risks`."""
     router, risks = APIRouter(prefix="/api/risks", tags=["risks"]), services.operations.risks
     refusals: dict[int | str, dict[str, object]] = {
@@ -99,7 +99,12 @@ def risks_router(services: ApiServices) -> APIRouter:
     async def sources() -> SourceList:
         return SourceList(sources=await risks.sources())
 
-    @router.put("/sources", responses=refusals, summary="Switch a source on or off", openapi_extra=body_of(SwitchAsked))
+    @router.put(
+        "/sources",
+        responses=refusals,
+        summary="Switch a source on or off",
+        openapi_extra=build_model_body_schema(SwitchAsked),
+    )
     async def switch(request: Request, operator: Acting) -> ScanSource:
         asked = await read_as(SwitchAsked, request)
         source = next((each for each in await risks.sources() if each.name == asked.name), None)
@@ -114,12 +119,15 @@ def risks_router(services: ApiServices) -> APIRouter:
             raise Refused(409, "name", asked.name, str(error), _SEE_SOURCES) from error
 
     @router.post(
-        "/{risk_id}/snooze", responses=refusals, summary="Snooze a risk", openapi_extra=body_of(RiskSnoozeAsked)
+        "/{risk_id}/snooze",
+        responses=refusals,
+        summary="Snooze a risk",
+        openapi_extra=build_model_body_schema(RiskSnoozeAsked),
     )
     async def snooze(risk_id: RiskKey, request: Request, operator: Acting) -> SnoozedRisk:
         asked = await read_as(RiskSnoozeAsked, request)
         risk = await _known(risk_id, operator, risks.snooze(risk_id, asked.until, operator.name))
-        return SnoozedRisk(**dict(risk), notice=snooze_notice(risk, asked.until, utc_now()))
+        return SnoozedRisk(**dict(risk), notice=format_snooze_notice(risk, asked.until, get_utc_now()))
 
     @router.post("/{risk_id}/dismiss", responses=refusals, summary="Dismiss a risk")
     async def dismiss(risk_id: RiskKey, operator: Acting) -> TrackedRisk:

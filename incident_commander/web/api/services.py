@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from incident_commander.alerts import Intake, SnsOverHttps, SnsTrust
-from incident_commander.alerts.sources import Endpoint
+from incident_commander.alerts.sources import AlertEndpoint
 from incident_commander.alerts.webhooks.sender_file import Sender
 from incident_commander.core.access import Authenticator
 from incident_commander.core.access.slack_signature import SlackSignatures
@@ -80,7 +80,7 @@ class ApiServices:
     notifications: Notifications | None = None
     senders: tuple[Sender, ...] = ()
     incomplete_paths: frozenset[str] = frozenset()
-    plugin_endpoints: tuple[Endpoint, ...] = ()
+    plugin_endpoints: tuple[AlertEndpoint, ...] = ()
 
     @property
     def routing(self) -> Routing:

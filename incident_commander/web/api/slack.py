@@ -9,15 +9,22 @@ from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 from starlette.background import BackgroundTask
 
-from incident_commander.core.access import BadReason, reason_of
+from incident_commander.core.access import BadReason, validate_reason
 from incident_commander.core.access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from incident_commander.core.store import UnknownIncident
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.incidents.fixing.approvals import NotAwaiting, NotPermitted
-from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.incidents.people.assignment import acknowledge_own_share
 from incident_commander.incidents.people.manual import NotPossible
 from incident_commander.incidents.slack.commands import SlashCommand, SlashCommands
-from incident_commander.incidents.slack.message import NotOurs, Press, announcement, escaped, press_of, told
+from incident_commander.incidents.slack.message import (
+    NotOurs,
+    Press,
+    build_button_reply,
+    build_public_reply,
+    escape_slack_text,
+    parse_button_press,
+)
 from incident_commander.incidents.slack.threads import SlackEvent, TooManyQuestions
 from incident_commander.oncall.channels import SlackRefused
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
@@ -86,7 +93,7 @@ class CommandResult(BaseModel):
     text: str
 
 
-def slack_router(services: ApiServices) -> APIRouter:
+def build_slack_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/slack/actions`, `/api/slack/events` and `/api/slack/commands`."""
     router = APIRouter(tags=["approvals"])
 
@@ -102,9 +109,9 @@ def slack_router(services: ApiServices) -> APIRouter:
         openapi_extra=_FORM,
     )
     async def pressed(request: Request) -> JSONResponse:
-        app, body = await _verified(services, request)
+        app, body = await _verify_request(services, request)
         try:
-            press = press_of(_payload(body))
+            press = parse_button_press(_payload(body))
         except NotOurs as error:
             raise Refused(
                 422, "payload", "", str(error), "press a button in a message from this installation"
@@ -129,7 +136,7 @@ def slack_router(services: ApiServices) -> APIRouter:
 
         The answer cannot be part of the response, because Slack waits only three seconds for a response.
         """
-        app, body = await _verified(services, request)
+        app, body = await _verify_request(services, request)
         if app.threads is None:
             remedy = "set IC_SLACK_BOT_TOKEN and IC_SLACK_CHANNEL and start again"
             raise Refused(403, "request", "", "a webhook cannot reply in threads", remedy)
@@ -156,8 +163,8 @@ def slack_router(services: ApiServices) -> APIRouter:
         openapi_extra=_COMMAND,
     )
     async def commanded(request: Request) -> CommandResult:
-        app, body = await _verified(services, request)
-        return CommandResult(text=escaped(await _run_command(services, app, body)))
+        app, body = await _verify_request(services, request)
+        return CommandResult(text=escape_slack_text(await _run_command(services, app, body)))
 
     return router
 
@@ -173,7 +180,7 @@ async def _run_command(services: ApiServices, app: SlackApp, body: bytes) -> str
     return await SlashCommands(services.database, services.intake, services.routing, ops).run(sent)
 
 
-async def _verified(services: ApiServices, request: Request) -> tuple[SlackApp, bytes]:
+async def _verify_request(services: ApiServices, request: Request) -> tuple[SlackApp, bytes]:
     app = services.slack
     if app is None:
         remedy = "set IC_SLACK_SIGNING_SECRET to the app's signing secret and start again"
@@ -214,13 +221,13 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
 
 
 async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
-    reason = reason_of(press.reason, required=press.pressed in ("deny", "close"))
+    reason = validate_reason(press.reason, required=press.pressed in ("deny", "close"))
     routing = services.routing
     responder = Responder.recognised(
         routing, press.by, press.user_id, press.by.removesuffix(f" (Slack {press.user_id})")
     )
     if press.pressed == "take":
-        share = await acknowledge(services.database, routing, press.incident_id, responder, reason)
+        share = await acknowledge_own_share(services.database, routing, press.incident_id, responder, reason)
         async with services.database.read() as unit:
             title = (await unit.incidents.get(press.incident_id)).title
         if share.only_answers:
@@ -249,7 +256,7 @@ async def _reply(app: SlackApp, press: Press, heard: PressResult) -> None:
     if app.slack is None:
         return
     taken = heard.answered and press.pressed == "take"
-    message = announcement(heard.outcome) if taken else told(heard.outcome, replace=heard.answered)
+    message = build_public_reply(heard.outcome) if taken else build_button_reply(heard.outcome, replace=heard.answered)
     try:
         await app.slack.reply(press.reply_to, message)
     except SlackRefused as refusal:

@@ -6,13 +6,13 @@ from typing import Annotated, Self
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
-from incident_commander.core.access import reason_of
-from incident_commander.core.access.reason import LONGEST_REASON
+from incident_commander.core.access import validate_reason
+from incident_commander.core.access.reason import MAX_REASON_LENGTH
 from incident_commander.core.base import UtcDatetime
 from incident_commander.core.oncall.trial_mode import MAX_DAYS, TrialMode
 from incident_commander.oncall.trial_mode.switch import BadEnd, TrialModeSwitch
 
-from .alerts.body import body_of, read_as
+from .alerts.body import build_model_body_schema, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 
@@ -28,8 +28,8 @@ class TrialModeAsked(BaseModel):
         default=None, ge=1, le=MAX_DAYS, strict=True, description="The number of days until trial mode ends."
     )
     ends_at: UtcDatetime | None = None
-    reason: Annotated[str, AfterValidator(lambda reason: reason_of(reason, required=False))] = Field(
-        default="", max_length=LONGEST_REASON, description="The reason, which is recorded in the ledger."
+    reason: Annotated[str, AfterValidator(lambda reason: validate_reason(reason, required=False))] = Field(
+        default="", max_length=MAX_REASON_LENGTH, description="The reason, which is recorded in the ledger."
     )
 
     @model_validator(mode="after")
@@ -50,7 +50,7 @@ class TrialModeStatus(BaseModel):
     reason: str | None = None
 
 
-def trial_mode_router(switch: TrialModeSwitch) -> APIRouter:
+def build_trial_mode_router(switch: TrialModeSwitch) -> APIRouter:
     """Create the routes under `/api/trial-mode`."""
     router = APIRouter(tags=["on call"])
 
@@ -62,7 +62,7 @@ def trial_mode_router(switch: TrialModeSwitch) -> APIRouter:
         PATH,
         responses=GUARDED,
         summary="Start trial mode, in which real alerts page nobody, or change its end",
-        openapi_extra=body_of(TrialModeAsked),
+        openapi_extra=build_model_body_schema(TrialModeAsked),
     )
     async def start_trial_mode(request: Request, operator: Acting) -> TrialModeStatus:
         asked = await read_as(TrialModeAsked, request)

@@ -11,7 +11,7 @@ from .problems import Problem
 from .services import ApiServices
 
 
-def usage_router(services: ApiServices) -> APIRouter:
+def build_usage_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /api/usage` and `/api/incidents/{incident_id}/usage`."""
     router = APIRouter(tags=["usage"], responses={503: {"model": Problem}})
     reports = services.operations.usage

@@ -8,23 +8,23 @@ from typing import TYPE_CHECKING
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
-from incident_commander.telemetry.sources import Sources, with_prometheus
+from incident_commander.telemetry.sources import Sources, add_prometheus_source
 
-from .checks import Discovery, discover
-from .corrections import Claim, saved_claims, statements_of
-from .entries import NotSaved, channel_entry, prometheus_entry
-from .model_entry import ModelForm, model_entry
-from .origins import origin_of
+from .checks import SourceDiscovery, discover_services
+from .corrections import TopologyClaim, convert_to_statements, list_saved_claims
+from .entries import NotSaved, validate_channel_entry, validate_prometheus_entry
+from .model_entry import ModelForm, validate_model_entry
+from .origins import describe_setting_origin
 from .saved import SavedChannel, SavedValues, load_saved
 
 if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
 
-MOST_CHANNELS, MOST_STATEMENTS = 20, 1000
+MAX_CHANNELS, MAX_STATEMENTS = 20, 1000
 NEW_METRICS = "saved/new metrics"
 """The storage key of the flag that tells the leader to reinvestigate open incidents."""
 _OFF_BY_DEFAULT = ("ai", "ai_text_in_messages")
@@ -32,7 +32,7 @@ _OFF_BY_DEFAULT = ("ai", "ai_text_in_messages")
 
 
 @dataclass(frozen=True, slots=True)
-class Changes:
+class SettingsEditor:
     """Edits the saved settings and records each change in the ledger, without secrets. Methods can raise NotSaved."""
 
     database: Database
@@ -40,19 +40,19 @@ class Changes:
 
     async def connect_prometheus(
         self, by: str, url: str, token: str = "", user: str = "", password: str = "", *, test: bool = True
-    ) -> Discovery | None:
+    ) -> SourceDiscovery | None:
         """Test and save a Prometheus connection. Return the discovered services, or None if the test is skipped.
 
         If no credentials are given and the URL is unchanged, the saved credentials are kept.
         """
         self._require_unset("prometheus_url")
-        entry = prometheus_entry(url, token, user, password)
+        entry = validate_prometheus_entry(url, token, user, password)
         before = (await load_saved(self.database, self.settings)).prometheus
         if before is not None and before.url == entry.url and not (entry.token or entry.basic_auth):
             entry = before
-        sources = with_prometheus(Sources(), entry.source(self.settings))
+        sources = add_prometheus_source(Sources(), entry.source(self.settings))
         try:
-            found = await discover(sources) if test else None
+            found = await discover_services(sources) if test else None
         finally:
             await sources.close()
         if found is not None and (failed := [row.detail for row in found.rows if row.state == "down"]):
@@ -85,7 +85,7 @@ class Changes:
             taken: The names that the routes file already uses.
         """
         self._require_unset("notify_urls")
-        entry = _added((await load_saved(self.database, self.settings)).channels, url, name, taken)
+        entry = _build_new_channel((await load_saved(self.database, self.settings)).channels, url, name, taken)
         if test:
             alone = Notifications(self.database, Routing([entry.channel()]), self.settings.resolved_public_url())
             (result,) = await alone.send_test(entry.name, by)
@@ -94,7 +94,7 @@ class Changes:
         async with self.database.write() as unit:
             values = SavedValues(self.database, unit)
             channels = (await values.read(self.settings)).channels
-            entry = _added(channels, url, name, taken)  # another admin may have added one during the test
+            entry = _build_new_channel(channels, url, name, taken)  # another admin may have added one during the test
             if entry not in channels:
                 await values.put_channels((*channels, entry))
                 await _record(unit, by, f"added the notification channel {entry.name}")
@@ -122,7 +122,7 @@ class Changes:
         self._require_unset("ai")
         if text_in_messages is not None:
             self._require_unset("ai_text_in_messages")
-        entry = model_entry(form, (await load_saved(self.database, self.settings)).model, self.settings)
+        entry = validate_model_entry(form, (await load_saved(self.database, self.settings)).model, self.settings)
         checked = None
         if report is not None:
             from .model_check import check_model  # The clients of models load slowly.
@@ -154,27 +154,29 @@ class Changes:
         async with self.database.write() as unit:
             await self._put_message_text(unit, by, is_allowed)
 
-    async def state(self, by: str, claims: Sequence[Claim]) -> None:
+    async def state(self, by: str, claims: Sequence[TopologyClaim]) -> None:
         """Save confirmed or corrected items. They replace what is saved about the same subjects and their aliases."""
         subjects, aliases = {c.subject for c in claims}, {c.value.lower() for c in claims if c.about == "alias"}
-        subjects |= {Claim(c.service, "tool").subject for c in claims if c.about == "kind"}  # it is a service again
+        subjects |= {
+            TopologyClaim(c.service, "tool").subject for c in claims if c.about == "kind"
+        }  # it is a service again
         async with self.database.write() as unit:
             values = SavedValues(self.database, unit)
-            saved = saved_claims((await values.read(self.settings)).services)
+            saved = list_saved_claims((await values.read(self.settings)).services)
             kept = [each for each in saved if each.subject not in subjects and each.service.lower() not in aliases]
-            if len(kept) + len(claims) > MOST_STATEMENTS:
-                raise NotSaved(f"At most {MOST_STATEMENTS:,} items can be saved. Use a topology file for more.")
-            await values.put_services(statements_of((*claims, *kept)))
-            await _record(unit, by, f"stated that {some_of(list(map(str, claims)), 50)}")
+            if len(kept) + len(claims) > MAX_STATEMENTS:
+                raise NotSaved(f"At most {MAX_STATEMENTS:,} items can be saved. Use a topology file for more.")
+            await values.put_services(convert_to_statements((*claims, *kept)))
+            await _record(unit, by, f"stated that {format_shortened_list(list(map(str, claims)), 50)}")
 
     async def undo(self, by: str, sentence: str) -> None:
         """Remove the saved item that a sentence describes, or all of them if the sentence is empty."""
         async with self.database.write() as unit:
             values = SavedValues(self.database, unit)
-            saved = saved_claims((await values.read(self.settings)).services)
+            saved = list_saved_claims((await values.read(self.settings)).services)
             if (kept := [each for each in saved if sentence and str(each) != sentence]) == saved:
                 raise NotSaved("This has already been undone.")
-            await values.put_services(statements_of(kept))
+            await values.put_services(convert_to_statements(kept))
             await _record(unit, by, f"undid the statement that {sentence}" if sentence else "undid all statements")
 
     async def _put_message_text(self, unit: Unit, by: str, is_allowed: bool) -> None:
@@ -184,16 +186,18 @@ class Changes:
     def _require_unset(self, setting: str) -> None:
         is_set = self.settings.is_given(setting) if setting in _OFF_BY_DEFAULT else self.settings.is_set(setting)
         if is_set:
-            raise NotSaved(f"This is set by {origin_of(setting)}, which takes precedence. Change it there.")
+            raise NotSaved(
+                f"This is set by {describe_setting_origin(setting)}, which takes precedence. Change it there."
+            )
 
 
-def _added(channels: tuple[SavedChannel, ...], url: str, name: str, taken: Collection[str]) -> SavedChannel:
+def _build_new_channel(channels: tuple[SavedChannel, ...], url: str, name: str, taken: Collection[str]) -> SavedChannel:
     if known := next((each for each in channels if each.url == url.strip()), None):
         return known
-    if len(channels) >= MOST_CHANNELS:
-        raise NotSaved(f"At most {MOST_CHANNELS} channels can be saved. Use a routes file for more.")
-    return channel_entry(url, name, (*taken, *(each.name for each in channels)))
+    if len(channels) >= MAX_CHANNELS:
+        raise NotSaved(f"At most {MAX_CHANNELS} channels can be saved. Use a routes file for more.")
+    return validate_channel_entry(url, name, (*taken, *(each.name for each in channels)))
 
 
 async def _record(unit: Unit, by: str, change: str) -> None:
-    await append(unit, INSTALLATION, "settings.changed", by, {"change": change})
+    await record_manual_change(unit, INSTALLATION, "settings.changed", by, {"change": change})

@@ -13,8 +13,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Gap
-from incident_commander.core.texts.messages import as_sentence, some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.messages import format_as_sentence, format_shortened_list
+from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.fixes.policy.policy_file import PolicyError, load_policy
@@ -36,11 +36,11 @@ NO_POLICY = HealthRow(
     detail="There is no policy, so no action runs on your systems.",
     link=f"{SETUP_PATH}#actions",
 )
-_MOST_NAMED = 12
+_MAX_NAMES = 12
 
 
 @dataclass(frozen=True, slots=True)
-class Discovery:
+class SourceDiscovery:
     """The state of each telemetry source, and the services and dependencies that the sources report.
 
     Attributes:
@@ -57,7 +57,7 @@ class Discovery:
     def summary(self) -> str:
         """A sentence that summarises the discovered services."""
         if self.services:
-            listing = f"Found {counted(len(self.services), 'service')}: {some_of(self.services, _MOST_NAMED)}."
+            listing = f"Found {format_count(len(self.services), 'service')}: {format_shortened_list(self.services, _MAX_NAMES)}."
             return f"{listing} {MAY_BE_INCOMPLETE}" if self.has_failures else listing
         if self.has_failures:
             return UNREADABLE
@@ -67,14 +67,14 @@ class Discovery:
         return f"No service was found in the metrics of the last {minutes} minutes. {HOW_TO_ADD_SERVICES}"
 
 
-async def discover(sources: Sources, limit_seconds: float = DISCOVERY_SECONDS) -> Discovery:
+async def discover_services(sources: Sources, limit_seconds: float = DISCOVERY_SECONDS) -> SourceDiscovery:
     """Query each source, and find the services that have recent telemetry or appear in the topology."""
     rows: tuple[HealthRow, ...] = ()
     try:
         async with asyncio.timeout(limit_seconds):
-            rows = source_rows(await sources.check())
+            rows = build_source_health_rows(await sources.check())
             if all(row.state == "down" for row in rows):
-                return Discovery(rows, has_failures=bool(rows))
+                return SourceDiscovery(rows, has_failures=bool(rows))
             coverage = await read_coverage(sources.live(DenyAll()), DISCOVERY_WINDOW)
     except TimeoutError:
         detail = (
@@ -83,12 +83,12 @@ async def discover(sources: Sources, limit_seconds: float = DISCOVERY_SECONDS) -
             "waits longer."
         )
         timed_out = HealthRow(name="services", state="degraded" if rows else "down", detail=detail)
-        return Discovery((*rows, timed_out), has_failures=True)
+        return SourceDiscovery((*rows, timed_out), has_failures=True)
     if any(gap.signal == "metrics" for gap in coverage.failures):
-        rows = source_rows(sources.seen())  # they say why the metrics could not be read
+        rows = build_source_health_rows(sources.seen())  # they say why the metrics could not be read
     unexplained = [gap for gap in coverage.failures if not _is_explained(gap, rows)]
-    return Discovery(
-        rows=(*rows, *map(gap_row, unexplained)),
+    return SourceDiscovery(
+        rows=(*rows, *map(build_gap_health_row, unexplained)),
         services=tuple(each.service for each in coverage.services),
         coverage=coverage,
         has_failures=bool(coverage.failures) or any(row.state == "down" for row in rows),
@@ -99,23 +99,23 @@ def _is_explained(gap: Gap, rows: Sequence[HealthRow]) -> bool:
     return any(row.state != "ok" and gap.reason.lower() in row.detail.lower() for row in rows)
 
 
-def gap_row(gap: Gap) -> HealthRow:
+def build_gap_health_row(gap: Gap) -> HealthRow:
     """Return a health row that says why some telemetry is missing, and what to do."""
-    return HealthRow(name=gap.signal, state="degraded", detail=as_sentence(f"{gap.reason}; {gap.remedy}"))
+    return HealthRow(name=gap.signal, state="degraded", detail=format_as_sentence(f"{gap.reason}; {gap.remedy}"))
 
 
-def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
+def build_source_health_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:
     """Return a health row for each telemetry source's state."""
 
     def row(of: SourceState) -> HealthRow:
         if of.state == "ok" and (of.is_file or of.detail == NOT_ASKED):
-            return (HealthRow.valid if of.is_file else HealthRow.untested)(of.name, as_sentence(of.detail))
-        return HealthRow(name=of.name, state=of.state, detail=as_sentence(of.detail))
+            return (HealthRow.valid if of.is_file else HealthRow.untested)(of.name, format_as_sentence(of.detail))
+        return HealthRow(name=of.name, state=of.state, detail=format_as_sentence(of.detail))
 
     return tuple(map(row, states))
 
 
-def policy_row(path: Path | None) -> HealthRow:
+def check_policy_file(path: Path | None) -> HealthRow:
     """Check whether the policy file can be loaded."""
     if path is None:
         return NO_POLICY
@@ -126,7 +126,7 @@ def policy_row(path: Path | None) -> HealthRow:
     return HealthRow.valid("policy", str(path))
 
 
-def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
+def check_resources_file(path: Path | None, secrets: Mapping[str, SecretStr]) -> HealthRow:
     """Check whether the resources file can be loaded, and report which actions are live rather than dry runs."""
     if path is None:
         return HealthRow(name="actions", state="off", detail="no actions on AWS resources; set IC_RESOURCES_FILE")
@@ -140,21 +140,21 @@ def resources_row(path: Path | None, secrets: Mapping[str, SecretStr]) -> Health
     if unsigned:
         return HealthRow(name="actions", state="down", detail=f"IC_RUNBOOK_SECRETS lacks {', '.join(sorted(unsigned))}")
     live = f"live: {', '.join(resources.live)}" if resources.live else "all actions are dry runs"
-    detail = f"{path}: {counted(len(resources.resources), 'resource')}, {live}"
+    detail = f"{path}: {format_count(len(resources.resources), 'resource')}, {live}"
     return HealthRow.valid("actions", detail)
 
 
-async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
+async def check_aws_accounts(path: Path | None) -> tuple[HealthRow, ...]:
     """Check the credentials of each AWS account in the resources file, and list the permissions that it needs."""
     if path is None:
         return ()
-    from incident_commander.core.aws.sdk import Aws, AwsError, Limits
+    from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
     from incident_commander.platforms.aws.actions import (
-        Accounts,
+        AwsClients,
         ResourcesError,
         WrongAccount,
+        list_action_permissions,
         load_resources,
-        permissions_in,
     )
 
     try:
@@ -164,8 +164,8 @@ async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
 
     async def asked(name: str) -> HealthRow:
         account = resources.accounts[name]
-        accounts = Accounts(lambda each: Aws(each.region, Limits(reads=1), account=each))
-        needed = ", ".join(permissions_in(resources, name, load_catalogue())) or "nothing"
+        accounts = AwsClients(lambda each: Aws(each.region, AwsCallLimits(reads=1), account=each))
+        needed = ", ".join(list_action_permissions(resources, name, load_catalogue())) or "nothing"
         try:
             await accounts.prove(account)
         except (WrongAccount, AwsError) as error:
@@ -180,11 +180,11 @@ async def account_rows(path: Path | None) -> tuple[HealthRow, ...]:
     return tuple([await asked(name) for name in resources.accounts])
 
 
-async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
+async def check_cluster_actions(path: Path | None) -> tuple[HealthRow, ...]:
     """Check that each cluster's role permits the actions that are enabled for the cluster. The check is read-only."""
     if path is None:
         return ()
-    from incident_commander.platforms.kubernetes.actions.roles import denied_patches
+    from incident_commander.platforms.kubernetes.actions.roles import find_denied_patches
     from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError, load_clusters
     from incident_commander.platforms.kubernetes.client.errors import KubeError
 
@@ -196,14 +196,14 @@ async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
     async def asked(name: str) -> HealthRow:
         row = f"actions in {name}"
         try:
-            denied = await denied_patches(name, clusters[name], load_catalogue())
+            denied = await find_denied_patches(name, clusters[name], load_catalogue())
         except KubeError:
             return HealthRow.untested(row, f"The permissions could not be tested; see the row 'kubernetes {name}'.")
         if denied:
             remedy = f"apply the roles that `doctor --kubernetes --cluster {name}` prints"
-            detail = f"The role does not allow patching {some_of(denied, _MOST_NAMED)}; {remedy}."
+            detail = f"The role does not allow patching {format_shortened_list(denied, _MAX_NAMES)}; {remedy}."
             return HealthRow(name=row, state="degraded", detail=detail)
-        detail = f"The server allows the patches that actions need in {some_of(clusters[name].act_in, _MOST_NAMED)}."
+        detail = f"The server allows the patches that actions need in {format_shortened_list(clusters[name].act_in, _MAX_NAMES)}."
         return HealthRow(name=row, state="ok", detail=detail)
 
     return tuple(await asyncio.gather(*(asked(name) for name, each in clusters.items() if each.act_in)))
@@ -211,14 +211,14 @@ async def cluster_action_rows(path: Path | None) -> tuple[HealthRow, ...]:
 
 async def check_ai_services(settings: Settings, handlers: "Handlers | None" = None) -> "ServicesCheck":
     """Call each enabled AWS AI service once. Retries are disabled, so each latency reflects a single call."""
-    from incident_commander.core.aws.sdk import Aws, Limits
+    from incident_commander.core.aws.sdk import Aws, AwsCallLimits
     from incident_commander.llm.costs.prices import load_prices
     from incident_commander.llm.models import load_models
-    from incident_commander.llm.services_check import checkup
+    from incident_commander.llm.services_check import probe_ai_services
 
-    limits = Limits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
+    limits = AwsCallLimits(connect_seconds=3, read_seconds=30, reads=1, writes=1)
     aws = Aws(settings.ai_region or None, limits, handlers=handlers)
     try:
-        return await checkup(aws, settings.model_dump(), load_models(), load_prices())
+        return await probe_ai_services(aws, settings.model_dump(), load_models(), load_prices())
     finally:
         aws.close()

@@ -9,7 +9,7 @@ from incident_commander.core.telemetry import ServiceKind, Topology
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import StatedService, Statements, TopologyFile
 
-from .coverage import MOST_ITEMS, MOST_SERVICES, Coverage
+from .coverage import MAX_SHOWN_ITEMS, MAX_SHOWN_SERVICES, Coverage
 
 KINDS = tuple(kind for kind in get_args(ServiceKind) if kind != "unknown")
 _SENTENCES = {
@@ -18,7 +18,7 @@ _SENTENCES = {
 }  # fmt: skip
 
 
-class Claim(NamedTuple):
+class TopologyClaim(NamedTuple):
     """One item of a topology, in the form of `Inference.key`. As a string, it is a sentence without a full stop."""
 
     service: str
@@ -51,18 +51,20 @@ class Claim(NamedTuple):
         return self.can_be_stated and bool(address.name or not address.host)
 
 
-def with_corrections(sources: Sources, saved: Statements) -> Sources:
+def add_saved_corrections(sources: Sources, saved: Statements) -> Sources:
     """Add the saved statements to the sources of the topology, except those that the topology file overrides."""
-    if not (claims := saved_claims(saved)):
+    if not (claims := list_saved_claims(saved)):
         return sources
-    file = file_of(sources)
-    decided, main = {each.subject for each in claims_of(file)}, file.main_names()
+    file = get_file_topology(sources)
+    decided, main = {each.subject for each in list_topology_claims(file)}, file.main_names()
     names = {c.value.lower(): main.get(c.service.lower(), c.service) for c in claims if c.about == "alias"} | main
     renamed = (
-        Claim(names.get(name.lower(), name), about, names.get(value.lower(), value) if "call" in about else value)
+        TopologyClaim(
+            names.get(name.lower(), name), about, names.get(value.lower(), value) if "call" in about else value
+        )
         for name, about, value in claims
     )
-    stated = statements_of(each for each in renamed if each.subject not in decided).topology("Setup page")
+    stated = convert_to_statements(each for each in renamed if each.subject not in decided).topology("Setup page")
     tiers = {each.name: each.tier for each in file.services}  # merging would replace them with the default tier
     services = tuple(each.updated({"tier": tiers.get(each.name, each.tier)}) for each in stated.services)
     # A correction adds or removes single calls, so it is no complete list.
@@ -70,44 +72,54 @@ def with_corrections(sources: Sources, saved: Statements) -> Sources:
     return replace(sources, topology=(*sources.topology, corrections))
 
 
-def file_of(sources: Sources) -> Topology:
+def get_file_topology(sources: Sources) -> Topology:
     """Return what the topology file states. The result is empty if there is no file."""
     return next((each.stated for each in sources.topology if isinstance(each, TopologyFile)), Topology())
 
 
-def unconfirmed(coverage: Coverage, *, assumed: bool = False) -> list[Claim]:
+def list_unconfirmed_claims(coverage: Coverage, *, assumed: bool = False) -> list[TopologyClaim]:
     """Return the inferred items that are shown and can be confirmed. `assumed` includes the assumed calls."""
-    shown = (each for service in coverage.services[:MOST_SERVICES] for each in service.inferred[:MOST_ITEMS])
-    claims = [Claim(*each.key) for each in shown if assumed or not each.is_assumed]
-    claims += (Claim(name, "tool") for name, reason in list(coverage.ignored.items())[:MOST_ITEMS] if reason)
+    shown = (each for service in coverage.services[:MAX_SHOWN_SERVICES] for each in service.inferred[:MAX_SHOWN_ITEMS])
+    claims = [TopologyClaim(*each.key) for each in shown if assumed or not each.is_assumed]
+    claims += (
+        TopologyClaim(name, "tool") for name, reason in list(coverage.ignored.items())[:MAX_SHOWN_ITEMS] if reason
+    )
     return [each for each in claims if each.is_lasting]
 
 
-def digest_of(coverage: Coverage) -> str:
+def hash_unconfirmed_claims(coverage: Coverage) -> str:
     """Return a digest of the items that can be confirmed, or an empty string if there are none."""
-    digests = (statements_of(sorted(unconfirmed(coverage, assumed=each))).content_digest() for each in (False, True))
-    return "".join(digests) if unconfirmed(coverage, assumed=True) else ""
+    digests = (
+        convert_to_statements(sorted(list_unconfirmed_claims(coverage, assumed=each))).content_digest()
+        for each in (False, True)
+    )
+    return "".join(digests) if list_unconfirmed_claims(coverage, assumed=True) else ""
 
 
-def saved_claims(saved: Statements) -> list[Claim]:
+def list_saved_claims(saved: Statements) -> list[TopologyClaim]:
     """Return the saved items. That a name is a service is listed only if nothing else is saved about the service."""
     bare = {name for name, facts in saved.services.items() if facts == StatedService()}
-    return [each for each in claims_of(saved.topology("")) if each.about != "service" or each.service in bare]
+    return [
+        each for each in list_topology_claims(saved.topology("")) if each.about != "service" or each.service in bare
+    ]
 
 
-def claims_of(topology: Topology) -> list[Claim]:
+def list_topology_claims(topology: Topology) -> list[TopologyClaim]:
     """Return everything that a topology says."""
     claims = []
     for each in topology.services:
-        claims += [Claim(each.name, "service"), *[Claim(each.name, "kind", each.kind)] * (each.kind != "unknown")]
-        claims += (Claim(each.name, "machine", name) for name in each.runs_on)
-        claims += (Claim(each.name, "alias", name) for name in each.aliases)
-    claims += (Claim(caller, "call", callee) for caller, callee in topology.calls)
-    claims += (Claim(caller, "not_call", callee) for caller, callee in topology.not_calls)
-    return [*claims, *(Claim(name, "tool") for name in topology.not_services)]
+        claims += [
+            TopologyClaim(each.name, "service"),
+            *[TopologyClaim(each.name, "kind", each.kind)] * (each.kind != "unknown"),
+        ]
+        claims += (TopologyClaim(each.name, "machine", name) for name in each.runs_on)
+        claims += (TopologyClaim(each.name, "alias", name) for name in each.aliases)
+    claims += (TopologyClaim(caller, "call", callee) for caller, callee in topology.calls)
+    claims += (TopologyClaim(caller, "not_call", callee) for caller, callee in topology.not_calls)
+    return [*claims, *(TopologyClaim(name, "tool") for name in topology.not_services)]
 
 
-def statements_of(claims: Iterable[Claim]) -> Statements:
+def convert_to_statements(claims: Iterable[TopologyClaim]) -> Statements:
     """Return the claims as statements, without validating them."""
     unique = list(dict.fromkeys(claims))
     services: dict[str, StatedService] = {}

@@ -10,7 +10,7 @@ from datetime import timedelta
 
 from pydantic import Field
 
-from incident_commander.core.base import ServiceName, Value, utc_now
+from incident_commander.core.base import ServiceName, Value, get_utc_now
 from incident_commander.core.hosts import HostState
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import (
@@ -23,11 +23,11 @@ from incident_commander.core.telemetry import (
     ServiceKind,
     Topology,
 )
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.vocabulary import word_set
-from incident_commander.incidents.collecting.observe import LOOKBACK, observe
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.vocabulary import build_word_set
+from incident_commander.incidents.collecting.observe import LOOKBACK, collect_telemetry
 
 COSTS = {
     "latency": "high latency is visible only in the services that call it, which may be blamed instead",
@@ -39,7 +39,7 @@ COSTS = {
     "traces": "a slow network and requests that end early are not found",
     "calls": "a cause may be confused with an affected service, and related alerts may not be grouped",
 }
-MOST_SERVICES, MOST_ITEMS = 50, 20
+MAX_SHOWN_SERVICES, MAX_SHOWN_ITEMS = 50, 20
 """How many services are shown in detail, and how many items of each list. Only what is shown can be confirmed."""
 FRESH_SECONDS = 120.0  # how long the Setup page shows a result before it reads the telemetry again
 UNREADABLE = "The services could not be read."
@@ -47,7 +47,7 @@ MAY_BE_INCOMPLETE = "The list may be incomplete, because some telemetry could no
 HOW_TO_ADD_SERVICES = "Connect a Prometheus that scrapes your services, or list them in IC_TOPOLOGY_FILE."
 _LISTING_SIGNALS = ("metrics", "topology")
 """The kinds of telemetry from which most services are discovered."""
-_FAILURES = word_set("error errors err 5xx failed failure failures fault faults exception exceptions")
+_FAILURES = build_word_set("error errors err 5xx failed failure failures fault faults exception exceptions")
 
 
 class ServiceCoverage(Value):
@@ -110,7 +110,9 @@ class LatestCoverage:
 
 async def read_coverage(environment: Environment, period: timedelta = LOOKBACK) -> Coverage:
     """Read the telemetry of the last `period` as a diagnosis would, and describe the services in it."""
-    seen, _ = await observe(replace(environment, clusters=()), (now := utc_now()) - period + LOOKBACK, now)
+    seen, _ = await collect_telemetry(
+        replace(environment, clusters=()), (now := get_utc_now()) - period + LOOKBACK, now
+    )
     gaps = tuple(gap for gap in seen.gaps if gap.signal not in ("changes", "impact"))
     return await asyncio.to_thread(coverage_of, replace(seen, gaps=gaps))
 
@@ -125,11 +127,11 @@ def _read_on_hosts(hosts: Sequence[HostState]) -> list[tuple[str, set[ServiceNam
 
 def coverage_of(observations: Observations) -> Coverage:
     """Describe each service in the observations. Machines and monitoring tools are listed separately."""
-    topology, graph = observations.topology, call_graph(observations)
+    topology, graph = observations.topology, build_call_graph(observations)
     known = {each.name: each for each in topology.services}
     read: defaultdict[ServiceName, set[str]] = defaultdict(set, {name: set() for name in known})
     for series in observations.metrics:
-        read[series.service] |= _measured(series)
+        read[series.service] |= _classify_series(series)
     for kind, names in (
         ("logs", {record.service for record in observations.logs}),
         ("traces", {span.service for span in observations.traces}),
@@ -172,10 +174,10 @@ def coverage_of(observations: Observations) -> Coverage:
     )
 
 
-def _measured(series: MetricSeries) -> set[str]:
+def _classify_series(series: MetricSeries) -> set[str]:
     if series.metric.startswith("probe_"):
         return {"probe"}
-    meaning, words = meaning_of(series.metric, series.unit), set(words_in(series.metric))
+    meaning, words = infer_metric_meaning(series.metric, series.unit), set(split_metric_name(series.metric))
     if meaning.kind == "errors":  # restarts and failed health checks do not show whether requests fail
         return {"errors"} if words & _FAILURES and meaning.resource == "none" and "checks" not in words else set()
     return {meaning.kind, meaning.resource}

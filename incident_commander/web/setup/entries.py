@@ -13,17 +13,17 @@ from apprise.utils.parse import parse_urls
 
 from incident_commander.core.telemetry import Topology
 from incident_commander.oncall.channels.channel import silence_apprise
-from incident_commander.oncall.channels.webhook_address import notification_url
+from incident_commander.oncall.channels.webhook_address import convert_webhook_address
 from incident_commander.telemetry.prometheus.sigv4 import Signing
 
-from .corrections import KINDS, Claim, claims_of
+from .corrections import KINDS, TopologyClaim, list_topology_claims
 from .coverage import Coverage
 from .saved import SavedChannel, SavedPrometheus
 
-LONGEST_URL = 2048
-LONGEST_SECRET = 8192
-LONGEST_NAME = 40
-LONGEST_SERVICE = 200
+MAX_URL_LENGTH = 2048
+MAX_SECRET_LENGTH = 8192
+MAX_NAME_LENGTH = 40
+MAX_SERVICE_NAME_LENGTH = 200
 
 _LOCAL_SCHEMES = frozenset({"blink1", "dbus", "gio", "glib", "gnome", "kde", "macosx", "qt", "syslog", "windows"})
 """The URL schemes for which Apprise uses a program, a device or a system service on the server itself."""
@@ -38,7 +38,7 @@ class NotSaved(ValueError):
     """An entry is invalid, fails its test or cannot be changed by guided setup. The message says what to do."""
 
 
-def prometheus_entry(url: str, token: str = "", user: str = "", password: str = "") -> SavedPrometheus:
+def validate_prometheus_entry(url: str, token: str = "", user: str = "", password: str = "") -> SavedPrometheus:
     """Validate and return a Prometheus connection. A user and password in the URL become its credentials.
 
     Raises:
@@ -64,26 +64,32 @@ def prometheus_entry(url: str, token: str = "", user: str = "", password: str = 
         raise NotSaved("Queries to AWS are signed with the server's AWS credentials. Leave the credentials empty.")
     if ":" in user or (password and not user):
         raise NotSaved("Enter the user and the password in their own fields.")
-    if len(token + user + password) > LONGEST_SECRET:
-        raise NotSaved(f"The credentials can have at most {LONGEST_SECRET:,} characters.")
+    if len(token + user + password) > MAX_SECRET_LENGTH:
+        raise NotSaved(f"The credentials can have at most {MAX_SECRET_LENGTH:,} characters.")
     if not (token.isascii() and (token + user + password).isprintable()):
         raise NotSaved("The credentials contain a line break or another invalid character. Copy them again.")
     return SavedPrometheus(address, token, f"{user}:{password}" if user else "")
 
 
-def correction_entry(name: str, about: str, value: str, coverage: Coverage, file: Topology) -> Claim:
+def validate_correction_entry(name: str, about: str, value: str, coverage: Coverage, file: Topology) -> TopologyClaim:
     """Check a correction against the services and the topology file. For an alias, `value` is the service."""
     name, value = map(str.strip, (value, name) if about == "alias" else (name, "" if about == "tool" else value))
     listed = (*coverage.ignored, *(each.service for each in coverage.services))
     known = coverage.topology.main_names() | {each.lower(): each for each in listed}
-    claim = Claim(known.get(name.lower(), name), about, known.get(value.lower(), value) if "call" in about else value)
-    names, is_in_file = {claim.service, claim.value}, claim.subject in {each.subject for each in claims_of(file)}
+    claim = TopologyClaim(
+        known.get(name.lower(), name), about, known.get(value.lower(), value) if "call" in about else value
+    )
+    names, is_in_file = (
+        {claim.service, claim.value},
+        claim.subject in {each.subject for each in list_topology_claims(file)},
+    )
     similar = get_close_matches(value.lower(), known, 1, 0.85) if about == "call" and value.lower() not in known else []
     mistakes = {
         "Choose one of the listed corrections.": about not in ("call", "not_call", "kind", "machine", "alias", "tool"),
         f"Enter one of these kinds: {', '.join(KINDS)}.": about == "kind" and value not in KINDS,
         "Fill in every field.": not name or not (value or about == "tool"),
-        f"A name can have at most {LONGEST_SERVICE} characters.": max(len(name), len(value)) > LONGEST_SERVICE,
+        f"A name can have at most {MAX_SERVICE_NAME_LENGTH} characters.": max(len(name), len(value))
+        > MAX_SERVICE_NAME_LENGTH,
         "A name cannot contain control characters, or a comma or an arrow in a call.": not claim.can_be_stated,
         f"There is no service named {name}. Check the spelling.": about != "tool" and name.lower() not in known,
         f"Did you mean {''.join(similar)}? To add a service with a similar name, use the topology file.": similar,
@@ -97,7 +103,7 @@ def correction_entry(name: str, about: str, value: str, coverage: Coverage, file
     return claim
 
 
-def channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:
+def validate_channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:
     """Validate and return a notification channel. If no name is given, the channel is named after its service.
 
     Args:
@@ -108,12 +114,12 @@ def channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:
     """
     url, name, used = _one_url(url), name.strip(), {each.lower() for each in taken}
     try:
-        url = notification_url(url)
+        url = convert_webhook_address(url)
     except (ValueError, TypeError):
         raise NotSaved(_UNSUPPORTED) from None
     service = _service(url)
-    if len(name) > LONGEST_NAME or not name.isprintable() or ":" in name or "/" in name:
-        raise NotSaved(f"The name can have at most {LONGEST_NAME} characters, and no colon or slash.")
+    if len(name) > MAX_NAME_LENGTH or not name.isprintable() or ":" in name or "/" in name:
+        raise NotSaved(f"The name can have at most {MAX_NAME_LENGTH} characters, and no colon or slash.")
     if name.lower() in used:
         raise NotSaved(f"The name {name} is already in use. Choose another one.")
     numbered = (service if number == 1 else f"{service} {number}" for number in count(1))
@@ -123,8 +129,8 @@ def channel_entry(url: str, name: str, taken: Collection[str]) -> SavedChannel:
 def _one_url(written: str) -> str:
     if not (url := written.strip()):
         raise NotSaved("Enter a URL.")
-    if len(url) > LONGEST_URL:
-        raise NotSaved(f"The URL can have at most {LONGEST_URL:,} characters.")
+    if len(url) > MAX_URL_LENGTH:
+        raise NotSaved(f"The URL can have at most {MAX_URL_LENGTH:,} characters.")
     if " " in url or not url.isprintable():
         raise NotSaved("Enter one URL, without spaces. Write a space in a password as %20.")
     return url

@@ -13,12 +13,12 @@ from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.prometheus import PrometheusSource
 from incident_commander.telemetry.source import Source, SourceState
-from incident_commander.telemetry.sources import Sources, with_prometheus
+from incident_commander.telemetry.sources import Sources, add_prometheus_source
 
 from .changes import NEW_METRICS
-from .corrections import with_corrections
+from .corrections import add_saved_corrections
 from .investigations import request_investigations
-from .saved import NOTHING_SAVED, Part, Saved, SavedChannel, SavedPrometheus, load_saved, problem_row
+from .saved import NOTHING_SAVED, Part, Saved, SavedChannel, SavedPrometheus, build_setting_problem_row, load_saved
 
 RELOAD_SECONDS = 1.0
 RETIRED_SECONDS = 3600.0
@@ -90,7 +90,7 @@ class LiveConnections:
     def problems(self) -> dict[Part, HealthRow]:
         """Return a health row for each saved setting that cannot be decrypted or used."""
         unreadable = dict(zip(self.saved.unreadable, self.saved.problems(), strict=True))
-        return unreadable | {part: problem_row(part, detail) for part, detail in self._unusable.items()}
+        return unreadable | {part: build_setting_problem_row(part, detail) for part, detail in self._unusable.items()}
 
     def seen(self) -> tuple[SourceState, ...]:
         """Return the last known state of each source, without a network call."""
@@ -135,8 +135,8 @@ class LiveConnections:
         self._prometheus, self._checking = source, asyncio.create_task(source.check()) if source else None
 
     def _combine(self) -> None:
-        sources = with_prometheus(self._configured, self._prometheus) if self._prometheus else self._configured
-        self.sources = with_corrections(sources, self.saved.services)
+        sources = add_prometheus_source(self._configured, self._prometheus) if self._prometheus else self._configured
+        self.sources = add_saved_corrections(sources, self.saved.services)
         ports = self.sources.live(self.environment.policy)
         self.environment = replace(
             self.environment,

@@ -12,7 +12,7 @@ from incident_commander.core.store import Database
 from incident_commander.incidents.stage_context import load_record
 
 from .investigations import request_investigations
-from .saved import Saved, SavedModel, problem_row
+from .saved import Saved, SavedModel, build_setting_problem_row
 
 if TYPE_CHECKING:
     from incident_commander.llm.ai_services import AiServices
@@ -96,7 +96,7 @@ class LiveModel:
             try:
                 clients = await asyncio.to_thread(_Clients.of, self._database, settings)
             except Exception as error:  # noqa: BLE001 - whatever is wrong with the model, alerts must still be paged
-                problem = problem_row("ai", f"The saved model cannot be used. {error}")
+                problem = build_setting_problem_row("ai", f"The saved model cannot be used. {error}")
         self.settings, self.saved, self._clients, self.problem = settings, saved.model, clients, problem
         for listener in self._listeners:
             listener()

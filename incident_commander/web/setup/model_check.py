@@ -11,21 +11,21 @@ from pathlib import Path
 from typing import Literal
 
 from incident_commander.core.health import HealthRow
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.messages import format_as_sentence
 from incident_commander.llm.ai_services import AiServices, AiSettings
-from incident_commander.llm.endpoints.check import context_warning
-from incident_commander.llm.investigation.briefing.overview import Overview, overview_of
-from incident_commander.llm.investigation.citations import printable
+from incident_commander.llm.endpoints.check import describe_small_context
+from incident_commander.llm.investigation.briefing.overview import Overview, build_incident_overview
+from incident_commander.llm.investigation.citations import remove_control_characters
 from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 from incident_commander.llm.investigation.tools import Tool
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.telemetry.case_folder.moment import at_one_moment
+from incident_commander.telemetry.case_folder.moment import cut_at_diagnosis_time
 
 RECORDING = Path(__file__).with_name("recorded_incident")
 MAX_TEST_TOKENS = 100_000
@@ -63,9 +63,9 @@ async def check_model(database: Database, settings: Settings, report: Report) ->
         BadSettings, ModelsError: The model's settings are invalid, or a package is missing.
     """
 
-    async def note(step: Step) -> None:
+    async def note(step: ConversationStep) -> None:
         if sentence := _progress(step):
-            await report(printable(sentence))
+            await report(remove_control_characters(sentence))
 
     # New services have no cached answer, and no circuit breaker that is still open from an earlier failure.
     services = await asyncio.to_thread(lambda: AiServices(database, AiSettings.of(settings)))
@@ -80,11 +80,11 @@ async def check_model(database: Database, settings: Settings, report: Report) ->
         if failure := _failure(done):
             return ModelCheck("down", failure)
         is_right, verdict = _verdict(done)
-        warning = context_warning(await services.endpoint.context.get()) if services.endpoint else ""
+        warning = describe_small_context(await services.endpoint.context.get()) if services.endpoint else ""
     finally:
         services.close()
     sentences = (verdict, _effort(done, seconds), *_other_models(done), warning)
-    return ModelCheck("ok" if is_right else "degraded", printable(" ".join(filter(None, sentences))))
+    return ModelCheck("ok" if is_right else "degraded", remove_control_characters(" ".join(filter(None, sentences))))
 
 
 def _recorded_incident() -> tuple[Overview, tuple[Tool, ...]]:
@@ -93,15 +93,15 @@ def _recorded_incident() -> tuple[Overview, tuple[Tool, ...]]:
     The overview has no evidence. A cause needs a quotation, so a right answer proves that tool calls work.
     """
     case = read_case(RECORDING)
-    seen = at_one_moment(case)
-    overview = overview_of(seen, case.alerting)
+    seen = cut_at_diagnosis_time(case)
+    overview = build_incident_overview(seen, case.alerting)
     sections = tuple(each for each in overview.sections if not each.is_evidence)
-    return replace(overview, sections=sections), telemetry_tools(seen, overview.onset)
+    return replace(overview, sections=sections), build_telemetry_tools(seen, overview.onset)
 
 
-def _progress(step: Step) -> str:
+def _progress(step: ConversationStep) -> str:
     if step.kind == "call":
-        return f"A request failed: {as_sentence(step.text)}" if step.text else ""
+        return f"A request failed: {format_as_sentence(step.text)}" if step.text else ""
     return {
         "question": "The model received the alert of the recorded incident.",
         "tool": f"It called {step.title.removesuffix(' {}')}.",
@@ -113,7 +113,7 @@ def _failure(done: ModelInvestigation) -> str:
     """Return why the model cannot be used, or an empty string if its server answered to the end."""
     if done.usage and done.usage[-1].provenance.available:
         return ""
-    return printable(as_sentence(done.usage[-1].error) if done.usage else done.ended)
+    return remove_control_characters(format_as_sentence(done.usage[-1].error) if done.usage else done.ended)
 
 
 def _verdict(done: ModelInvestigation) -> tuple[bool, str]:
@@ -123,30 +123,32 @@ def _verdict(done: ModelInvestigation) -> tuple[bool, str]:
         first = done.suggestions[0]
         if (first.service, first.fault) == _CAUSE:
             return True, f"{model} got it right: the cause was {_CAUSE_IN_WORDS}."
-        blamed = f"It blamed {first.service} ({text.words(first.fault)}), but the cause was {_CAUSE_IN_WORDS}."
+        blamed = (
+            f"It blamed {first.service} ({text.format_identifier(first.fault)}), but the cause was {_CAUSE_IN_WORDS}."
+        )
         return False, f"{model} got it wrong. {blamed} {_TRY_ANOTHER}"
     return False, f"{model} did not find the cause, which was {_CAUSE_IN_WORDS}. {_why_not(done)} {_TRY_ANOTHER}"
 
 
 def _why_not(done: ModelInvestigation) -> str:
     if error := done.usage[-1].error:
-        return as_sentence(error)
+        return format_as_sentence(error)
     if not _tool_calls(done):
         return "It called no tool, so it saw no evidence."
     return "It named no cause." if done.conclusion else done.ended
 
 
 def _effort(done: ModelInvestigation, seconds: float) -> str:
-    tokens = text.counted(done.tokens, "token") if done.tokens else "an unknown number of tokens"
-    used = f"The test took {text.duration(seconds)}, {text.counted(_tool_calls(done), 'tool call')} and {tokens}."
-    cost = "The model's price is not known." if done.usd is None else f"It cost {text.exact_usd(done.usd)}."
+    tokens = text.format_count(done.tokens, "token") if done.tokens else "an unknown number of tokens"
+    used = f"The test took {text.format_duration(seconds)}, {text.format_count(_tool_calls(done), 'tool call')} and {tokens}."
+    cost = "The model's price is not known." if done.usd is None else f"It cost {text.format_exact_usd(done.usd)}."
     return f"{used} {cost}"
 
 
 def _other_models(done: ModelInvestigation) -> list[str]:
     """Return why each preferred model failed, if Bedrock answered with the next one."""
     errors = {each.model: each.error for each in done.usage if each.error and each.model != done.usage[-1].model}
-    return [f"The preferred model, {model}, failed: {as_sentence(error)}" for model, error in errors.items()]
+    return [f"The preferred model, {model}, failed: {format_as_sentence(error)}" for model, error in errors.items()]
 
 
 def _tool_calls(done: ModelInvestigation) -> int:

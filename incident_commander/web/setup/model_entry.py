@@ -5,11 +5,16 @@ import secrets
 from dataclasses import dataclass, field, replace
 
 from incident_commander.core.settings import REGION_PATTERN, BadSettings, Settings
-from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, endpoint_of, missing_package, split_address
+from incident_commander.llm.endpoints.endpoint import (
+    ANTHROPIC_URL,
+    build_model_endpoint,
+    describe_missing_package,
+    split_address,
+)
 
-from .entries import LONGEST_SECRET, LONGEST_URL, NotSaved
+from .entries import MAX_SECRET_LENGTH, MAX_URL_LENGTH, NotSaved
 from .model_terms import DEFAULT_ANTHROPIC_MODEL
-from .origins import origin_of
+from .origins import describe_setting_origin
 from .saved import Provider, SavedModel
 
 MAX_MODEL_NAME_LENGTH = 200
@@ -27,7 +32,7 @@ class ModelForm:
     region: str = ""
 
 
-def model_entry(form: ModelForm, before: SavedModel | None, settings: Settings) -> SavedModel:
+def validate_model_entry(form: ModelForm, before: SavedModel | None, settings: Settings) -> SavedModel:
     """Validate and return a model. If no key is entered, the key of `before` is kept for the same provider and URL.
 
     Raises:
@@ -42,10 +47,10 @@ def model_entry(form: ModelForm, before: SavedModel | None, settings: Settings) 
         entry = _at_endpoint("openai", form, before)
     else:
         raise NotSaved("Choose one of these providers: aws, anthropic or openai.")
-    if problem := missing_package(entry.provider):
+    if problem := describe_missing_package(entry.provider):
         raise NotSaved(problem)
     try:
-        endpoint_of(entry.applied_to(settings))
+        build_model_endpoint(entry.applied_to(settings))
     except BadSettings as error:
         raise NotSaved(str(error)) from None
     return replace(entry, id=secrets.token_hex(8))
@@ -55,7 +60,9 @@ def _on_bedrock(region: str, settings: Settings) -> SavedModel:
     if not re.fullmatch(REGION_PATTERN, region):
         raise NotSaved("Enter an AWS region, such as us-east-1.")
     if region and settings.ai_region not in ("", region):
-        raise NotSaved(f"The region is set by {origin_of('ai_region')}, which takes precedence. Change it there.")
+        raise NotSaved(
+            f"The region is set by {describe_setting_origin('ai_region')}, which takes precedence. Change it there."
+        )
     return SavedModel("aws", region=region)
 
 
@@ -69,11 +76,11 @@ def _at_endpoint(provider: Provider, form: ModelForm, before: SavedModel | None)
             "name or a password."
         ) from None
     mistakes = {
-        f"The URL can have at most {LONGEST_URL:,} characters.": len(written) > LONGEST_URL,
+        f"The URL can have at most {MAX_URL_LENGTH:,} characters.": len(written) > MAX_URL_LENGTH,
         "The URL contains an @. Enter a key in its own field.": "@" in url.partition("://")[2],
         "Enter the name that the server uses for the model.": not model and "/openai/deployments/" not in url,
         "The model's name is too long or invalid.": len(model) > MAX_MODEL_NAME_LENGTH or not model.isprintable(),
-        f"The API key can have at most {LONGEST_SECRET:,} characters.": len(key) > LONGEST_SECRET,
+        f"The API key can have at most {MAX_SECRET_LENGTH:,} characters.": len(key) > MAX_SECRET_LENGTH,
         "The API key contains a space or another invalid character. Copy it again.": not re.fullmatch(r"[!-~]*", key),
     }
     if message := next((message for message, applies in mistakes.items() if applies), ""):

@@ -3,11 +3,11 @@
 from decimal import Decimal
 from functools import cache
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.wording import exact_usd
+from incident_commander.core.texts.wording import format_exact_usd
 from incident_commander.llm.costs.prices import load_prices
-from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, endpoint_of
+from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, build_model_endpoint
 from incident_commander.llm.models import load_models
 
 from .saved import Provider
@@ -39,14 +39,14 @@ TEXT_EXPLANATION = (
 )
 
 
-def text_choice(is_allowed: bool) -> str:
+def describe_model_text_choice(is_allowed: bool) -> str:
     """Say whether messages contain the model's text."""
     return f"Notifications, the card and Slack {'may' if is_allowed else 'do not'} contain the model's own text."
 
 
-def usage_text(settings: Settings) -> str:
+def describe_token_needs(settings: Settings) -> str:
     """Say how many tokens an incident needs, and which budgets apply."""
-    incident, day = exact_usd(settings.ai_budget_incident_usd), exact_usd(settings.ai_budget_day_usd)
+    incident, day = format_exact_usd(settings.ai_budget_incident_usd), format_exact_usd(settings.ai_budget_day_usd)
     return (
         f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
         f"without the model's thinking. An incident can need several investigations. The budgets are {incident} for an "
@@ -54,7 +54,7 @@ def usage_text(settings: Settings) -> str:
     )
 
 
-def default_price_text(provider: Provider, settings: Settings) -> str:
+def describe_default_price(provider: Provider, settings: Settings) -> str:
     """Say what an incident costs with a provider's default model. The first call loads the price list, which blocks."""
     if provider == "aws":
         return bedrock_price_text(settings)
@@ -63,9 +63,9 @@ def default_price_text(provider: Provider, settings: Settings) -> str:
     return "The price depends on the model. The test shows it if it is known."
 
 
-def connected_price_text(settings: Settings) -> str:
+def describe_connected_price(settings: Settings) -> str:
     """Say what an incident costs with the model in the settings."""
-    if (endpoint := endpoint_of(settings)) is None:
+    if (endpoint := build_model_endpoint(settings)) is None:
         return bedrock_price_text(settings)
     return price_text(endpoint.model, endpoint.url, endpoint.usd_per_million)
 
@@ -86,13 +86,15 @@ def price_text(model: str, url: str = "", usd_per_million: tuple[Decimal, Decima
     """
     read, written = MEDIAN_TOKENS - MEDIAN_OUTPUT_TOKENS, MEDIAN_OUTPUT_TOKENS
     if usd_per_million is None:
-        usd = load_prices().of_tokens(model, read, written, utc_now(), url).usd
+        usd = load_prices().of_tokens(model, read, written, get_utc_now(), url).usd
     else:
         usd = (usd_per_million[0] * read + usd_per_million[1] * written) / 1_000_000
     if usd is None:
         return f"The price of {model} is not known. To set it, use IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD."
     price = "list" if usd_per_million is None else "configured"
-    return f"At the {price} price of {model}, the median investigation costs {exact_usd(usd)}, plus any thinking."
+    return (
+        f"At the {price} price of {model}, the median investigation costs {format_exact_usd(usd)}, plus any thinking."
+    )
 
 
 @cache

@@ -118,7 +118,7 @@ class Saved:
 
     def problems(self) -> tuple[HealthRow, ...]:
         """A health row for each saved setting that cannot be read."""
-        return tuple(problem_row(part, _UNREADABLE[part]) for part in self.unreadable)
+        return tuple(build_setting_problem_row(part, _UNREADABLE[part]) for part in self.unreadable)
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,7 +128,7 @@ class SavedWithRoutes(Saved):
     routes: RoutingFile | None = field(default=None, repr=False)
 
 
-def problem_row(part: Part, detail: str) -> HealthRow:
+def build_setting_problem_row(part: Part, detail: str) -> HealthRow:
     """Return the health row for a saved setting that cannot be used."""
     return HealthRow(name=f"saved {part}", state="down", detail=detail, link=f"{SETUP_PATH}#{part}")
 

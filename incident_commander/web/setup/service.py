@@ -11,7 +11,7 @@ from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.messages import format_as_sentence
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.oncall.pager_testing import Tested
@@ -21,21 +21,21 @@ from incident_commander.telemetry.source import SourceState
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from .changes import Changes
+from .changes import SettingsEditor
 from .checks import (
-    Discovery,
-    account_rows,
+    SourceDiscovery,
+    build_source_health_rows,
     check_ai_services,
-    cluster_action_rows,
-    discover,
-    resources_row,
-    source_rows,
+    check_aws_accounts,
+    check_cluster_actions,
+    check_resources_file,
+    discover_services,
 )
 from .coverage import LatestCoverage
 from .live import LiveConnections
 from .live_model import LiveModel
 from .model_entry import ModelForm
-from .trials import policy_decisions, send_test_alert
+from .trials import preview_policy_decisions, send_test_alert
 
 if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
@@ -54,7 +54,7 @@ class Setup:
         model: The language model that is in use, if any.
     """
 
-    changes: Changes
+    changes: SettingsEditor
     connections: LiveConnections
     connect: Callable[[], Sources]
     intake: Intake
@@ -78,17 +78,17 @@ class Setup:
                 async with asyncio.timeout(_WAIT_SECONDS):
                     await self._checks.get(prometheus, lambda: prometheus.check(anew=True))
         with_metrics = [each for each in sources.every if callable(getattr(each, "metrics", None))]
-        return source_rows([each.seen() for each in with_metrics])
+        return build_source_health_rows([each.seen() for each in with_metrics])
 
     async def test_alerts(self, by: str) -> IncidentId:
         """Send a test alert, close the incident that it opens, and return the incident's id."""
         return await send_test_alert(self.changes.database, self.intake, self.manual, by)
 
-    async def test_metrics(self) -> Discovery:
+    async def test_metrics(self) -> SourceDiscovery:
         """Query all telemetry sources, and list the services that they report."""
         sources = await asyncio.to_thread(self.connect)
         try:
-            return await discover(sources)
+            return await discover_services(sources)
         finally:
             await sources.close()
 
@@ -105,14 +105,14 @@ class Setup:
         """Check each cluster and AWS account, as `doctor` does."""
         file = self.settings.resources_file
         checks = asyncio.gather(*(each.check() for each in self.connections.sources.infrastructure))
-        rights = cluster_action_rows(self.settings.kubernetes_file)
-        states, actions, accounts = await asyncio.gather(checks, rights, account_rows(file))
-        resources = (resources_row(file, self.settings.runbook_secrets),) if file else ()
-        return (*source_rows(states), *actions, *accounts, *resources)
+        rights = check_cluster_actions(self.settings.kubernetes_file)
+        states, actions, accounts = await asyncio.gather(checks, rights, check_aws_accounts(file))
+        resources = (check_resources_file(file, self.settings.runbook_secrets),) if file else ()
+        return (*build_source_health_rows(states), *actions, *accounts, *resources)
 
     async def test_actions(self, service: ServiceName) -> dict[str, list[ActionName]]:
         """Return the actions for a service, grouped by the decision that the policy would make."""
-        return await policy_decisions(self.connections.environment, self.catalogue, service)
+        return await preview_policy_decisions(self.connections.environment, self.catalogue, service)
 
     async def connect_model(self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report") -> str:
         """Test a language model, save it and use it. Return the result of the test."""
@@ -138,8 +138,12 @@ class Setup:
     async def test_aws_ai_services(self) -> tuple[HealthRow, ...]:
         """Test each enabled AWS AI service, as `doctor --aws` does."""
         found = await check_ai_services(self.model.settings)
-        rows = [HealthRow(name="Credentials", state="down", detail=as_sentence(found.trouble))] if found.trouble else []
+        rows = (
+            [HealthRow(name="Credentials", state="down", detail=format_as_sentence(found.trouble))]
+            if found.trouble
+            else []
+        )
         for each in (each for each in found.checks if each.state != "off"):
-            detail = " ".join(as_sentence(part) for part in (each.detail, each.remedy) if part)
+            detail = " ".join(format_as_sentence(part) for part in (each.detail, each.remedy) if part)
             rows.append(HealthRow(name=f"{each.service} {each.subject}".strip(), state=each.state, detail=detail))
         return tuple(rows)

@@ -25,7 +25,7 @@ namespaces = ["shop"]  # Read these namespaces.
 act_in = ["shop"]      # Allow actions here. Each is a dry run until you list it, as in live = ["rollback"]."""
 
 
-def alertmanager_config(origin: str, *, with_secret: bool) -> str:
+def build_alertmanager_snippet(origin: str, *, with_secret: bool) -> str:
     """Return a valid alertmanager.yml, with comments that explain how to merge it into an existing file."""
     secret = f"\n        http_config:\n          authorization:\n            credentials: {SECRET}"
     return f"""route:
@@ -46,7 +46,7 @@ receivers:
         send_resolved: true{secret if with_secret else ""}"""
 
 
-def prometheus_config(origin: str, *, with_secret: bool) -> str:
+def build_prometheus_snippet(origin: str, *, with_secret: bool) -> str:
     """Return the prometheus.yml lines that make Prometheus send alerts directly to this server."""
     scheme, address, path, *_ = urlsplit(origin)
     options = {
@@ -58,7 +58,7 @@ def prometheus_config(origin: str, *, with_secret: bool) -> str:
     return f'alerting:\n  alertmanagers:\n    - static_configs:\n        - targets: ["{address}"]{lines}'
 
 
-def curl_command(origin: str, *, with_secret: bool) -> str:
+def build_curl_command(origin: str, *, with_secret: bool) -> str:
     """Return a curl command that sends an alert."""
     secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
     body = '[{"labels": {"alertname": "TestAlert", "service": "setup-test", "severity": "warning"}}]'

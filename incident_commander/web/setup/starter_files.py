@@ -8,9 +8,9 @@ from typing import get_args
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.telemetry import Service, Topology
-from incident_commander.core.texts.wording import one_line
+from incident_commander.core.texts.wording import format_as_one_line
 
-from .corrections import Claim, claims_of
+from .corrections import TopologyClaim, list_topology_claims
 
 _ROUTES = """\
 # Who is notified of which alert. The first route that matches is used, and changes need no restart.
@@ -53,16 +53,16 @@ class StarterFile:
     text: str
 
 
-def starter_files(services: Sequence[str], topology: Topology) -> tuple[StarterFile, ...]:
+def build_starter_files(services: Sequence[str], topology: Topology) -> tuple[StarterFile, ...]:
     """Return the initial routes file, topology file and policy file."""
     return (
         StarterFile("routes.toml", "notify_file", _routes(services)),
         StarterFile("topology.toml", "topology_file", _topology(services, topology)),
-        starter_policy(),
+        build_starter_policy(),
     )
 
 
-def starter_policy() -> StarterFile:
+def build_starter_policy() -> StarterFile:
     """Return the initial policy file, which does not depend on the services."""
     return StarterFile("policy.toml", "policy_file", ask_first_policy())
 
@@ -82,17 +82,17 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
     inferred = {each.key: each for each in topology.inferred}
     known = {str(each.name): each for each in topology.services}
     names = topology.main_names() | {name.lower(): "" for name in services}  # an alias must have only one meaning
-    claims: dict[tuple[str, str], list[Claim]] = {}
-    for each in claims_of(topology):
+    claims: dict[tuple[str, str], list[TopologyClaim]] = {}
+    for each in list_topology_claims(topology):
         if each.is_lasting and (each.about != "alias" or names[each.value.lower()] == each.service):
             claims.setdefault((each.service if each.about in ("alias", "machine") else "", each.about), []).append(each)
 
-    def line(text: str, claim: Claim, indent: str = "") -> str:
+    def line(text: str, claim: TopologyClaim, indent: str = "") -> str:
         if (of := inferred.get(claim)) is None:
             return f"{indent}{text}\n"
-        return f"{indent}{'# ' * of.is_assumed}{text}  # {'Assumed: ' * of.is_assumed}{one_line(of.reason, 300)}\n"
+        return f"{indent}{'# ' * of.is_assumed}{text}  # {'Assumed: ' * of.is_assumed}{format_as_one_line(of.reason, 300)}\n"
 
-    def array(key: str, items: Iterable[Claim]) -> str:
+    def array(key: str, items: Iterable[TopologyClaim]) -> str:
         texts = {of: f"{of.service} -> {of.value}" if "call" in of.about else of.value or of.service for of in items}
         lines = "".join(line(f"{_string(text)},", of, "  ") for of, text in texts.items())
         return f"{key} = [\n{lines}]\n" if lines else ""
@@ -100,10 +100,12 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
     parts = [_TOPOLOGY, array("calls", claims.get(("", "call"), ())) or "calls = []\n"]
     parts.append(array("not_calls", claims.get(("", "not_call"), ())))
     parts.append(array("not_services", (of for of in claims.get(("", "tool"), ()) if of.service not in services)))
-    for name in (name for name in services if Claim(name, "service").can_be_stated):
+    for name in (name for name in services if TopologyClaim(name, "service").can_be_stated):
         service = known.get(name) or Service(name=ServiceName(name), kind="unknown")
-        parts.append(line(f"\n[services.{_string(name)}]", Claim(name, "service")))
-        parts.append(line(f'kind = "{service.kind}"', Claim(name, "kind", service.kind)) + f"tier = {service.tier}\n")
+        parts.append(line(f"\n[services.{_string(name)}]", TopologyClaim(name, "service")))
+        parts.append(
+            line(f'kind = "{service.kind}"', TopologyClaim(name, "kind", service.kind)) + f"tier = {service.tier}\n"
+        )
         parts += (array(key, claims.get((name, of), ())) for key, of in (("runs_on", "machine"), ("aliases", "alias")))
     return "".join(parts)
 

@@ -46,7 +46,7 @@ async def send_test_alert(database: Database, intake: Intake, manual: ManualCont
     return incident.id
 
 
-async def policy_decisions(
+async def preview_policy_decisions(
     environment: Environment, catalogue: Catalogue, service: ServiceName
 ) -> dict[str, list[ActionName]]:
     """Evaluate the policy for each action on a service, assuming a confirmed root cause. No action runs.

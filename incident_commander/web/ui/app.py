@@ -14,40 +14,40 @@ from incident_commander.core.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
 from .account.channels_state import ChannelsState
 from .account.checklist import ChecklistState
-from .account.page import account
+from .account.page import render_account_page
 from .account.phone import PhoneState
 from .account.state import AccountState
 from .components.chrome import THEME_SCRIPT
 from .demo import state as demo_state
-from .demo.page import demo
+from .demo.page import render_demo_page
 from .gate import EventGate, review_viewers
 from .hosting.app import HostedApp
-from .hosting.links import asset_url
-from .landing.page import applied
+from .hosting.links import build_asset_url
+from .landing.page import render_landing_page
 from .landing.state import LandingState
 from .on_call import state as on_call_state
-from .on_call.page import on_call
+from .on_call.page import render_on_call_page
 from .operator import OperatorState
 from .ops.incident.approvers_state import ApproversState
 from .ops.incident.ask_state import AskState
 from .ops.incident.file_diffs import DiffsState
-from .ops.incident.page import one_incident
-from .ops.page import automation, ops, practice
+from .ops.incident.page import render_incident_page
+from .ops.page import render_automation_page, render_dashboard_page, render_practice_page
 from .ops.state import LIVE_STATE, OpsState
-from .ops.system import system
-from .reflex_internals import ReflexSockets, allow_socket_origins, error_boundary_only
-from .setup.page import setup
+from .ops.system import render_system_page
+from .reflex_internals import ReflexSockets, allow_socket_origins, build_error_boundary_wraps
+from .setup.page import render_setup_page
 from .setup.state import SetupState
 from .transparency import address as transparency_address
 from .transparency import state as transparency_state
 from .transparency.live_faults_state import LiveFaultsState
 from .transparency.own_run_state import OwnRunState
-from .transparency.page import transparency
+from .transparency.page import render_transparency_page
 from .transparency.real_incidents import RealIncidentsState
 from .transparency.what_if_state import WhatIfState
 
 
-def app_of(
+def create_reflex_app(
     api: Starlette, settings: Settings | None = None, shortcut: Callable[[ASGIApp], ASGIApp] | None = None
 ) -> HostedApp:
     """Create the Reflex app with all pages, and serve `api` on the same port.
@@ -86,12 +86,12 @@ def app_of(
         html_lang="en",
         head_components=[
             rx.el.script(THEME_SCRIPT),
-            rx.el.link(rel="icon", href=asset_url("/favicon.svg"), type="image/svg+xml"),
-            rx.el.link(rel="apple-touch-icon", href=asset_url("/icon-192.png")),
+            rx.el.link(rel="icon", href=build_asset_url("/favicon.svg"), type="image/svg+xml"),
+            rx.el.link(rel="apple-touch-icon", href=build_asset_url("/icon-192.png")),
             # A sign-in proxy needs its cookie, which browsers do not send for a manifest by default.
-            rx.el.link(rel="manifest", href=asset_url("/manifest.webmanifest"), cross_origin="use-credentials"),
+            rx.el.link(rel="manifest", href=build_asset_url("/manifest.webmanifest"), cross_origin="use-credentials"),
         ],
-        app_wraps=error_boundary_only(),
+        app_wraps=build_error_boundary_wraps(),
         toaster=None,
     )
     allow_socket_origins(app, None)  # its own origin only, until the app is wrapped in BehindProxy
@@ -100,47 +100,52 @@ def app_of(
     app.register_lifespan_task(review_viewers)
     bar: list[EventCallback[()]] = [OperatorState.resume, OpsState.enter]
     app.add_page(
-        applied,
+        render_landing_page,
         route="/",
         title="Incident Commander",
         description="From alert to verified fix: diagnosed with evidence, decided by signed quorum, verified.",
         on_load=[*bar, LandingState.enter],
     )
     app.add_page(
-        demo,
+        render_demo_page,
         route=demo_state.PATH,
         title="Demo · Incident Commander",
         description="What an incident would have cost, and what is saved: simulated runs, compared with an engineer's.",
         on_load=[*bar, demo_state.DemoState.enter],
     )
     for build, route, title in (
-        (ops, PATHS["list"], "Operations"),
-        (one_incident, f"{INCIDENTS}[incident_id]", "Incident"),
-        (automation, PATHS["automation"], "Automation"),
-        (practice, PATHS["practice"], "Practice"),
-        (system, PATHS["system"], "System"),
+        (render_dashboard_page, PATHS["list"], "Operations"),
+        (render_incident_page, f"{INCIDENTS}[incident_id]", "Incident"),
+        (render_automation_page, PATHS["automation"], "Automation"),
+        (render_practice_page, PATHS["practice"], "Practice"),
+        (render_system_page, PATHS["system"], "System"),
     ):
-        on_load = [*bar, ApproversState.look, DiffsState.look, AskState.look] if build is one_incident else [*bar]
+        on_load = (
+            [*bar, ApproversState.look, DiffsState.look, AskState.look] if build is render_incident_page else [*bar]
+        )
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=on_load
         )
     app.add_page(
-        on_call,
+        render_on_call_page,
         route=on_call_state.PATH,
         title="On call · Incident Commander",
         on_load=[*bar, on_call_state.OnCallState.look],
     )
     app.add_page(
-        setup, route=SETUP_PATH, title="Setup · Incident Commander", on_load=[*bar, SetupState.enter, SetupState.look]
+        render_setup_page,
+        route=SETUP_PATH,
+        title="Setup · Incident Commander",
+        on_load=[*bar, SetupState.enter, SetupState.look],
     )
     app.add_page(
-        account,
+        render_account_page,
         route=ACCOUNT_PATH,
         title="Account · Incident Commander",
         on_load=[*bar, PhoneState.hide_code, AccountState.enter, ChannelsState.enter, ChecklistState.look],
     )
     app.add_page(
-        transparency,
+        render_transparency_page,
         route=transparency_address.PATH,
         title="Transparency · Incident Commander",
         description="Recorded responses: every claim with its evidence, every vote with its reason, all verifiable.",
@@ -156,6 +161,6 @@ def app_of(
     return app
 
 
-def sockets_of(app: rx.App) -> ReflexSockets:
+def create_live_sockets(app: rx.App) -> ReflexSockets:
     """Return the websockets that carry the live updates of /ops to the app's viewers."""
     return ReflexSockets(app, LIVE_STATE)

@@ -3,7 +3,7 @@
 import time
 
 from ..views.incident.rounds import RoundView
-from ..views.progress import Progress, Step
+from ..views.progress import ProgressReport, Step
 from .reflex_internals import is_connected
 
 AWAY_SECONDS = 5.0
@@ -61,7 +61,7 @@ class ThrottledProgress:
         self.rounds: list[RoundView] = []
         self._told = 0.0
 
-    def hear(self, progress: Progress) -> bool:
+    def hear(self, progress: ProgressReport) -> bool:
         """Add a progress report, and return whether the browser should get an update now."""
         self.lines = [*self.lines, progress.text][-LINES:]
         self.step = progress.text if progress.stage == "queue" else STEP_WORDS[progress.stage]

@@ -12,17 +12,17 @@ from reflex.event import Event
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.access import Unauthenticated
-from incident_commander.core.access.identity import client_of
+from incident_commander.core.access.identity import find_client_address
 from incident_commander.core.access.rights import Forbidden
-from incident_commander.core.access.rules import rules
+from incident_commander.core.access.rules import load_access_rules
 from incident_commander.core.privacy.log_access import set_log_access
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts.reader_zone import set_reader_zone
 from incident_commander.incidents.people.permission import Fields, TooManyRuns
 
 from . import reflex_internals as internals
-from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, sentence, zone_of
-from .services import NotRunning, access
+from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, capitalise_first_letter, get_viewer_zone
+from .services import NotRunning, get_access_service
 
 log = logging.getLogger(__name__)
 
@@ -40,8 +40,8 @@ class EventGate(rx.Middleware):
         self, app: rx.App, state: "internals.BaseState", event: Event
     ) -> "internals.StateUpdate | None":
         """Return None to let the event run. If the event is rejected, return the state update that shows the error."""
-        name, form = internals.handler_name(event.name), internals.submitted_form(event.payload)
-        rule = rules().get(name) or rules().get(f"{name} {form.get('do')}")
+        name, form = internals.format_handler_name(event.name), internals.read_submitted_form(event.payload)
+        rule = load_access_rules().get(name) or load_access_rules().get(f"{name} {form.get('do')}")
 
         async def fields() -> Fields:
             return form
@@ -49,17 +49,17 @@ class EventGate(rx.Middleware):
         try:
             if rule is None:
                 raise Forbidden("there is no such control")
-            request = internals.handshake(state.router.session.session_id)
-            who = await access().identity.or_nobody(request)
+            request = internals.get_socket_handshake(state.router.session.session_id)
+            who = await get_access_service().identity.or_nobody(request)
             request.scope.setdefault(_SEEN, who)
             CALLER.set(who)
-            set_reader_zone(zone_of(state))
+            set_reader_zone(get_viewer_zone(state))
             set_log_access(who.log_access if rule.needs in _READING else None)
-            await access().require(who, rule, fields, client_of(request))
+            await get_access_service().require(who, rule, fields, find_client_address(request))
         except Unauthenticated:
             problem = SIGN_IN
         except (Forbidden, TooManyRuns, NotRunning) as error:
-            problem = f"{sentence(str(error))}."
+            problem = f"{capitalise_first_letter(str(error))}."
         except (SQLAlchemyError, DatabaseClosed) as error:
             problem = f"The database query failed: {type(error).__name__}."
         else:
@@ -76,10 +76,12 @@ async def review_viewers() -> None:
     while True:
         await asyncio.sleep(REVIEW_SECONDS)
         try:
-            for sid in internals.sockets():
-                request = internals.handshake(sid)
-                if _SEEN in request.scope and request.scope[_SEEN] != await access().identity.or_nobody(request):
-                    await internals.reconnect(sid)
+            for sid in internals.list_socket_ids():
+                request = internals.get_socket_handshake(sid)
+                if _SEEN in request.scope and request.scope[_SEEN] != await get_access_service().identity.or_nobody(
+                    request
+                ):
+                    await internals.force_socket_reconnect(sid)
                 await asyncio.sleep(0)  # SQLite is read in the event loop
         except NotRunning:
             log.debug("the viewers' sessions were not reviewed, because the server is starting or stopping")

@@ -18,14 +18,14 @@ from typing import Protocol, cast
 from pydantic import JsonValue
 from pydantic_core import to_json
 
-from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.base import IncidentId, JsonObject, get_utc_now
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
-from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.core.texts.reader_zone import use_reader_zone
 
-from ..views.local_times import with_local_times
+from ..views.local_times import localise_view_times
 from ..views.ops import OpsView
-from ..views.pages.address import Address
+from ..views.pages.address import PageAddress
 from ..views.pages.loading import Pages
 
 log = logging.getLogger(__name__)
@@ -97,14 +97,14 @@ class Broadcaster:
         self._sockets = sockets
         self._push_interval = push_interval_seconds
         self._refresh_interval = refresh_interval_seconds
-        self._rooms: dict[Address, _Room] = {}
+        self._rooms: dict[PageAddress, _Room] = {}
         self._room_of: dict[str, str] = {}
         self._bars: dict[tuple[tuple[str, ...] | None, tzinfo], _Room] = {}
         self._dashboards: dict[tuple[tuple[str, ...] | None, bool, LogAccess, tzinfo], _Room] = {}
         self._changed = asyncio.Event()
         self._reading_seconds = 0.0
 
-    async def show(self, sid: str, address: Address, path: str) -> None:
+    async def show(self, sid: str, address: PageAddress, path: str) -> None:
         """Send the full page to a socket, and subscribe the socket to that page's updates.
 
         Any subscription to a previous page is replaced.
@@ -159,12 +159,12 @@ class Broadcaster:
         self._bars = {key: bar for key, bar in self._bars.items() if key[-1] in zones}
         self._dashboards = {key: dashboard for key, dashboard in self._dashboards.items() if key[-1] in zones}
 
-    async def _update(self, address: Address, room: _Room) -> None:
+    async def _update(self, address: PageAddress, room: _Room) -> None:
         began, bar = time.monotonic(), self._bars.setdefault((address.within, address.zone), _Room(""))
         viewers = address.within, address.is_signed_in, address.log_access, address.zone
         dashboard = self._dashboards.setdefault(viewers, _Room("")) if address.page == "list" else None
         try:
-            with reading_in(address.zone), limit_logs_to(address.log_access):
+            with use_reader_zone(address.zone), limit_logs_to(address.log_access):
                 await _read(bar, lambda: self.pages.bar(address.within))
                 await _read(room, lambda: self.pages.page(address))
                 if dashboard:
@@ -190,7 +190,7 @@ async def _read(room: _Room, read: Callable[[], Awaitable[OpsView]]) -> None:
         return
     room.stale = False  # before reading, so that a commit meanwhile is not lost
     try:
-        view = with_local_times(await read(), utc_now())
+        view = localise_view_times(await read(), get_utc_now())
     except BaseException:
         room.stale = True
         raise
@@ -213,7 +213,7 @@ def _in_slots(name: str, rows: list[JsonValue], before: JsonObject) -> JsonObjec
 
 
 @contextlib.asynccontextmanager
-async def broadcasting(sockets: Sockets, pages: Pages) -> AsyncIterator[Broadcaster]:
+async def run_broadcaster(sockets: Sockets, pages: Pages) -> AsyncIterator[Broadcaster]:
     """Run a broadcaster for the duration of the block, and notify it of every commit."""
     broadcaster = Broadcaster(sockets, pages)
     loop = asyncio.get_running_loop()

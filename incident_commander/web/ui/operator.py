@@ -17,11 +17,11 @@ from incident_commander.alerts import CannotRegroup
 from incident_commander.core.access import Operator, TooManyAttempts, Unauthenticated
 from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import RIGHTS, Forbidden
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import DatabaseClosed, UnknownIncident
-from incident_commander.core.texts.reader_zone import reader_zone, reading_in, zone_named
+from incident_commander.core.texts.reader_zone import find_time_zone, get_reader_zone, use_reader_zone
 from incident_commander.incidents.fixing.approvals import NotAwaiting
 from incident_commander.incidents.fixing.trust import NotAdvised
 from incident_commander.incidents.learning.memory import NotRemembered
@@ -29,11 +29,11 @@ from incident_commander.incidents.people.manual import NotPossible
 from incident_commander.incidents.voting.quarantine import NotQuarantined
 from incident_commander.oncall.decisions.entitlement import OtherTeam
 
-from ..views.local_times import local_text, with_local_times
+from ..views.local_times import localise_text_times, localise_view_times
 from ..views.operations import Operations
-from ..views.pages.address import Address
+from ..views.pages.address import PageAddress
 from . import reflex_internals
-from .services import NotRunning, access, running
+from .services import NotRunning, get_access_service, get_running_services
 
 log = logging.getLogger(__name__)
 
@@ -96,21 +96,21 @@ class OperatorState(rx.State):
         if self.told_by.startswith(TOAST) or (who.name and who.name != self.operator):
             self.told_by = self.notice = self.problem = ""
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
-        self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
+        self.closed = build_allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
         self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
         self.release = str(RELEASE) if who.rights.has("read") else ""
-        self.time_zone = str(reader_zone())
-        ways = ["oidc"] if access().identity.settings.oidc_issuer else []
+        self.time_zone = str(get_reader_zone())
+        ways = ["oidc"] if get_access_service().identity.settings.oidc_issuer else []
         # The pages say elsewhere that the database is away.
         with contextlib.suppress(DatabaseClosed, SQLAlchemyError):
-            async with access().identity.accounts.database.read() as unit:
+            async with get_access_service().identity.accounts.database.read() as unit:
                 ways += ["password"] if await unit.accounts.exist() else []
         self.ways = ways
 
     @rx.event()
     async def reconnect(self) -> None:
         """Reconnect the websocket so that it uses the browser's new session cookie or time zone."""
-        await reflex_internals.reconnect(self.router.session.session_id)
+        await reflex_internals.force_socket_reconnect(self.router.session.session_id)
 
     @rx.event()
     def dismiss(self) -> None:
@@ -118,31 +118,34 @@ class OperatorState(rx.State):
         self.told_by = self.notice = self.problem = ""
 
 
-def allowed_address(path: str, query: Mapping[str, str]) -> Address | None:
+def build_allowed_address(path: str, query: Mapping[str, str]) -> PageAddress | None:
     """Return the page's address, limited to the caller's permissions. Return None if the caller has no access."""
     who, rights = CALLER.get(), CALLER.get().rights
     address = replace(
-        Address.of(path, query), within=rights.within("read"), is_signed_in=who.is_signed_in, log_access=who.log_access
+        PageAddress.of(path, query),
+        within=rights.within("read"),
+        is_signed_in=who.is_signed_in,
+        log_access=who.log_access,
     )
     return address if address.is_allowed and (rights.has_somewhere("browse") or rights.has_somewhere("read")) else None
 
 
-def zone_of(state: "reflex_internals.BaseState") -> tzinfo:
+def get_viewer_zone(state: "reflex_internals.BaseState") -> tzinfo:
     """Return the time zone that the viewer has chosen. It is UTC if the server does not know that zone."""
-    return zone_named(reflex_internals.sent_time_zone(state))
+    return find_time_zone(reflex_internals.get_sent_time_zone(state))
 
 
-def for_viewer(state: "reflex_internals.BaseState", view: T) -> T:
+def localise_for_viewer(state: "reflex_internals.BaseState", view: T) -> T:
     """Convert the UTC times in a view or a sentence to the viewer's time zone. This also works inside `act`."""
-    with reading_in(zone_of(state)):
-        return with_local_times(view, utc_now())
+    with use_reader_zone(get_viewer_zone(state)):
+        return localise_view_times(view, get_utc_now())
 
 
 Work = Callable[[Operations, str], Awaitable[str]]
 """A function that performs an action on behalf of an operator and returns a message for the viewer."""
 
 
-async def act(state: OperatorState, control: str, work: Work) -> None:
+async def run_control(state: OperatorState, control: str, work: Work) -> None:
     """Run a control's action on behalf of the caller, and show the result next to the control.
 
     Args:
@@ -162,30 +165,33 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         state.busy = control
     notice = problem = ""
     try:
-        with reading_in(UTC):
-            notice = await work(running().operations, by)
+        with use_reader_zone(UTC):
+            notice = await work(get_running_services().operations, by)
     except ValidationError as invalid:
         first = invalid.errors()[0]
         field = "".join(f"{part}: " for part in first["loc"][:1]).replace("_", " ")
-        problem = sentence(field + first["msg"].removeprefix("Value error, "))
+        problem = capitalise_first_letter(field + first["msg"].removeprefix("Value error, "))
     except _REFUSALS as refusal:
-        problem = sentence(str(refusal))
+        problem = capitalise_first_letter(str(refusal))
     except Exception as error:  # show any error to the viewer, and enable the control again
         log.exception("control=<%s>, operator=<%s> | it could not be done", control, by)
-        problem = sentence(str(error) or type(error).__name__)
+        problem = capitalise_first_letter(str(error) or type(error).__name__)
     async with state:
         if control.startswith(TOAST) and state.router.url.path != page:
             notice = ""  # the viewer has moved on, so only a failure is still worth showing
         state.busy, state.told_by = "", control
-        state.notice, state.problem = local_text(notice, utc_now()), local_text(problem, utc_now())
+        state.notice, state.problem = (
+            localise_text_times(notice, get_utc_now()),
+            localise_text_times(problem, get_utc_now()),
+        )
         state.done += control.startswith(TOAST) and not problem
 
 
-def answers_in(form: Mapping[str, object]) -> dict[str, str]:
+def read_form_answers(form: Mapping[str, object]) -> dict[str, str]:
     """Return the fields of a submitted form as text. A field that is missing reads as an empty string."""
     return defaultdict(str, {name: str(value or "") for name, value in form.items()})
 
 
-def sentence(text: str) -> str:
+def capitalise_first_letter(text: str) -> str:
     """Capitalise the first letter of the text."""
     return text[:1].upper() + text[1:]

@@ -54,7 +54,7 @@ if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.e
 # States and vars
 
 
-def browser_state(name: str, module: str, defaults: BaseModel) -> "type[rx.State]":
+def create_browser_state(name: str, module: str, defaults: BaseModel) -> "type[rx.State]":
     """Create a state with a var for each field of `defaults`. Its vars are set only in the browser, by `delta`.
 
     The model must have a field `loaded`. After a reconnect, only that field is reset. Resetting all fields would clear
@@ -87,7 +87,7 @@ def update_of(state: "BaseState | None") -> "StateUpdate":
     return StateUpdate() if state is None else StateUpdate(delta=state.get_delta())
 
 
-def by_row(rows: tuple[T, ...]) -> tuple[T, ...]:
+def create_row_list_var(rows: tuple[T, ...]) -> tuple[T, ...]:
     """Return the var for a list in `live.BY_ROW`. The browser assembles the list from individual rows."""
     var = cast(rx.Var[tuple[T, ...]], rows)
     state, _, name = str(var).removesuffix(FIELD_MARKER).rpartition(".")
@@ -95,12 +95,12 @@ def by_row(rows: tuple[T, ...]) -> tuple[T, ...]:
     return cast(tuple[T, ...], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
 
 
-def dependencies_of(var: "rx.Var[object]") -> VarData | None:
+def get_var_dependencies(var: "rx.Var[object]") -> VarData | None:
     """Return the imports, hooks and state that a var needs in a component."""
     return var._get_all_var_data()
 
 
-def connection_error() -> "rx.Var[str]":
+def create_connection_error_var() -> "rx.Var[str]":
     """Return the var that holds the browser's connection error. The var is empty while the browser is connected."""
     from reflex_components_core.core import banner  # type: ignore[import-untyped]
 
@@ -110,18 +110,18 @@ def connection_error() -> "rx.Var[str]":
 # Events
 
 
-def handler_name(event: str) -> str:
+def format_handler_name(event: str) -> str:
     """Return the name of an event's handler as `State.handler`, the format that the table of rights uses."""
     state = RegistrationContext.get().event_handlers[event].states[0]
     return f"{state.__name__}.{event.rpartition('.')[2]}"
 
 
-def sent_time_zone(state: "BaseState") -> object:
+def get_sent_time_zone(state: "BaseState") -> object:
     """Return the time zone that the browser sent with its latest event. The value has not been validated."""
     return state.router_data.get("time_zone")
 
 
-def submitted_form(payload: Mapping[str, object]) -> dict[str, str]:
+def read_submitted_form(payload: Mapping[str, object]) -> dict[str, str]:
     """Return the form data of an event.
 
     The data arrives as a list of entries, and is decoded in the same way as Reflex decodes it for the event handler.
@@ -139,20 +139,20 @@ def is_connected(token: str) -> bool:
     return namespace is not None and token in namespace.token_to_sid
 
 
-def sockets() -> tuple[str, ...]:
+def list_socket_ids() -> tuple[str, ...]:
     """Return the ids of the sockets that are connected to this process."""
     namespace = RegistrationContext.get().app.event_namespace
     return tuple(namespace.sid_to_token) if namespace else ()
 
 
-def handshake(sid: str) -> HTTPConnection:
+def get_socket_handshake(sid: str) -> HTTPConnection:
     """Return the request that opened a socket. If the socket has closed, return a request without headers."""
     namespace = RegistrationContext.get().app.event_namespace
     environ = namespace.server.get_environ(sid, namespace.namespace) if namespace else None
     return HTTPConnection(environ["asgi.scope"] if environ else {"type": "websocket", "headers": []})
 
 
-async def reconnect(sid: str) -> None:
+async def force_socket_reconnect(sid: str) -> None:
     """Disconnect a socket. The browser then reconnects with its current cookies."""
     if namespace := RegistrationContext.get().app.event_namespace:
         await namespace.disconnect(sid)
@@ -225,14 +225,14 @@ def adapt_client(source: str) -> str:
     return source
 
 
-def error_boundary_only() -> "dict[tuple[int, str], Callable[[bool], rx.Component | None]]":
+def build_error_boundary_wraps() -> "dict[tuple[int, str], Callable[[bool], rx.Component | None]]":
     """Return a value for `rx.App(app_wraps=...)` that keeps Reflex's error boundary and removes its other wrappers."""
     from reflex.app import default_error_boundary
 
     return {(55, "ErrorBoundary"): lambda stateful: default_error_boundary()}
 
 
-def routes_of(app: "rx.App") -> list[BaseRoute]:
+def get_app_routes(app: "rx.App") -> list[BaseRoute]:
     """Return the app's internal list of HTTP routes. The caller can modify the list in place."""
     return app._api.routes if app._api else []
 

@@ -36,7 +36,7 @@ class _Provided:
 _provided = _Provided()
 
 
-def provide(services: Services | None, trouble: str = "") -> None:
+def provide_services(services: Services | None, trouble: str = "") -> None:
     """Set the services at startup. Pass None when they stop or cannot start, with the reason in `trouble`."""
     global _provided
     _provided = replace(_provided, services=services, trouble=trouble)
@@ -54,7 +54,7 @@ def provide_access(access: Permission | None) -> None:
     _provided = replace(_provided, access=access)
 
 
-def running() -> Services:
+def get_running_services() -> Services:
     """Return the running incident response.
 
     Raises:
@@ -65,7 +65,7 @@ def running() -> Services:
     return _provided.services
 
 
-def recordings() -> Recordings:
+def get_recording_services() -> Recordings:
     """Return the services of /demo and /transparency.
 
     Raises:
@@ -76,7 +76,7 @@ def recordings() -> Recordings:
     return _provided.recordings
 
 
-def access() -> Permission:
+def get_access_service() -> Permission:
     """Return the service that authenticates users and checks their rights.
 
     Raises:

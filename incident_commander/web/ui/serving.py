@@ -16,9 +16,9 @@ from incident_commander.incidents.people.permission import Permission
 from ..views.operations import Operations
 from ..views.pages.loading import Pages
 from ..views.reports.status.file import StatusFile
-from .live import Sockets, broadcasting
+from .live import Sockets, run_broadcaster
 from .recordings import Recordings
-from .services import Services, provide, provide_access, provide_exhibits
+from .services import Services, provide_access, provide_exhibits, provide_services
 
 log = logging.getLogger(__name__)
 
@@ -30,7 +30,7 @@ RETRY_SECONDS = 5.0
 
 
 @contextlib.asynccontextmanager
-async def serving(
+async def open_page_services(
     sockets: Sockets,
     response: Response,
     recordings: Recordings,
@@ -80,20 +80,20 @@ async def _supervise(
 ) -> None:
     while not stop.is_set():
         try:
-            async with response() as operations, broadcasting(sockets, pages(operations)) as live:
-                provide(Services(operations, live))
+            async with response() as operations, run_broadcaster(sockets, pages(operations)) as live:
+                provide_services(Services(operations, live))
                 tried.set()
                 try:
                     await stop.wait()
                 finally:
-                    provide(None)
+                    provide_services(None)
         except final:
             raise
         except Exception as error:  # the other pages keep working, and /ops shows the error
             reason = str(error).replace("`", '"') or type(error).__name__
             trouble = f"The incident response is not running. It is restarted every {retry_seconds:g} s. {reason[:500]}"
             log.exception("the incident response is not running, trying again in %g s", retry_seconds)
-            provide(None, trouble)
+            provide_services(None, trouble)
             tried.set()
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(retry_seconds):

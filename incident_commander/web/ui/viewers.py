@@ -10,7 +10,7 @@ T = TypeVar("T")
 LOOK_SECONDS = 0.5
 
 
-async def while_wanted(
+async def stream_while_wanted(
     source: AsyncGenerator[T, None], wanted: Callable[[], Awaitable[bool]], look_seconds: float = LOOK_SECONDS
 ) -> AsyncIterator[T]:
     """Yield the items of a source while `wanted` returns True, then close the source.

@@ -10,11 +10,11 @@ from incident_commander.core.llm.usage import ENDPOINT_SERVICES, AiService
 from incident_commander.core.texts import wording as text
 from incident_commander.core.traits import World
 from incident_commander.incidents.impact.usage import CallFigures, Savings, WorldUsage
-from incident_commander.llm.services import ServiceState
+from incident_commander.llm.services import AiServiceState
 
 from .memory import WORLD_WORDS
 from .usage import BudgetState, IncidentUsage, TokenBudget, UsageReport
-from .usage_text import calls_text, spent_text, tokens_text
+from .usage_text import describe_ai_calls, describe_token_usage, describe_total_cost
 
 MODELS: frozenset[AiService] = frozenset(("Claude", "Nova", "Titan embeddings", "Strands"))
 """The AWS services whose calls go to a model."""
@@ -30,7 +30,7 @@ class AiState:
         incident: The calls for the displayed incident, or None if no incident is displayed.
     """
 
-    services: tuple[ServiceState, ...] = ()
+    services: tuple[AiServiceState, ...] = ()
     resting: tuple[str, ...] = ()
     usage: UsageReport | None = None
     incident: IncidentUsage | None = None
@@ -118,7 +118,7 @@ class AiView(Value):
     memory_how: str = ""
 
 
-def ai_view(state: AiState) -> AiView:
+def build_ai_view(state: AiState) -> AiView:
     """Return the state of the AI services, formatted for display."""
     usage = state.usage
     worlds = tuple(each for each in usage.figures.worlds if each.calls) if usage else ()
@@ -127,9 +127,9 @@ def ai_view(state: AiState) -> AiView:
         summary=f"{on} of {len(state.services)} configured",
         services=tuple(_service(each, state.resting, worlds) for each in state.services),
         worlds=tuple(_world(each) for each in worlds),
-        day=budget_view("Today, UTC", usage.day) if usage else BudgetView(),
+        day=build_budget_view("Today, UTC", usage.day) if usage else BudgetView(),
         day_tokens=_token_budget(usage.day_tokens) if usage and usage.day_tokens else BudgetView(),
-        counted=_counted(usage) if usage else "",
+        counted=_describe_counted_calls(usage) if usage else "",
         models_how=""
         if any(each.name in ENDPOINT_SERVICES for each in state.services)
         else _how(state.services, "Nova"),
@@ -138,16 +138,16 @@ def ai_view(state: AiState) -> AiView:
     )
 
 
-def budget_view(name: str, budget: BudgetState) -> BudgetView:
+def build_budget_view(name: str, budget: BudgetState) -> BudgetView:
     """Return the spent and remaining amounts of a budget."""
-    spent = text.exact_usd(budget.spent_usd)
+    spent = text.format_exact_usd(budget.spent_usd)
     if budget.limit_usd is None or budget.left_usd is None:
         return BudgetView(name=name, text=f"{spent} spent, no limit", setting=budget.setting)
     share = min(Decimal(1), budget.spent_usd / budget.limit_usd) if budget.limit_usd else Decimal(1)
-    left = text.exact_usd(budget.left_usd)
+    left = text.format_exact_usd(budget.left_usd)
     return BudgetView(
         name=name,
-        text=f"{spent} spent of {text.exact_usd(budget.limit_usd)}, {left} left",
+        text=f"{spent} spent of {text.format_exact_usd(budget.limit_usd)}, {left} left",
         share=float(share),
         spent_out=budget.left_usd == 0,
         setting=budget.setting,
@@ -164,26 +164,26 @@ def _token_budget(budget: TokenBudget) -> BudgetView:
     )
 
 
-def _how(services: Sequence[ServiceState], name: AiService) -> str:
+def _how(services: Sequence[AiServiceState], name: AiService) -> str:
     return next((how_to(each) for each in services if each.name == name and not each.on), "")
 
 
-def how_to(state: ServiceState) -> str:
+def how_to(state: AiServiceState) -> str:
     """Return instructions for enabling a service that is turned off."""
     missing = ("IC_AI=aws" if name == "IC_AI" else name for name in state.missing)
     return f"To turn it on, set {' and '.join(missing)}."
 
 
-def _service(state: ServiceState, resting: Sequence[str], worlds: Sequence[WorldUsage]) -> AiServiceRow:
+def _service(state: AiServiceState, resting: Sequence[str], worlds: Sequence[WorldUsage]) -> AiServiceRow:
     down = [each for each in resting if each == state.name or each.startswith(f"{state.name} (")]
     asked = [row for world in worlds for row in world.calls if row.service == state.name]
     sources = ", ".join(sorted({row.source for row in asked}))
     return AiServiceRow(
         name=state.name,
-        use=f"{text.sentence(state.use)}.",
+        use=f"{text.format_as_label(state.use)}.",
         state="off" if not state.on else "degraded" if down else "ok",
         state_text="Off" if not state.on else "Paused after errors" if down else "On",
-        asked=f"{calls_text(*asked)} ({sources})" if asked else "",
+        asked=f"{describe_ai_calls(*asked)} ({sources})" if asked else "",
         how="" if state.on else how_to(state),
     )
 
@@ -192,16 +192,16 @@ def _world(world: WorldUsage) -> AiWorldView:
     calls = sum(row.calls for row in world.calls)
     acted = sum(row.intervened for row in world.calls)
     checks = sum(row.requests for row in world.calls if row.service == "Guardrails")
-    incidents = text.counted(world.incidents, "incident")
+    incidents = text.format_count(world.incidents, "incident")
     return AiWorldView(
         world=world.world,
         label=WORLD_WORDS[world.world],
-        summary=f"{text.counted(calls, 'call')} for {incidents}: {spent_text(world.spent)}",
+        summary=f"{text.format_count(calls, 'call')} for {incidents}: {describe_total_cost(world.spent)}",
         models=tuple(_model(row) for row in world.calls if row.service in (*MODELS, *ENDPOINT_SERVICES)),
         lines=_lines(world.calls),
         savings=_savings(world.savings),
         savings_basis=f"{world.savings.provenance.reason} ({world.savings.provenance.source})",
-        interventions=f"{text.counted(acted, 'intervention')}; {text.counted(checks, 'direct check')}"
+        interventions=f"{text.format_count(acted, 'intervention')}; {text.format_count(checks, 'direct check')}"
         if acted or checks
         else "",
         told=_remembered_outcomes(world.calls),
@@ -213,17 +213,17 @@ def _model(row: CallFigures) -> ModelRow:
     measured = latency.p50_ms is not None and latency.p95_ms is not None
     return ModelRow(
         model=row.model,
-        task=text.sentence(row.task),
+        task=text.format_as_label(row.task),
         source=row.source,
-        calls=calls_text(row),
-        latency=f"p50 {text.milliseconds(latency.p50_ms)}, p95 {text.milliseconds(latency.p95_ms)}"
+        calls=describe_ai_calls(row),
+        latency=f"p50 {text.format_milliseconds(latency.p50_ms)}, p95 {text.format_milliseconds(latency.p95_ms)}"
         if latency.p50_ms is not None and latency.p95_ms is not None
         else "no answer measured",
-        goal=f"{latency.kept} of {latency.measured} within {text.milliseconds(latency.goal_ms)}"
+        goal=f"{latency.kept} of {latency.measured} within {text.format_milliseconds(latency.goal_ms)}"
         if measured and latency.goal_ms is not None
         else "",
         missed=latency.goal_ms is not None and latency.kept < latency.measured,
-        cost=spent_text(row.spent),
+        cost=describe_total_cost(row.spent),
     )
 
 
@@ -238,9 +238,9 @@ def _line(service: str, source: str, rows: Sequence[CallFigures]) -> UsageLine:
     return UsageLine(
         service=service,
         source=source,
-        calls=calls_text(*rows),
-        tokens=tokens_text(sum(row.input_tokens for row in rows), sum(row.output_tokens for row in rows)),
-        cost="" if source == "local" else spent_text(*(row.spent for row in rows)),
+        calls=describe_ai_calls(*rows),
+        tokens=describe_token_usage(sum(row.input_tokens for row in rows), sum(row.output_tokens for row in rows)),
+        cost="" if source == "local" else describe_total_cost(*(row.spent for row in rows)),
     )
 
 
@@ -248,10 +248,10 @@ def _savings(savings: Savings) -> str:
     if not savings.calls:
         return ""
     saved = savings.saved_usd
-    more_or_less = f"{text.exact_usd(abs(saved))} {'less' if saved >= 0 else 'more'}"
+    more_or_less = f"{text.format_exact_usd(abs(saved))} {'less' if saved >= 0 else 'more'}"
     return (
-        f"{text.counted(savings.calls, 'model call')} cost {text.exact_usd(savings.paid_usd)}: {more_or_less} than "
-        f"{text.exact_usd(savings.would_have_usd)} with {savings.model} alone"
+        f"{text.format_count(savings.calls, 'model call')} cost {text.format_exact_usd(savings.paid_usd)}: {more_or_less} than "
+        f"{text.format_exact_usd(savings.would_have_usd)} with {savings.model} alone"
     )
 
 
@@ -265,18 +265,20 @@ def _remembered_outcomes(rows: Sequence[CallFigures]) -> str:
     answered = [row for row in remembered if row.service is not None and row.answered_at is not None]
     last = max((row.answered_at for row in answered if row.answered_at), default=None)
     sources = ", ".join(sorted({row.source for row in answered}))
-    parts = [f"Stored {text.counted(told, 'outcome')} ({sources})"] if told else []
-    parts += [f"the last at {text.date_time(last)} UTC"] if last else []
+    parts = [f"Stored {text.format_count(told, 'outcome')} ({sources})"] if told else []
+    parts += [f"the last at {text.format_utc_date_time(last)} UTC"] if last else []
     are = "is" if missed == 1 else "are"
-    parts += [f"{text.counted(missed, 'outcome')} could not be sent, and {are} stored only locally"] if missed else []
+    parts += (
+        [f"{text.format_count(missed, 'outcome')} could not be sent, and {are} stored only locally"] if missed else []
+    )
     return ", ".join(parts)
 
 
-def _counted(usage: UsageReport) -> str:
+def _describe_counted_calls(usage: UsageReport) -> str:
     figures = usage.figures
     if figures.since is None:
         return "No calls yet."
-    since = text.date_time(figures.since)
-    return f"Based on {text.counted(figures.counted, 'call')} since {since} UTC" + (
+    since = text.format_utc_date_time(figures.since)
+    return f"Based on {text.format_count(figures.counted, 'call')} since {since} UTC" + (
         f"; only the newest {figures.most:,} are counted" if figures.counted == figures.most else ""
     )

@@ -8,17 +8,24 @@ from incident_commander.core.base import Value
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
 from incident_commander.core.traits import World
-from incident_commander.incidents.backtest.confirming import confirmations, evidence_of
+from incident_commander.incidents.backtest.confirming import collect_backtest_evidence, list_backtest_confirmations
 from incident_commander.incidents.backtest.folder import Backtests, Folder, UnknownBacktest
-from incident_commander.incidents.backtest.report import Report, Row
-from incident_commander.incidents.backtest.service import report_in
-from incident_commander.incidents.backtest.sheet import sheet_of
-from incident_commander.incidents.backtest.wording import Headline, RowText, headlines, period, row_text, unmatched_text
+from incident_commander.incidents.backtest.report import BacktestReport, EvaluatedEpisode
+from incident_commander.incidents.backtest.service import load_backtest_report
+from incident_commander.incidents.backtest.sheet import build_outcome_sheet
+from incident_commander.incidents.backtest.wording import (
+    Headline,
+    RowText,
+    build_backtest_headlines,
+    describe_episode_row,
+    describe_unmatched_outcome,
+    format_backtest_period,
+)
 
 from .local_times import Verbatim
-from .pages.address import BACKTEST, incident_href
+from .pages.address import BACKTEST, build_incident_href
 
-MOST_ROWS = 200
+MAX_ROWS = 200
 
 _STATES = {
     "right": "met", "right service": "met", "agreed": "met", "wrong": "unmet", "harm": "unmet", "differed": "degraded",
@@ -33,7 +40,7 @@ class EpisodeRow(RowText):
     judgement_state: str
 
 
-class ReportView(Value):
+class BacktestReportView(Value):
     """A backtest or shadow report. `period` is empty if there is no report. `kind` and `source` give its provenance."""
 
     period: str = ""
@@ -66,30 +73,32 @@ class BacktestView(Value):
     confirmed: Verbatim = ""
 
 
-async def backtest_views(database: Database, backtests: Backtests) -> tuple[BacktestView, ReportView]:
+async def build_backtest_views(database: Database, backtests: Backtests) -> tuple[BacktestView, BacktestReportView]:
     view, finished = await asyncio.to_thread(_newest, backtests)
     if not finished:
-        return view, ReportView()
+        return view, BacktestReportView()
     folder = backtests.folder(finished)
-    world, report, about, shown = await asyncio.to_thread(_finished, folder, folder.version())
+    world, report, about, shown = await asyncio.to_thread(_load_finished_backtest, folder, folder.version())
     async with database.read() as unit:
-        confirmed = next((each for each in await confirmations(unit) if each.backtest == finished), None)
-        evidence = confirmed.evidence if confirmed else await evidence_of(unit, report, world)
+        confirmed = next((each for each in await list_backtest_confirmations(unit) if each.backtest == finished), None)
+        evidence = confirmed.evidence if confirmed else await collect_backtest_evidence(unit, report, world)
     trust = {
-        "evidence": tuple(f"{text.sentence(each.action)}: {each.words}." for each in evidence),
+        "evidence": tuple(f"{text.format_as_label(each.action)}: {each.words}." for each in evidence),
         "confirmed": f"Confirmed by {confirmed.by}: {confirmed.reason}" if confirmed else "",
     }
     return view.updated({**about, **trust}), shown
 
 
-def shadow_view(report: Report) -> ReportView:
+def build_shadow_view(report: BacktestReport) -> BacktestReportView:
     return _report_view(report, ("live", "ledger"), "", ())
 
 
 @lru_cache(maxsize=1)
-def _finished(folder: Folder, version: tuple[int, ...]) -> tuple[World, Report, dict[str, str], ReportView]:
-    backtest, report = report_in(folder)
-    sheet = "data:text/csv;charset=utf-8," + quote(sheet_of(backtest.episodes, folder.outcomes().outcomes))
+def _load_finished_backtest(
+    folder: Folder, version: tuple[int, ...]
+) -> tuple[World, BacktestReport, dict[str, str], BacktestReportView]:
+    backtest, report = load_backtest_report(folder)
+    sheet = "data:text/csv;charset=utf-8," + quote(build_outcome_sheet(backtest.episodes, folder.outcomes().outcomes))
     about = {"id": backtest.id, "fingerprint": report.content_digest(), "sheet": sheet}
     origin = (
         ("simulated", "practice company") if backtest.request.practice else ("recorded", "your alerts and telemetry")
@@ -117,7 +126,9 @@ def _newest(backtests: Backtests) -> tuple[BacktestView, str]:
     return view, ""
 
 
-def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tuple[str, ...]) -> ReportView:
+def _report_view(
+    report: BacktestReport, origin: tuple[str, str], prefix: str, notes: tuple[str, ...]
+) -> BacktestReportView:
     """Build the view of a report.
 
     Episodes with a harmful action come first, then those with any other action, then the rest. Each group is sorted
@@ -127,25 +138,27 @@ def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tu
         ::-1
     ]
     more = (
-        (f"{len(rows) - MOST_ROWS:,} more incidents are not shown. The backtest command lists all of them.",)
-        if len(rows) > MOST_ROWS
+        (f"{len(rows) - MAX_ROWS:,} more incidents are not shown. The backtest command lists all of them.",)
+        if len(rows) > MAX_ROWS
         else ()
     )
-    return ReportView(
-        period=period(report.window),
+    return BacktestReportView(
+        period=format_backtest_period(report.window),
         kind=origin[0],
         source=origin[1],
-        figures=headlines(report),
-        rows=tuple(_row(row, prefix) for row in rows[:MOST_ROWS]),
-        notes=(*more, *map(unmatched_text, report.unmatched[:MOST_ROWS]), *notes),
+        figures=build_backtest_headlines(report),
+        rows=tuple(_row(row, prefix) for row in rows[:MAX_ROWS]),
+        notes=(*more, *map(describe_unmatched_outcome, report.unmatched[:MAX_ROWS]), *notes),
     )
 
 
-def _row(row: Row, prefix: str) -> EpisodeRow:
-    said, episode = row_text(row), row.episode
+def _row(row: EvaluatedEpisode, prefix: str) -> EpisodeRow:
+    said, episode = describe_episode_row(row), row.episode
     return EpisodeRow(
         **said.updated({"paged": f"{said.paged} UTC"}).model_dump(),
-        href=incident_href(prefix + episode.name) if prefix else incident_href(episode.incident, "decision"),
+        href=build_incident_href(prefix + episode.name)
+        if prefix
+        else build_incident_href(episode.incident, "decision"),
         naming_state=_STATES.get(said.naming, ""),
         judgement_state=_STATES.get(said.judgement, ""),
     )

@@ -42,7 +42,7 @@ class AgentRow(Value):
     p95_text: str
 
 
-def figure_row(figure: Figure) -> FigureRow:
+def build_figure_row(figure: Figure) -> FigureRow:
     known = figure.value is not None and figure.provenance.available
     return FigureRow(
         name=figure.name[:1].upper() + figure.name[1:],
@@ -57,22 +57,26 @@ def figure_row(figure: Figure) -> FigureRow:
 
 
 def _figure_text(value: float, figure: Figure) -> str:
-    return text.whole_usd(value, figure.high) if figure.unit == "USD" else text.between(value, figure.high, figure.unit)
+    return (
+        text.format_whole_usd(value, figure.high)
+        if figure.unit == "USD"
+        else text.format_quantity_range(value, figure.high, figure.unit)
+    )
 
 
-def agent_row(name: AgentName, agent_runs: Sequence[AgentRun]) -> AgentRow:
+def build_agent_statistics_row(name: AgentName, agent_runs: Sequence[AgentRun]) -> AgentRow:
     """Summarise the given runs of an agent as a row."""
     runs = [run for run in agent_runs if run.agent == name]
     durations = sorted(run.duration_ms for run in runs if not run.error)
     return AgentRow(
         name=name,
-        label=text.sentence(name),
+        label=text.format_as_label(name),
         work=text.AGENT_WORK[name],
         votes=name in VOTERS,
         runs=len(runs),
         failures=len(runs) - len(durations),
-        p50_text=text.milliseconds(_quantile(durations, 0.5)) if durations else NOTHING,
-        p95_text=text.milliseconds(_quantile(durations, 0.95)) if durations else NOTHING,
+        p50_text=text.format_milliseconds(_quantile(durations, 0.5)) if durations else NOTHING,
+        p95_text=text.format_milliseconds(_quantile(durations, 0.95)) if durations else NOTHING,
     )
 
 

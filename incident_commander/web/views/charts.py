@@ -20,12 +20,12 @@ TOLERANCE = 0.6
 _MINUTES = (1, 2, 5, 10, 15, 20, 30, 60, 120, 240, 480, 1440)
 _NO_SPAN = 1e-300
 """Ranges smaller than this are treated as a single value, since no tick step can be computed for them."""
-_MOST_TICKS = 7
+_MAX_TICKS = 7
 _LETTER_WIDTH_PERCENT = 3.0
 """The width of a letter in a mark's label, as a percentage of the narrowest plot that shows labels: 7 of 230 pixels."""
 
 
-class Series(Value):
+class ChartSeries(Value):
     """The data of one curve.
 
     `values[i]` is the value at `i * interval_seconds` after the start, or None if that value is missing.
@@ -55,7 +55,7 @@ class Mark(Value):
     row: int = 0
 
 
-class Curve(Value):
+class SvgCurve(Value):
     """A curve as SVG paths; `area` is the region between the curve and the axis."""
 
     name: str
@@ -64,7 +64,7 @@ class Curve(Value):
     area: str
 
 
-class Row(Value):
+class ChartRow(Value):
     """The values of all curves at one time, as text."""
 
     time: str
@@ -87,19 +87,19 @@ class ChartView(Value):
     axis: str = "After"
     lowest: str = ""
     highest: str = ""
-    curves: tuple[Curve, ...] = ()
-    bands: tuple[Curve, ...] = ()
+    curves: tuple[SvgCurve, ...] = ()
+    bands: tuple[SvgCurve, ...] = ()
     time_ticks: tuple[Tick, ...] = ()
     value_ticks: tuple[Tick, ...] = ()
     marks: tuple[Mark, ...] = ()
-    rows: tuple[Row, ...] = ()
+    rows: tuple[ChartRow, ...] = ()
 
 
-def draw(
+def draw_line_chart(
     name: str,
     title: str,
     summary: str,
-    series: Sequence[Series],
+    series: Sequence[ChartSeries],
     *,
     interval_seconds: float,
     unit: str,
@@ -121,29 +121,29 @@ def draw(
     seconds = max(interval_seconds, (most - 1) * interval_seconds)
     known = [value for each in series for value in each.values if value is not None] + [*(usual or ())]
     low = min([0.0, *known]) if from_zero or not known else min(known)
-    ticks = value_ticks(low, max([*known, least_top] if from_zero else known, default=least_top))
+    ticks = compute_value_ticks(low, max([*known, least_top] if from_zero else known, default=least_top))
     bottom, top = ticks[0], ticks[-1]
     band = (_band(usual, unit, bottom, top),) if usual else ()
     plotted = [value for each in series[:1] for value in each.values if value is not None]
     return ChartView(
-        lowest=text.quantity(min(plotted), unit) if plotted else "",
-        highest=text.quantity(max(plotted), unit) if plotted else "",
+        lowest=text.format_quantity(min(plotted), unit) if plotted else "",
+        highest=text.format_quantity(max(plotted), unit) if plotted else "",
         bands=band,
         name=name,
         title=title,
         summary=summary,
         curves=tuple(_curve(each, interval_seconds, seconds, bottom, top) for each in series),
-        time_ticks=tuple(Tick(at=_percent(at, seconds), text=_after(at)) for at in time_ticks(seconds)),
+        time_ticks=tuple(Tick(at=_percent(at, seconds), text=_after(at)) for at in compute_time_ticks(seconds)),
         value_ticks=tuple(
-            Tick(at=_percent(value - bottom, top - bottom), text=text.quantity(value, unit).removesuffix(".00"))
+            Tick(at=_percent(value - bottom, top - bottom), text=text.format_quantity(value, unit).removesuffix(".00"))
             for value in ticks
         ),
         marks=_marks(marks, seconds),
-        rows=tuple(_row(series, at, interval_seconds, unit) for at in time_ticks(seconds)),
+        rows=tuple(_row(series, at, interval_seconds, unit) for at in compute_time_ticks(seconds)),
     )
 
 
-def value_ticks(low: float, high: float) -> tuple[float, ...]:
+def compute_value_ticks(low: float, high: float) -> tuple[float, ...]:
     """Return three to six evenly spaced round values that cover the range from `low` to `high`."""
     span = high - low
     if span < _NO_SPAN:
@@ -156,13 +156,13 @@ def value_ticks(low: float, high: float) -> tuple[float, ...]:
     return tuple(place * step for place in range(first, last + 1))
 
 
-def time_ticks(seconds: float) -> tuple[float, ...]:
+def compute_time_ticks(seconds: float) -> tuple[float, ...]:
     """Return the ticks of a time axis, in seconds. They start at 0 and advance in at most seven round steps."""
-    step = next((60.0 * each for each in _MINUTES if seconds / (60 * each) <= _MOST_TICKS), seconds / _MOST_TICKS)
+    step = next((60.0 * each for each in _MINUTES if seconds / (60 * each) <= _MAX_TICKS), seconds / _MAX_TICKS)
     return tuple(place * step for place in range(math.floor(seconds / step + 1e-9) + 1))
 
 
-def _curve(series: Series, interval: float, seconds: float, bottom: float, top: float) -> Curve:
+def _curve(series: ChartSeries, interval: float, seconds: float, bottom: float, top: float) -> SvgCurve:
     lines, areas = [], []
     for start, values in _stretches(series.values):
         times = (start + np.arange(len(values), dtype=np.float64)) * interval
@@ -171,13 +171,13 @@ def _curve(series: Series, interval: float, seconds: float, bottom: float, top: 
         points = [f"{x[i]:.1f} {y[i]:.1f}" for i in _kept(x, y)]
         lines.append("M" + "L".join(points))
         areas.append(f"M{x[0]:.1f} {HEIGHT:g}L{'L'.join(points)}L{x[-1]:.1f} {HEIGHT:g}Z")
-    return Curve(name=series.name, tone=series.tone, path="".join(lines), area="".join(areas))
+    return SvgCurve(name=series.name, tone=series.tone, path="".join(lines), area="".join(areas))
 
 
-def _band(usual: tuple[float, float], unit: str, bottom: float, top: float) -> Curve:
+def _band(usual: tuple[float, float], unit: str, bottom: float, top: float) -> SvgCurve:
     low, high = (HEIGHT - (value - bottom) / (top - bottom) * HEIGHT for value in usual)
-    name = "usual " + " to ".join(dict.fromkeys(text.quantity(value, unit) for value in usual))
-    return Curve(name=name, tone="usual", path="", area=f"M0 {low + 5:.0f}H{WIDTH:g}V{high - 5:.0f}H0Z")
+    name = "usual " + " to ".join(dict.fromkeys(text.format_quantity(value, unit) for value in usual))
+    return SvgCurve(name=name, tone="usual", path="", area=f"M0 {low + 5:.0f}H{WIDTH:g}V{high - 5:.0f}H0Z")
 
 
 def _stretches(values: Sequence[float | None]) -> list[tuple[int, list[float]]]:
@@ -230,12 +230,12 @@ def _may_overlap(first: Mark, second: Mark) -> bool:
     return abs(first.at - second.at) < letters * _LETTER_WIDTH_PERCENT
 
 
-def _row(series: Sequence[Series], at: float, interval: float, unit: str) -> Row:
+def _row(series: Sequence[ChartSeries], at: float, interval: float, unit: str) -> ChartRow:
     place = round(at / interval)
     values = (each.values[place] if place < len(each.values) else None for each in series)
-    return Row(
+    return ChartRow(
         time=_after(at),
-        cells=tuple("no value" if value is None else text.quantity(value, unit) for value in values),
+        cells=tuple("no value" if value is None else text.format_quantity(value, unit) for value in values),
     )
 
 
@@ -245,4 +245,4 @@ def _percent(part: float, whole: float) -> float:
 
 def _after(seconds: float) -> str:
     """Format a time as an axis label, such as `0`, `15 min` or `1 h 30 min`."""
-    return text.duration(seconds) if seconds else "0"
+    return text.format_duration(seconds) if seconds else "0"

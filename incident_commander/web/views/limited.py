@@ -15,15 +15,15 @@ from incident_commander.core.llm.investigation import (
     TOOL_UNAVAILABLE,
     Citation,
     Conclusion,
+    ConversationStep,
     ModelInvestigation,
     ServiceJudgement,
-    Step,
 )
 from incident_commander.core.llm.model_text import STEP_TITLES
-from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.model_texts import for_message, without_untrusted_name
-from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.core.texts.model_texts import prepare_opinion_for_message, remove_untrusted_name
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
 
 Within = Sequence[str] | None
 """The services that a reader may see, in lower case; None for all."""
@@ -37,8 +37,8 @@ SIGN_IN = "The model's output can quote configuration files, so it is shown only
 
 
 def record_within(record: IncidentRecord, within: Within, *, is_signed_in: bool = False) -> IncidentRecord:
-    """Return an incident's record with its events redacted by `events_within`."""
-    events = events_within(record.events, within, is_signed_in=is_signed_in)
+    """Return an incident's record with its events redacted by `redact_events`."""
+    events = redact_events(record.events, within, is_signed_in=is_signed_in)
     return record if events == record.events else IncidentRecord(record.incident, events)
 
 
@@ -49,27 +49,27 @@ def record_for_messages(record: IncidentRecord, *, may_quote: bool) -> IncidentR
         done = _investigation_for_messages(ModelInvestigation.model_validate(event.payload), record, may_quote)
         return event.updated({"payload": done.model_dump(mode="json")})
 
-    events = (redacted(each) if each.kind == "model.finished" else each for each in events_within(record.events, None))
+    events = (redacted(each) if each.kind == "model.finished" else each for each in redact_events(record.events, None))
     return IncidentRecord(record.incident, tuple(events))
 
 
 def _investigation_for_messages(
     whole: ModelInvestigation, record: IncidentRecord, may_quote: bool
 ) -> ModelInvestigation:
-    suggestions = (without_untrusted_name(each).updated({"explanation": ""}) for each in whole.suggestions)
+    suggestions = (remove_untrusted_name(each).updated({"explanation": ""}) for each in whole.suggestions)
     conclusion = whole.conclusion
-    if opinion := opinion_of(whole, None):
-        conclusion = for_message(opinion, record.incident, may_quote=may_quote).conclusion
+    if opinion := build_model_opinion(whole, None):
+        conclusion = prepare_opinion_for_message(opinion, record.incident, may_quote=may_quote).conclusion
     return whole.updated({"suggestions": tuple(suggestions), "conclusion": conclusion})
 
 
-def events_within(events: Sequence[Event], within: Within, *, is_signed_in: bool = False) -> tuple[Event, ...]:
+def redact_events(events: Sequence[Event], within: Within, *, is_signed_in: bool = False) -> tuple[Event, ...]:
     """Redact event data that the reader is not allowed to see. A redacted event no longer matches its hash."""
     shown = events if is_signed_in else map(_without_diffs, events)
     return tuple(shown) if within is None else tuple(_event(each, within) for each in shown)
 
 
-def diagnosis_within(diagnosis: Diagnosis, within: Within) -> Diagnosis:
+def redact_diagnosis(diagnosis: Diagnosis, within: Within) -> Diagnosis:
     """Redact a diagnosis for a reader who has access to only some services.
 
     The side notes of other services are removed, and those services are removed from each defect's list of affected
@@ -98,7 +98,7 @@ def _without_diffs(event: Event) -> Event:
     whole = ModelInvestigation.model_validate(event.payload)
     hidden = {"explanation": SIGN_IN, "citations": (), "check_next": ""}
     redacted = {
-        "suggestions": tuple(without_untrusted_name(each).updated(hidden) for each in whole.suggestions),
+        "suggestions": tuple(remove_untrusted_name(each).updated(hidden) for each in whole.suggestions),
         "conclusion": whole.conclusion and whole.conclusion.updated({**hidden, "title": "", "summary": ""}),
         "fix": whole.fix and whole.fix.updated({"reason": ""}),
     }
@@ -111,12 +111,12 @@ def _event(event: Event, within: Sequence[str]) -> Event:
     match event.kind:
         case "diagnosis.made":
             whole = Diagnosis.model_validate(event.payload)
-            limited = diagnosis_within(whole, within)
+            limited = redact_diagnosis(whole, within)
         case "model.started" | "model.finished":
             whole = ModelInvestigation.model_validate(event.payload)
             limited = _investigation(whole, within)
         case "model.step":
-            step = _step(Step.model_validate(event.payload["step"]), within)
+            step = _step(ConversationStep.model_validate(event.payload["step"]), within)
             return event.updated({"payload": {**event.payload, "step": step.model_dump(mode="json")}})
         case _:
             return event
@@ -132,7 +132,7 @@ def _investigation(whole: ModelInvestigation, within: Sequence[str]) -> ModelInv
     """
     suggestions = (
         _judgement(each if each.service.lower() in within else each.updated({"actions": ()}), within)
-        for place, each in enumerate(map(without_untrusted_name, whole.suggestions))
+        for place, each in enumerate(map(remove_untrusted_name, whole.suggestions))
         if place == 0 or each.is_simultaneous or each.service.lower() in within
     )
     return ModelInvestigation(
@@ -146,13 +146,13 @@ def _investigation(whole: ModelInvestigation, within: Sequence[str]) -> ModelInv
     )
 
 
-def _step(whole: Step, within: Sequence[str]) -> Step:
+def _step(whole: ConversationStep, within: Sequence[str]) -> ConversationStep:
     """Redact a step of an investigation.
 
     The model's input, tool results and output can contain data from any service.
     """
     is_own = whole.service is not None and whole.service.lower() in within
-    return Step(
+    return ConversationStep(
         kind=whole.kind,
         service=whole.service if is_own else None,
         title=whole.title if whole.title == TOOL_UNAVAILABLE else STEP_TITLES[whole.kind],
@@ -184,7 +184,9 @@ def _hypothesis(cause: Hypothesis, within: Sequence[str]) -> Hypothesis:
     if (defect := cause.defect) is None:
         return cause
     hidden = [name for name in defect.affected if name != cause.service and name.lower() not in within]
-    evidence = (each for each in cause.evidence if each.what == defect.what or not mentioned(each.what, hidden))
+    evidence = (
+        each for each in cause.evidence if each.what == defect.what or not find_service_names_in_text(each.what, hidden)
+    )
     return cause.updated({"defect": _defect(defect, within), "evidence": tuple(evidence)})
 
 

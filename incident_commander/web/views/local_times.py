@@ -12,14 +12,14 @@ from typing import Annotated, NamedTuple, TypeVar, cast
 
 from pydantic import BaseModel
 
-from incident_commander.core.texts.reader_zone import local, reader_zone, zone_name
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name, get_reader_zone
 
 T = TypeVar("T")
 _Conversion = Callable[[str, datetime], str]
 
 VERBATIM = "verbatim"
 Verbatim = Annotated[str, VERBATIM]
-"""Text that `with_local_times` leaves alone: a log line, a command, a query, or anything that a person wrote."""
+"""Text that `localise_view_times` leaves alone: a log line, a command, a query, or anything that a person wrote."""
 BY_MODEL = "by a model"
 ModelText = Annotated[str, BY_MODEL]
 """A model's own sentences. It reads all its data in UTC, so its times are converted even if they name no zone."""
@@ -57,12 +57,12 @@ class WrittenTime(NamedTuple):
         return bool(self.parts["gap"])
 
 
-def with_local_times(view: T, near: datetime) -> T:
-    """Apply `local_text` to every text in a view, except in fields that are `Verbatim`."""
-    return view if reader_zone() is UTC else cast(T, _converted(view, near))
+def localise_view_times(view: T, near: datetime) -> T:
+    """Apply `localise_text_times` to every text in a view, except in fields that are `Verbatim`."""
+    return view if get_reader_zone() is UTC else cast(T, _localise_value(view, near))
 
 
-def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> str:
+def localise_text_times(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> str:
     """Return a sentence with its UTC times in the reader's time zone. Text in quotation marks is not changed.
 
     Args:
@@ -70,7 +70,7 @@ def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> s
             saving time applies.
         verbatim: Parts of the sentence that must not change either, such as a person's comment.
     """
-    if " UTC" not in sentence or reader_zone() is UTC:
+    if " UTC" not in sentence or get_reader_zone() is UTC:
         return sentence
     kept = [f"(?i:{re.escape(each)})" for each in verbatim if " UTC" in each]
     pattern = re.compile("|".join([*kept, _QUOTATION_OR_TIME.pattern])) if kept else _QUOTATION_OR_TIME
@@ -84,12 +84,12 @@ def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> s
     return pattern.sub(replacement, sentence)
 
 
-def local_model_text(sentence: str, near: datetime) -> str:
-    """Like `local_text`, for a `ModelText`."""
-    if reader_zone() is UTC:
+def localise_model_text_times(sentence: str, near: datetime) -> str:
+    """Like `localise_text_times`, for a `ModelText`."""
+    if get_reader_zone() is UTC:
         return sentence
     labelled = _QUOTATION_OR_TIME_WITHOUT_ZONE.sub(lambda found: found[0] + (" UTC" if found["time"] else ""), sentence)
-    return local_text(labelled, near)
+    return localise_text_times(labelled, near)
 
 
 def split_at_times(sentence: str, near: datetime) -> Iterator[str | WrittenTime]:
@@ -107,21 +107,21 @@ def split_at_times(sentence: str, near: datetime) -> Iterator[str | WrittenTime]
     yield sentence[position:]
 
 
-def nearest_moment(written: str, near: datetime) -> datetime:
+def parse_nearest_time(written: str, near: datetime) -> datetime:
     """Parse a UTC time such as `26 Dec 07:07`, whose missing parts come from `near`. Raises ValueError."""
     return _moment(_parts(written), near)
 
 
-def _converted(value: object, near: datetime, convert: _Conversion = local_text) -> object:
+def _localise_value(value: object, near: datetime, convert: _Conversion = localise_text_times) -> object:
     if isinstance(value, str):
         return convert(value, near)
     if isinstance(value, BaseModel):
         fields = ((name, getattr(value, name), how) for name, how in _conversions(type(value)).items())
-        changed = {name: new for name, old, how in fields if (new := _converted(old, near, how)) is not old}
+        changed = {name: new for name, old, how in fields if (new := _localise_value(old, near, how)) is not old}
         return value.model_copy(update=changed) if changed else value
     if type(value) in (tuple, list):
         items = cast(list[object], value)
-        converted = [_converted(each, near, convert) for each in items]
+        converted = [_localise_value(each, near, convert) for each in items]
         return value if all(new is old for new, old in zip(converted, items, strict=True)) else type(items)(converted)
     return value
 
@@ -130,7 +130,7 @@ def _converted(value: object, near: datetime, convert: _Conversion = local_text)
 def _conversions(model: type[BaseModel]) -> dict[str, _Conversion]:
     """Return the function that converts each field of a model, for the fields that are not `Verbatim`."""
     return {
-        name: local_model_text if BY_MODEL in field.metadata else local_text
+        name: localise_model_text_times if BY_MODEL in field.metadata else localise_text_times
         for name, field in model.model_fields.items()
         if VERBATIM not in field.metadata
     }
@@ -140,12 +140,18 @@ def _local_period(found: re.Match[str], near: datetime) -> str:
     """Convert a single time, or a period whose two ends share the word `UTC`."""
     *earlier, end = _written_times(found, near)
     if not earlier:
-        return f"{_in_reader_zone(end)} {zone_name(end.moment)}"
+        return f"{_in_reader_zone(end)} {format_zone_name(end.moment)}"
     (start,) = earlier
-    if start.has_date and not end.has_date and local(start.moment).date() != local(end.moment).date():
+    if (
+        start.has_date
+        and not end.has_date
+        and convert_to_reader_zone(start.moment).date() != convert_to_reader_zone(end.moment).date()
+    ):
         end = WrittenTime(end.moment, start.parts | {"clock": end.parts["clock"]})
-    first_zone = "" if zone_name(start.moment) == zone_name(end.moment) else f" {zone_name(start.moment)}"
-    return f"{_in_reader_zone(start)}{first_zone}{found['link']}{_in_reader_zone(end)} {zone_name(end.moment)}"
+    first_zone = (
+        "" if format_zone_name(start.moment) == format_zone_name(end.moment) else f" {format_zone_name(start.moment)}"
+    )
+    return f"{_in_reader_zone(start)}{first_zone}{found['link']}{_in_reader_zone(end)} {format_zone_name(end.moment)}"
 
 
 def _written_times(found: re.Match[str], near: datetime) -> tuple[WrittenTime, ...]:
@@ -184,7 +190,7 @@ def _moment(written: dict[str, str], near: datetime) -> datetime:
 
 def _in_reader_zone(time: WrittenTime) -> str:
     """Format a moment in the reader's time zone, with the same parts as the text that it replaces."""
-    shown, written = local(time.moment), time.parts
+    shown, written = convert_to_reader_zone(time.moment), time.parts
     clock = f"{shown:%H:%M:%S}"[: len(written["clock"])]
     if written["iso"]:
         return f"{shown:%Y-%m-%d}{written['gap']}{clock}"

@@ -10,16 +10,16 @@ _RENDERER = (
 )
 
 
-def as_html(markdown: str, top_level: int = 3) -> str:
+def convert_markdown_to_html(markdown: str, top_level: int = 3) -> str:
     """Return the document as HTML with only headings, paragraphs, lists, tables, emphasis and code.
 
     Heading levels are shifted to start at `top_level`, so that they nest under the page's own headings.
     """
-    return "".join(as_html_around_figure(markdown, top_level))
+    return "".join(render_html_around_figure(markdown, top_level))
 
 
-def as_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool = False) -> tuple[str, str]:
-    """Convert Markdown like `as_html`, but return two parts: the HTML before the document's figure and the HTML after
+def render_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool = False) -> tuple[str, str]:
+    """Convert Markdown like `convert_markdown_to_html`, but return two parts: the HTML before the document's figure and the HTML after
     it.
 
     Args:
@@ -27,7 +27,7 @@ def as_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool = F
     """
     tokens = _RENDERER.parse(markdown.replace("- [ ] ", "- \u2610 "))
     starts = [place for place, token in enumerate(tokens) if token.level == 0 and token.nesting >= 0]
-    cut = [*starts, len(tokens)][place_of_figure([tokens[place].tag for place in starts])]
+    cut = [*starts, len(tokens)][find_figure_position([tokens[place].tag for place in starts])]
     sections = [place for place in starts if place >= cut and tokens[place].tag == "h2"] if folded else []
     for place, token in enumerate(tokens):
         if token.type == "list_item_open" and any(
@@ -48,7 +48,7 @@ def as_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool = F
     return html(0, cut), after or html(cut, len(tokens))
 
 
-def place_of_figure(tags: Sequence[str]) -> int:
+def find_figure_position(tags: Sequence[str]) -> int:
     """Return the figure's index in a list of block tags. The figure follows the first section, or goes at the end."""
     sections = [place for place, tag in enumerate(tags) if tag == "h2"]
     return sections[1] if len(sections) > 1 else len(tags)

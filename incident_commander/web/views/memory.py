@@ -10,10 +10,10 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.memory import Cause, Memory, Proof, Remembered, Tried
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.traits import World
 from incident_commander.diagnosis.learning.track_record import Calibration, Pattern, Reliability
-from incident_commander.incidents.event_text.words import cause_title
+from incident_commander.incidents.event_text.words import format_cause_title
 from incident_commander.incidents.learning.memory import Learned
 
 SHOWN_PATTERNS, SHOWN_WINDOWS, SHOWN_INCIDENTS = 8, 6, 8
@@ -74,7 +74,7 @@ class MemoryView(Value):
     latest: tuple[MemoryRow, ...] = ()
 
 
-def memory_views(learned: Sequence[Learned]) -> tuple[MemoryView, ...]:
+def build_memory_views(learned: Sequence[Learned]) -> tuple[MemoryView, ...]:
     """Return what was learned from real and from practice incidents, formatted for display."""
     return tuple(_view(each) for each in learned)
 
@@ -95,7 +95,7 @@ def _summary(learned: Learned) -> str:
     if learned.mode == "off":
         return "Memory is off: incidents are neither stored nor recalled (IC_MEMORY)."
     parts = [
-        f"{text.counted(learned.incidents, 'incident')} in memory",
+        f"{text.format_count(learned.incidents, 'incident')} in memory",
         f"{learned.known} with a known cause",
         f"{learned.corrected} corrected by a person",
         f"{learned.forgotten} removed",
@@ -106,11 +106,11 @@ def _summary(learned: Learned) -> str:
 def _pattern(pattern: Pattern) -> PatternRow:
     decided = pattern.proven + pattern.refuted
     return PatternRow(
-        cause=cause_text(pattern.cause),
+        cause=describe_remembered_cause(pattern.cause),
         answer=_answer(pattern.tried),
         count=pattern.count,
         acted=pattern.tried is not None,
-        success=f"worked in {pattern.proven} of {text.counted(decided, 'incident')}"
+        success=f"worked in {pattern.proven} of {text.format_count(decided, 'incident')}"
         if decided
         else "unknown whether it worked",
     )
@@ -118,9 +118,9 @@ def _pattern(pattern: Pattern) -> PatternRow:
 
 def _agent(each: Reliability) -> ReliabilityRow:
     return ReliabilityRow(
-        agent=text.sentence(each.voter),
+        agent=text.format_as_label(each.voter),
         held=f"{each.held} of {each.judged}",
-        interval=f"{text.share(each.low)} to {text.share(each.high)}",
+        interval=f"{text.format_probability(each.low)} to {text.format_probability(each.high)}",
         brier="" if each.brier is None else f"{each.brier:.3f}",
     )
 
@@ -128,8 +128,8 @@ def _agent(each: Reliability) -> ReliabilityRow:
 def _window(each: Calibration) -> CalibrationRow:
     return CalibrationRow(
         window=f"{each.first} to {each.last}",
-        stated=text.share(each.stated),
-        right=text.share(each.right),
+        stated=text.format_probability(each.stated),
+        right=text.format_probability(each.right),
         brier=f"{each.brier:.3f}",
         base=f"{each.base_brier:.3f}",
     )
@@ -141,27 +141,27 @@ def _incident(memory: Memory) -> MemoryRow:
     when = "" if remembered.run else f", {remembered.outcome.ended_at:%d %b %H:%M} UTC"
     return MemoryRow(
         incident=remembered.id,
-        title=f"{some_of(remembered.outcome.services, 3) or 'No service'}{when}",
-        cause=_diagnosed(remembered),
+        title=f"{format_shortened_list(remembered.outcome.services, 3) or 'No service'}{when}",
+        cause=_describe_diagnosed_cause(remembered),
         answer=f"{answer}: {PROOF_WORDS[remembered.proof]}" if remembered.tried else answer,
-        correction=f"{cause_text(said.cause)}, says {said.by}: {said.reason}" if said else "",
+        correction=f"{describe_remembered_cause(said.cause)}, says {said.by}: {said.reason}" if said else "",
     )
 
 
-def _diagnosed(remembered: Remembered) -> str:
+def _describe_diagnosed_cause(remembered: Remembered) -> str:
     if remembered.missing_data:
         return f"{remembered.title}. {remembered.missing_data}"
     if remembered.title:
         return remembered.title
     if remembered.failing:
         return f"{remembered.failing} was failing; the reason is not known"
-    return cause_text(remembered.leading) if remembered.leading else "No cause was found"
+    return describe_remembered_cause(remembered.leading) if remembered.leading else "No cause was found"
 
 
-def cause_text(cause: Cause | None) -> str:
+def describe_remembered_cause(cause: Cause | None) -> str:
     """Describe a cause, for example `Memory leak in orders`."""
-    return cause_title(cause.fault, cause.service) if cause else "Nothing was wrong, or nothing was found"
+    return format_cause_title(cause.fault, cause.service) if cause else "Nothing was wrong, or nothing was found"
 
 
 def _answer(tried: Tried | None) -> str:
-    return text.action_text(Action(name=tried.action, target=tried.target)) if tried else "No action was taken"
+    return text.describe_action(Action(name=tried.action, target=tried.target)) if tried else "No action was taken"

@@ -24,7 +24,7 @@ from incident_commander.demo.simulator import PracticeCompany
 from incident_commander.fixes.consensus.certificate import InvalidCertificate, verify_certificate
 from incident_commander.incidents.backtest.service import Backtesting
 from incident_commander.incidents.fixing.approvals import Approvals
-from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.fixing.trust import TrustStore
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.learning.service import Learning
@@ -38,9 +38,9 @@ from incident_commander.incidents.risks.fix_ahead import FixAhead
 from incident_commander.incidents.risks.service import RiskService
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.live_queries import LiveQueries
-from incident_commander.incidents.voting.faults import Faults
+from incident_commander.incidents.voting.faults import InjectedFaults
 from incident_commander.incidents.voting.quarantine import Quarantine
-from incident_commander.llm.services import ServiceState
+from incident_commander.llm.services import AiServiceState
 from incident_commander.oncall.duty.absences.service import Absences
 from incident_commander.oncall.duty.overrides import Overrides
 from incident_commander.oncall.personal.service import PersonalChannels
@@ -49,8 +49,8 @@ from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from ..setup.service import Setup
 from .incident.conversations import Conversations
-from .incident.live_vote import LiveVote, live_vote
-from .incident.rounds import quarantine_text
+from .incident.live_vote import LiveVote, build_live_vote
+from .incident.rounds import describe_quarantine
 from .usage import UsageReports
 
 FIRST_ALERT_SECONDS = 60.0
@@ -76,8 +76,8 @@ class Operations:
     fix_ahead: FixAhead
     action_items: ActionItems
     stored_votes: StoredVotes
-    faults: Faults
-    trust: Trust
+    faults: InjectedFaults
+    trust: TrustStore
     backtesting: Backtesting
     quarantine: Quarantine
     memory: LocalMemory
@@ -91,7 +91,7 @@ class Operations:
     health: Callable[[], Awaitable[tuple[HealthRow, ...]]]
     public_keys: Callable[[], Mapping[Voter, str]]
     rule: QuorumRule
-    ai_services: tuple[ServiceState, ...]
+    ai_services: tuple[AiServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
     conversations: Conversations
     live_queries: LiveQueries
@@ -200,11 +200,11 @@ class Operations:
     async def live_vote(self) -> LiveVote:
         """Return the vote of the newest real incident that reached a vote, and the quarantined live agents."""
         changes = await self.faults.changes()
-        out = tuple(quarantine_text(each, practice=False) for each in await self.quarantine.held())
+        out = tuple(describe_quarantine(each, practice=False) for each in await self.quarantine.held())
         async with self.database.read() as unit:
             for incident in await unit.incidents.page(limit=LOOKED_THROUGH, practice=False):
                 record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
-                vote = live_vote(record, self.rule, changes)
+                vote = build_live_vote(record, self.rule, changes)
                 if vote.rounds:
                     return vote.model_copy(update={"quarantined": out})
         return LiveVote(quarantined=out)

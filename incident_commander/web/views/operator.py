@@ -9,12 +9,12 @@ from incident_commander.core.fixes.operator import KillSwitch, TrustChange, Trus
 from incident_commander.core.fixes.plan import TRUST_LEVELS, TrustLevel
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.proposal_texts import source_text
-from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.proposal_texts import describe_proposer
+from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.fixes.policy.trust import DEFAULT_LEVEL
 from incident_commander.incidents.fixing.pending_approval import ArgumentField, PendingApproval
 
-from .incident.decision import side_effect
+from .incident.decision import describe_side_effect
 from .local_times import VERBATIM, Verbatim
 
 SHOWN_CHANGES = 6
@@ -133,7 +133,7 @@ class QuarantineRow(Value):
     incident: str
 
 
-def approval_rows(asked: PendingApproval) -> tuple[ApprovalRow, ...]:
+def build_approval_rows(asked: PendingApproval) -> tuple[ApprovalRow, ...]:
     """Return a row for each option of an approval request, oldest first."""
     return tuple(approval_row(each, has_alternative=bool(asked.alternatives)) for each in asked.options)
 
@@ -143,19 +143,19 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
     warnings = " ".join(asked.warnings)
     return ApprovalRow(
         effect=f"{warnings} {_disruption(asked)}".strip(),
-        agreement=text.full_stop(asked.votes.partition(":")[0]),
+        agreement=text.add_full_stop(asked.votes.partition(":")[0]),
         incident_id=asked.incident_id,
         title=asked.title,
         severity=asked.severity,
         simulated=asked.simulated,
         plan=asked.plan,
-        action=text.words(asked.action),
+        action=text.format_identifier(asked.action),
         text=asked.text,
         rationale=asked.rationale.removesuffix(warnings).strip(),
         undo=asked.undo,
         irreversible=asked.irreversible,
         may_cover_class=asked.action != "restore_setting" and asked.proposed_by != "model" and not asked.hosts,
-        source=source_text(asked.proposed_by, has_alternative=has_alternative),
+        source=describe_proposer(asked.proposed_by, has_alternative=has_alternative),
         is_proposal=asked.proposed_by == "model",
         model_cause=asked.cause if asked.proposed_by == "model" else "",
         objections=asked.objections,
@@ -167,32 +167,32 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         disagreement_key=asked.disagreement_key,
         votes=asked.votes,
         denied_before=asked.denied_before,
-        requested=local_date_time(asked.requested_at),
-        expires=local_date_time(asked.expires_at),
+        requested=format_local_date_time(asked.requested_at),
+        expires=format_local_date_time(asked.expires_at),
     )
 
 
 def _disruption(asked: PendingApproval) -> str:
     if asked.hosts and asked.action == "restart":
-        return f"{asked.target} will be down on {text.listed(asked.hosts)} while it restarts there."
-    return "" if asked.hosts else side_effect(asked.action, asked.target)
+        return f"{asked.target} will be down on {text.join_with_and(asked.hosts)} while it restarts there."
+    return "" if asked.hosts else describe_side_effect(asked.action, asked.target)
 
 
-def kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:
+def build_kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:
     if switch is None:
         return KillSwitchView()
-    at = local_date_time(switch.at) if switch.at else ""
+    at = format_local_date_time(switch.at) if switch.at else ""
     return KillSwitchView(on=switch.on, by=switch.by, reason=switch.reason, at=at)
 
 
-def trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
+def build_trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
     """Return one row for each class of actions, in catalogue order. Each row covers real and practice incidents."""
     live = {row.action: row for row in rows if row.world == "live"}
     practice = {row.action: row for row in rows if row.world == "practice"}
     return tuple(
         TrustClassRow(
             action=action,
-            label=text.sentence(action),
+            label=text.format_as_label(action),
             live=_cell(row),
             practice=_cell(practice[action]),
             history=_history((*row.history, *practice[action].history)),
@@ -202,20 +202,20 @@ def trust_rows(rows: Sequence[TrustRow]) -> tuple[TrustClassRow, ...]:
     )
 
 
-def change_text(change: TrustChange) -> str:
+def describe_trust_change(change: TrustChange) -> str:
     """Describe a trust change in one sentence that names the action and the kind of incident."""
     said = _CHANGES[change.cause].format(by=change.by, before=LEVELS[change.before], after=LEVELS[change.after])
-    return f"{text.sentence(change.action)}, {_WORLDS[change.world]}: {said}"
+    return f"{text.format_as_label(change.action)}, {_WORLDS[change.world]}: {said}"
 
 
-def fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:
+def build_fault_rows(faults: Mapping[Voter, VoterFault] | None) -> tuple[FaultRow, ...]:
     """Return the live voters with an injected fault."""
     return tuple(
-        FaultRow(voter=voter, label=text.sentence(voter), fault=fault) for voter, fault in (faults or {}).items()
+        FaultRow(voter=voter, label=text.format_as_label(voter), fault=fault) for voter, fault in (faults or {}).items()
     )
 
 
-def quarantine_rows(quarantined: Sequence[Quarantined]) -> tuple[QuarantineRow, ...]:
+def build_quarantine_rows(quarantined: Sequence[Quarantined]) -> tuple[QuarantineRow, ...]:
     """Return the quarantined voters that only a person can release, each with the first reason for its quarantine."""
     first: dict[Voter, Quarantined] = {}
     for each in quarantined:
@@ -224,8 +224,8 @@ def quarantine_rows(quarantined: Sequence[Quarantined]) -> tuple[QuarantineRow, 
     return tuple(
         QuarantineRow(
             voter=voter,
-            label=text.sentence(voter),
-            reason=f"{text.sentence(each.reason)}: {each.detail}",
+            label=text.format_as_label(voter),
+            reason=f"{text.format_as_label(each.reason)}: {each.detail}",
             incident=each.incident_id,
         )
         for voter, each in first.items()
@@ -235,10 +235,10 @@ def quarantine_rows(quarantined: Sequence[Quarantined]) -> tuple[QuarantineRow, 
 def _argument(field: ArgumentField) -> ArgumentRow:
     bounds = field.describe
     if field.minimum is not None and field.maximum is not None:
-        bounds = f"{text.number(field.minimum)} to {text.number(field.maximum)}: {field.describe}"
+        bounds = f"{text.format_number(field.minimum)} to {text.format_number(field.maximum)}: {field.describe}"
     return ArgumentRow(
         name=field.name,
-        label=text.sentence(field.name),
+        label=text.format_as_label(field.name),
         type=field.type,
         value=str(field.value),
         bounds=bounds,
@@ -251,7 +251,7 @@ def _cell(row: TrustRow) -> TrustCell:
         level=row.level,
         highest=row.highest,
         agreements=_progress(row),
-        reason="" if row.reason == DEFAULT_LEVEL else text.as_sentence(row.reason),
+        reason="" if row.reason == DEFAULT_LEVEL else text.format_clause_as_sentence(row.reason),
     )
 
 
@@ -259,8 +259,8 @@ def _history(changes: Sequence[TrustChange]) -> tuple[TrustChangeRow, ...]:
     newest = sorted(changes, key=lambda change: change.at, reverse=True)[:SHOWN_CHANGES]
     return tuple(
         TrustChangeRow(
-            at=local_date_time(change.at),
-            text=change_text(change),
+            at=format_local_date_time(change.at),
+            text=describe_trust_change(change),
             reason=change.reason,
         )
         for change in newest
@@ -273,5 +273,5 @@ def _progress(row: TrustRow) -> str:
         return "Runs if your policy allows it" if row.level == "auto" else "Always needs approval"
     missing = max(1, row.needed - row.agreements)
     if row.level == "approve":
-        return f"Automatic after {text.counted(missing, 'more approval')}"
-    return f"Next level after {text.counted(missing, 'more confirmation')}"
+        return f"Automatic after {text.format_count(missing, 'more approval')}"
+    return f"Next level after {text.format_count(missing, 'more confirmation')}"

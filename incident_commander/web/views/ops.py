@@ -11,7 +11,7 @@ from incident_commander.core.health import HealthRow
 from incident_commander.incidents.people.action_items import ActionItem
 
 from .ai import AiView
-from .backtest import BacktestView, ReportView
+from .backtest import BacktestReportView, BacktestView
 from .board import AgentRow
 from .charts import ChartView
 from .dashboard.cards import AgentCard
@@ -20,7 +20,7 @@ from .dashboard.key_figures import KeyFigure
 from .dashboard.situation import OutageView, StatusBand
 from .dashboard.tiles import Tile
 from .dashboard.vote import VoteView
-from .incident.alerts import AlertRow, AlertsView, RuleRow
+from .incident.alerts import AlertsView, IncidentAlertRow, RuleRow
 from .incident.decision import (
     ActionView,
     CheckRow,
@@ -42,7 +42,7 @@ from .memory import MemoryView
 from .model.record import ModelRecordRow
 from .model.suggestions import SuggestionsView
 from .model.trace import TraceRow
-from .model.work import ModelWork
+from .model.work import ModelWorkView
 from .operator import (
     ApprovalRow,
     FaultRow,
@@ -51,15 +51,15 @@ from .operator import (
     TrustClassRow,
 )
 from .pages.attention import News
-from .pages.demo import DemoView
-from .pages.incident.inaction import Obstacle
+from .pages.demo import RecentDemoView
+from .pages.incident.inaction import InactionReason
 from .pages.incident.now import AnswersView
 from .pages.incident.responders import RespondersView
-from .pages.incident_list import GroupRow, IncidentRow, ListView, SectionRow
-from .pages.risks import RiskList, RiskRow
+from .pages.incident_list import IncidentGroupRow, IncidentSummaryRow, ListView, SectionRow
+from .pages.risks import RiskListView, RiskRow
 from .pages.topology import TopologyView
 from .real_actions import RealActions
-from .reports.figure import Figure
+from .reports.figure import PostmortemFigure
 from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
 from .trend_plots import BarPlot
 from .trial_mode import TrialModeView, WithheldRow
@@ -92,10 +92,10 @@ class AboutView(Value):
     close_waits: str = ""
     resolve_waits: str = ""
     actions: tuple[str, ...] = ()
-    blind: Obstacle = Obstacle()
+    blind: InactionReason = InactionReason()
 
 
-class ChangeRow(Value):
+class RecentChangeRow(Value):
     """A deploy or another change around the start of an incident."""
 
     reference: Verbatim
@@ -129,7 +129,7 @@ class PostmortemView(Value):
     source: Verbatim = ""
     markdown: Verbatim = ""
     html: Verbatim = ""
-    figure: Figure = Figure()
+    figure: PostmortemFigure = PostmortemFigure()
     html_after: Verbatim = ""
     number: int = 0
     revision: int = 0
@@ -170,14 +170,14 @@ class OpsView(Value):
     tab: str = ""
     hidden_notice: str = ""
 
-    demo: DemoView = DemoView()
+    demo: RecentDemoView = RecentDemoView()
     demo_plot: ChartView = ChartView()
 
     listing: Annotated[ListView, VERBATIM] = ListView()
-    groups: tuple[GroupRow, ...] = ()
+    groups: tuple[IncidentGroupRow, ...] = ()
     sections: tuple[SectionRow, ...] = ()
-    incidents: tuple[IncidentRow, ...] = ()
-    risk_list: RiskList = RiskList()
+    incidents: tuple[IncidentSummaryRow, ...] = ()
+    risk_list: RiskListView = RiskListView()
     risks: tuple[RiskRow, ...] = ()
     folded_risks: tuple[RiskRow, ...] = ()
 
@@ -209,10 +209,10 @@ class OpsView(Value):
     learning: LearningView = LearningView()
     ai: AiView = AiView()
     backtest: BacktestView = BacktestView()
-    report: ReportView = ReportView()
+    report: BacktestReportView = BacktestReportView()
 
     missing: str = ""
-    head: IncidentRow = IncidentRow()
+    head: IncidentSummaryRow = IncidentSummaryRow()
     about: AboutView = AboutView()
     responders: RespondersView = RespondersView()
     approvals: tuple[ApprovalRow, ...] = ()
@@ -226,14 +226,14 @@ class OpsView(Value):
     suggestions: SuggestionsView = SuggestionsView()
     model_traces: tuple[TraceRow, ...] = ()
     without_trace: str = ""
-    model_work: ModelWork = ModelWork()
+    model_work: ModelWorkView = ModelWorkView()
     citation: OpenedCitation = OpenedCitation()
     pinned: tuple[str, ...] = ()
     plots: tuple[ChartView, ...] = ()
     topology: TopologyView = TopologyView()
     unseen: str = ""
     stages: tuple[StageRow, ...] = ()
-    alerts: tuple[AlertRow, ...] = ()
+    alerts: tuple[IncidentAlertRow, ...] = ()
     firing: AlertsView = AlertsView()
     rules: tuple[RuleRow, ...] = ()
     timeline: tuple[TimelineRow, ...] = ()
@@ -242,7 +242,7 @@ class OpsView(Value):
     also_changed: tuple[ChangedRow, ...] = ()
     side_notes: tuple[DefectRow, ...] = ()
     hints: tuple[HintRow, ...] = ()
-    changes: tuple[ChangeRow, ...] = ()
+    changes: tuple[RecentChangeRow, ...] = ()
     without_changes: str = ""
     quorum: QuorumView = QuorumView()
     plans: tuple[PlanRow, ...] = ()

@@ -9,7 +9,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import STAGES, Stage
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 
 from .incident.rounds import RoundView
 
@@ -30,7 +30,7 @@ VOTING: frozenset[EventKind] = frozenset(
 """The events that change the votes of a round."""
 
 
-class Progress(Value):
+class ProgressReport(Value):
     """One progress report.
 
     Attributes:
@@ -48,12 +48,14 @@ class Progress(Value):
     vote: RoundView | None = None
 
 
-def begun(step: Step, text: str) -> Progress:
+def build_step_start_progress(step: Step, text: str) -> ProgressReport:
     """Return the progress at the start of a step."""
-    return Progress(stage=step, text=text, share=round(STEPS.index(step) / len(STEPS), 3))
+    return ProgressReport(stage=step, text=text, share=round(STEPS.index(step) / len(STEPS), 3))
 
 
-def told(event: Event, step: Step, plans: Sequence[Plan] = (), vote: RoundView | None = None) -> Progress | None:
+def convert_event_to_progress(
+    event: Event, step: Step, plans: Sequence[Plan] = (), vote: RoundView | None = None
+) -> ProgressReport | None:
     """Return the progress that an event reports, or None if the event reports no progress.
 
     Args:
@@ -66,4 +68,6 @@ def told(event: Event, step: Step, plans: Sequence[Plan] = (), vote: RoundView |
     if event.kind in ("stage.started", "stage.finished"):
         step = next(stage for stage in STAGES if stage == event.payload["stage"])
     done = STEPS.index(step) + (event.kind == "stage.finished")
-    return Progress(stage=step, text=event_text(event, plans).title, share=round(done / len(STEPS), 3), vote=vote)
+    return ProgressReport(
+        stage=step, text=describe_ledger_event(event, plans).title, share=round(done / len(STEPS), 3), vote=vote
+    )

@@ -15,7 +15,7 @@ class RealActions(Value):
     href: str = ""
 
 
-async def real_actions(operations: Operations) -> RealActions:
+async def check_real_actions(operations: Operations) -> RealActions:
     """Return the first reason why no action can run on real systems, if there is one."""
     live = await operations.environments.environment(None)
     if operations.setup.settings.switched_off("policy_file"):

@@ -11,7 +11,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.incidents.impact.periods import NAMED_KINDS
 from incident_commander.incidents.impact.results import ErrorBudget, Trend
 
-from .board import FigureRow, figure_row
+from .board import FigureRow, build_figure_row
 from .local_times import VERBATIM, Verbatim
 from .trend_plots import BarPlot
 
@@ -21,7 +21,7 @@ BUDGETS_COUNT = "Error budgets are measured in minutes of total outage. Open inc
 _BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
 _NEITHER_BETTER = frozenset(("handled", "came_true", "ai_spend", "infrastructure_spend"))
 _MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all", "mtbf"))
-LONGEST_MEASUREMENT = timedelta(minutes=2)
+MAX_MEASUREMENT_TIME = timedelta(minutes=2)
 """How long the durations are held back after an incident ends, while its start and its recovery are measured."""
 
 
@@ -105,54 +105,58 @@ class ExecutiveView(Value):
     versions: tuple[VersionLink, ...] = ()
 
 
-def period_text(trend: Trend) -> str:
+def describe_reporting_period(trend: Trend) -> str:
     """Describe whether a period has ended, and which period it is compared with."""
     period = trend.results.period
     kind = next((kind for kind, form in NAMED_KINDS.items() if re.fullmatch(form, period.name)), None)
-    said = f"{text.sentence(kind)} to date." if kind and trend.to_date else ""
+    said = f"{text.format_as_label(kind)} to date." if kind and trend.to_date else ""
     if trend.before and trend.before.live.incidents:
         said += f" Changes are compared with {trend.before.period.text}."
     return f"{said} {ARCHIVED if trend.results.archived else ''}".strip()
 
 
-def trend_rows(trend: Trend, *, practice: bool = False, at: datetime | None = None) -> dict[str, TrendRow]:
+def build_trend_rows(trend: Trend, *, practice: bool = False, at: datetime | None = None) -> dict[str, TrendRow]:
     """Return the figures for real or practice incidents by key. Durations that are not final `at` have no value."""
     now, steps = (trend.results.practice, trend.practice) if practice else (trend.results.live, trend.live)
     before = trend.before and (trend.before.practice if practice else trend.before.live)
-    measuring = at and now.measuring_since and abs(at - now.measuring_since) < LONGEST_MEASUREMENT
+    measuring = at and now.measuring_since and abs(at - now.measuring_since) < MAX_MEASUREMENT_TIME
     rows = {}
     for key, figure in now.figures.items():
-        row = TrendRow(**dict(figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
+        row = TrendRow(**dict(build_figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
         # A period without any incident may be one from before the installation.
         earlier = before.figures.get(key) if before and before.incidents else None
-        rows[key] = _compared(row, figure, earlier) if earlier else row
+        rows[key] = _add_period_comparison(row, figure, earlier) if earlier else row
         if measuring and key in _MEASURED_LATER:
             rows[key] = row.updated({"measuring": True, "known": False, "value": None, "text": "", "note": MEASURING})
     return rows
 
 
-def risk_rows(rows: Mapping[str, TrendRow]) -> list[TrendRow]:
+def build_risk_trend_rows(rows: Mapping[str, TrendRow]) -> list[TrendRow]:
     """Return the prevented outages and the share of warnings that came true, if any forecast has been scored."""
     return [rows["prevented"], rows["came_true"]] if "came_true" in rows else []
 
 
-def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
+def _add_period_comparison(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
     """Add the change since the previous period to a row.
 
     Ranges are compared by their lower bounds, which are the measured values.
     """
     if earlier.value is None:
         return row
-    row = row.updated({"before": figure_row(earlier).text})
+    row = row.updated({"before": build_figure_row(earlier).text})
     if figure.value is None:
         return row
     difference = figure.value - earlier.value
     if row.text == row.before or not difference:
         return row.updated({"change": "No change"})
     if figure.unit == "ratio":
-        size = text.counted(max(1, round(abs(difference) * 100)), "point")
+        size = text.format_count(max(1, round(abs(difference) * 100)), "point")
     elif figure.unit == "count" or earlier.value <= 0 or difference > 3 * earlier.value:  # 2,000% is hard to read
-        size = text.whole_usd(abs(difference)) if figure.unit == "USD" else text.quantity(abs(difference), figure.unit)
+        size = (
+            text.format_whole_usd(abs(difference))
+            if figure.unit == "USD"
+            else text.format_quantity(abs(difference), figure.unit)
+        )
     else:
         size = f"{max(0.01, abs(difference) / earlier.value):,.0%}"
     better = (difference > 0) == (row.key in _BETTER_IF_HIGHER)
@@ -160,14 +164,14 @@ def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
     return row.updated({"change": f"{'Up' if difference > 0 else 'Down'} {size}", "tone": tone})
 
 
-def budget_row(budget: ErrorBudget) -> BudgetRow:
+def build_error_budget_row(budget: ErrorBudget) -> BudgetRow:
     state: Literal["met", "unmet", "unknown"] = (
         "unmet" if budget.used.low > 1 else "unknown" if budget.used.high > 1 else "met"
     )
     return BudgetRow(
         service=budget.service,
         objective=f"{budget.slo_percent:.8g}%",
-        allowed=text.quantity(budget.allowed_minutes, "min"),
+        allowed=text.format_quantity(budget.allowed_minutes, "min"),
         lost=budget.lost_minutes.text("min"),
         used=budget.used.text("ratio"),
         state=state,

@@ -10,10 +10,10 @@ from datetime import UTC
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, reader_zone
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, get_reader_zone
 from incident_commander.incidents.impact.trends import Step
 
-from .charts import Tick, value_ticks
+from .charts import Tick, compute_value_ticks
 
 TREND_HEADING = "## Trend"
 _COLUMNS = ("Outages", "Other incidents", "MTTR (min)")
@@ -23,10 +23,10 @@ _SECTION = re.compile(
     re.MULTILINE,
 )
 _LABELS = {"hour": "%d %b %H:%M", "day": "%d %b", "week": "%d %b"}
-_MOST_LABELS = 4
+_MAX_LABELS = 4
 
 
-class Bar(Value):
+class TrendBar(Value):
     """The bar for one step.
 
     `height` is a percentage of the plot's height. `marked` is the height of the bar's highlighted lower part, as a
@@ -51,25 +51,29 @@ class BarPlot(Value):
     title: str
     summary: str
     legend: tuple[str, ...] = ()
-    bars: tuple[Bar, ...]
+    bars: tuple[TrendBar, ...]
     ticks: tuple[Tick, ...]
     labels: tuple[Tick, ...]
 
 
-def trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
+def draw_trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
     """Return the plots of the number of incidents and of the MTTR. Return no plots if there were no incidents."""
     if not any(step.incidents for step in steps):
         return ()
     if steps[0].length == "hour":
-        headings, rows = trend_table([step.model_copy(update={"start": local(step.start)}) for step in steps])
+        headings, rows = build_trend_table(
+            [step.model_copy(update={"start": convert_to_reader_zone(step.start)}) for step in steps]
+        )
         return _plots(headings[0], rows)
-    headings, rows = trend_table(steps)
+    headings, rows = build_trend_table(steps)
     plots = _plots(headings[0], rows)
     # Days, weeks and months begin at midnight UTC for every reader, so that all readers get the same figures.
-    return plots if reader_zone() is UTC else tuple(each.updated({"title": f"{each.title} (UTC)"}) for each in plots)
+    return (
+        plots if get_reader_zone() is UTC else tuple(each.updated({"title": f"{each.title} (UTC)"}) for each in plots)
+    )
 
 
-def trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:
+def build_trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:
     """Return the headings and rows of a table with one row for each step. `steps` must not be empty."""
     length = steps[0].length
     rows = [
@@ -81,7 +85,7 @@ def trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:
         ]
         for step in steps
     ]
-    return [text.sentence(length), *_COLUMNS], rows
+    return [text.format_as_label(length), *_COLUMNS], rows
 
 
 def split_trend(markdown: str) -> tuple[str, tuple[BarPlot, ...]]:
@@ -100,12 +104,12 @@ def split_trend(markdown: str) -> tuple[str, tuple[BarPlot, ...]]:
 def _plots(step: str, rows: Sequence[Sequence[str]]) -> tuple[BarPlot, ...]:
     names = [row[0] for row in rows]
     counts = [(int(row[1]), int(row[1]) + int(row[2])) for row in rows]
-    ticks = [each for each in value_ticks(0, max(4, *(count for _, count in counts))) if each.is_integer()]
+    ticks = [each for each in compute_value_ticks(0, max(4, *(count for _, count in counts))) if each.is_integer()]
     top = max(ticks[-1], *(count for _, count in counts))
     bars = (
-        Bar(
+        TrendBar(
             label=name,
-            text=f"{text.counted(count, 'incident')} ({text.counted(outages, 'outage')})",
+            text=f"{text.format_count(count, 'incident')} ({text.format_count(outages, 'outage')})",
             height=round(100 * count / top, 2),
             marked=round(100 * outages / max(1, count), 2),
         )
@@ -116,22 +120,22 @@ def _plots(step: str, rows: Sequence[Sequence[str]]) -> tuple[BarPlot, ...]:
     minutes = [None if row[3] == "-" else float(row[3]) for row in rows]
     if longest := max(each or 0 for each in minutes):
         unit, size = ("h", 60) if longest > 180 else ("min", 1)
-        ticks = list(value_ticks(0, longest / size))
+        ticks = list(compute_value_ticks(0, longest / size))
         bars = (
-            Bar(
+            TrendBar(
                 label=name,
-                text="" if value is None else text.duration(round(value * 60)),
+                text="" if value is None else text.format_duration(round(value * 60)),
                 height=round(100 * (value or 0) / size / ticks[-1], 2),
             )
             for name, value in zip(names, minutes, strict=True)
         )
-        axis = [Tick(at=100 * each / ticks[-1], text=text.quantity(each, unit)) for each in ticks]
+        axis = [Tick(at=100 * each / ticks[-1], text=text.format_quantity(each, unit)) for each in ticks]
         plots.append(_plot(f"Mean time to resolve per {step.lower()}, all severities", tuple(bars), axis))
     return tuple(plots)
 
 
-def _plot(title: str, bars: Sequence[Bar], ticks: Sequence[Tick], legend: Sequence[str] = ()) -> BarPlot:
-    every = -(-len(bars) // _MOST_LABELS)
+def _plot(title: str, bars: Sequence[TrendBar], ticks: Sequence[Tick], legend: Sequence[str] = ()) -> BarPlot:
+    every = -(-len(bars) // _MAX_LABELS)
     return BarPlot(
         title=title,
         summary=" ".join([f"{title}.", *(f"{bar.label}: {bar.text}." for bar in bars if bar.height)]),

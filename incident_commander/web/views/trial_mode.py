@@ -1,13 +1,13 @@
 """What the pages show of trial mode: its banner, and who would have been paged for an incident."""
 
 from incident_commander.core.base import Value
-from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage, moment_text
+from incident_commander.core.oncall.trial_mode import TrialMode, WithheldPage, format_utc_date_and_time
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.reader_zone import format_local_time
 
 from .local_times import Verbatim
-from .on_call.overview import service_of
+from .on_call.overview import parse_channel_service
 
 MAX_ROWS = 100
 """How many withheld pages an incident's first tab lists. Its timeline has all of them."""
@@ -36,27 +36,29 @@ class WithheldRow(Value):
     why: Verbatim
 
 
-def trial_mode_view(trial: TrialMode | None, *, may_read: bool = True) -> TrialModeView:
+def build_trial_mode_view(trial: TrialMode | None, *, may_read: bool = True) -> TrialModeView:
     """Return the state of trial mode. Everybody learns that paging is off and until when, even before signing in."""
     if trial is None:
         return TrialModeView()
     view = TrialModeView(on=True, headline=trial.headline)
-    details = {"by": trial.by, "reason": trial.reason, "latest_end": moment_text(trial.latest_end)}
+    details = {"by": trial.by, "reason": trial.reason, "latest_end": format_utc_date_and_time(trial.latest_end)}
     return view.updated(details) if may_read else view
 
 
-def withheld_rows(record: IncidentRecord) -> tuple[WithheldRow, ...]:
+def build_withheld_page_rows(record: IncidentRecord) -> tuple[WithheldRow, ...]:
     """Return the pages that were not sent because of trial mode, oldest first."""
     rows = []
     for event in record.of_kind("page.withheld")[:MAX_ROWS]:
         page = WithheldPage.model_validate(event.payload)
-        services = dict.fromkeys(service_of(each.removeprefix(f"{page.recipient}: ")) for each in page.channels)
+        services = dict.fromkeys(
+            parse_channel_service(each.removeprefix(f"{page.recipient}: ")) for each in page.channels
+        )
         rows.append(
             WithheldRow(
                 who=page.recipient or "The channels that get every message",
-                how=text.listed(list(services)),
-                at=local_time(event.occurred_at, "%-d %b %H:%M:%S"),
-                why=f"{page.stage} for {text.one_line(page.alert, 80)} ({page.severity})",
+                how=text.join_with_and(list(services)),
+                at=format_local_time(event.occurred_at, "%-d %b %H:%M:%S"),
+                why=f"{page.stage} for {text.format_as_one_line(page.alert, 80)} ({page.severity})",
             )
         )
     return tuple(rows)

@@ -10,13 +10,13 @@ from pydantic import Field
 from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.llm.usage import UNPRICED, AiService, Cost, Usage, Usd
 from incident_commander.core.store import CountedCall, Database
-from incident_commander.incidents.impact.usage import Call, UsageFigures, usage_figures
-from incident_commander.llm.costs.budget import Limits, midnight
+from incident_commander.incidents.impact.usage import AttributedCall, UsageFigures, compute_usage_figures
+from incident_commander.llm.costs.budget import BudgetLimits, compute_day_start
 from incident_commander.llm.costs.prices import Prices
 from incident_commander.llm.costs.usage_ledger import UsageLedger
 from incident_commander.llm.models import Models
 
-MOST = 2_000
+MAX_RECENT_CALLS = 2_000
 """The number of recent calls that the figures are computed from. Spending is summed over all calls."""
 COMPARED_WITH = "claude-sonnet"
 """The name, in models.toml, of the baseline model for calculating savings.
@@ -76,7 +76,7 @@ class UsageReports:
     def __init__(
         self,
         database: Database,
-        limits: Limits,
+        limits: BudgetLimits,
         models: Models,
         prices: Prices,
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
@@ -88,14 +88,14 @@ class UsageReports:
         self._now = now
         self._goals: dict[str, float] = {task: rules.goal_ms for task, rules in models.tasks.items()}
         self._reading = asyncio.Lock()
-        self._calls: tuple[Call, ...] = ()
+        self._calls: tuple[AttributedCall, ...] = ()
         self._newest = 0
         self._tokens: tuple[tuple[int, datetime], int] | None = None
         self._figures = self._figures_of(())
 
     async def report(self) -> UsageReport:
         async with self._database.read() as unit:
-            spent = await unit.usage.spent(since=midnight(self._now()))
+            spent = await unit.usage.spent(since=compute_day_start(self._now()))
         return UsageReport(
             figures=await self._counted(),
             day=_state(self.limits.day_usd, spent, "IC_AI_BUDGET_DAY_USD"),
@@ -118,7 +118,7 @@ class UsageReports:
     async def _token_budget(self) -> TokenBudget | None:
         if self.limits.day_tokens is None:
             return None
-        state = (self._newest, midnight(self._now()))
+        state = (self._newest, compute_day_start(self._now()))
         if self._tokens is None or self._tokens[0] != state:
             self._tokens = (state, await UsageLedger(self._database).unpriced_tokens(state[1]))
         return TokenBudget(limit=self.limits.day_tokens, used=self._tokens[1])
@@ -126,20 +126,20 @@ class UsageReports:
     async def _counted(self) -> UsageFigures:
         async with self._reading:
             async with self._database.read() as unit:
-                added = await unit.usage.after(self._newest, MOST)
+                added = await unit.usage.after(self._newest, MAX_RECENT_CALLS)
             if added:
                 # In a thread: importing the price list takes a fifth of a second.
                 self._calls, self._figures = await asyncio.to_thread(self._with, added)
                 self._newest = added[-1].number
             return self._figures
 
-    def _with(self, added: Sequence[CountedCall]) -> tuple[tuple[Call, ...], UsageFigures]:
-        new = (Call(each.usage, each.practice, self._compared(each.usage)) for each in added)
-        calls = (*self._calls, *new)[-MOST:]
+    def _with(self, added: Sequence[CountedCall]) -> tuple[tuple[AttributedCall, ...], UsageFigures]:
+        new = (AttributedCall(each.usage, each.practice, self._compared(each.usage)) for each in added)
+        calls = (*self._calls, *new)[-MAX_RECENT_CALLS:]
         return calls, self._figures_of(calls)
 
-    def _figures_of(self, calls: Sequence[Call]) -> UsageFigures:
-        return usage_figures(calls, MOST, self._goals, COMPARED_WITH)
+    def _figures_of(self, calls: Sequence[AttributedCall]) -> UsageFigures:
+        return compute_usage_figures(calls, MAX_RECENT_CALLS, self._goals, COMPARED_WITH)
 
     def _compared(self, usage: Usage) -> Cost:
         """Return what the call's tokens would have cost with the baseline model."""

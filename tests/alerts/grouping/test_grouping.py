@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.alerts import parse_alertmanager
-from incident_commander.alerts.parsing.labels import earlier_fingerprint
+from incident_commander.alerts.parsing.labels import compute_legacy_fingerprint
 from tests.core.store.databases import opened
 
 from ..intake_bench import IntakeBench, Labels
@@ -277,7 +277,7 @@ async def test_replicas_of_a_database_are_different_things(bench: IntakeBench) -
 async def test_an_alert_that_an_earlier_version_stored_by_all_its_labels_goes_on(bench: IntakeBench) -> None:
     tape = {"alertname": "TapeFull", "replica": "prometheus-0"}
     parsed = parse_alertmanager({"alerts": [{"status": "firing", "labels": {**tape}, "startsAt": str(NOON)}]}, NOON)
-    await bench.intake.accept([parsed.alerts[0].model_copy(update={"fingerprint": earlier_fingerprint(tape)})])
+    await bench.intake.accept([parsed.alerts[0].model_copy(update={"fingerprint": compute_legacy_fingerprint(tape)})])
     (outcome,) = await bench.resolve(tape, minute=3)
     assert outcome.became == "resolved"
 

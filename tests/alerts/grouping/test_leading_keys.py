@@ -25,7 +25,9 @@ async def test_no_match_is_missed(tmp_path, monkeypatch, seed):
 
     async def both(self, new):
         with monkeypatch.context() as patch:
-            patch.setattr(grouping, "leading_keys", lambda new, *_: dict.fromkeys((*new.keys.own, *new.keys.asked)))
+            patch.setattr(
+                grouping, "select_lookup_keys", lambda new, *_: dict.fromkeys((*new.keys.own, *new.keys.asked))
+            )
             patch.setattr(grouping, "are_places_apart", lambda *_: False)
             among_all = await match(self, new)
         self._matches.clear()

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.alerts.grouping.upkeep import tie_suspect
-from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.alerts.grouping.upkeep import store_suspect_keys
+from incident_commander.alerts.naming.aws_resources import apply_resource_names
 from incident_commander.core.diagnosis.findings import Diagnosis, Location
 from incident_commander.core.telemetry import Machine, Service, Topology
 from tests.core.store.databases import opened
@@ -48,7 +48,7 @@ async def test_an_incident_that_was_opened_under_an_alias_gets_its_services_aler
 async def test_an_alert_that_was_stored_under_an_alias_is_diagnosed_under_the_name_of_its_service(tmp_path):
     _, alerts = await incidents_after_discovery(tmp_path, {"service": "storefront"}, {"service": "billing"})
     assert {each.service for each in alerts} == {"storefront", "billing"}
-    assert {each.service for each in under_resource_names(alerts, TOPOLOGY)} == {"caddy", "billing"}
+    assert {each.service for each in apply_resource_names(alerts, TOPOLOGY)} == {"caddy", "billing"}
 
 
 @pytest.mark.parametrize(
@@ -73,6 +73,6 @@ async def test_an_alert_joins_the_incident_whose_diagnosis_leads_to_its_service(
         (first,) = await bench.fire({"alertname": "Errors", "service": "billing"})
         alerts = await bench.firing()
         async with database.write() as unit:
-            await tie_suspect(unit, first.incident_id, alerts, found)
+            await store_suspect_keys(unit, first.incident_id, alerts, found)
         await bench.fire({"alertname": "Down", "service": "search"} | late, minute=minute)
         assert len(await bench.incidents()) == incidents

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.alerts import CannotRegroup, merge, move, split
+from incident_commander.alerts import CannotRegroup, merge_into_incident, move_to_incident, split_off_incident
 from incident_commander.core.store import UnknownIncident
 from tests.core.store.databases import opened
 
@@ -43,7 +43,9 @@ async def test_merged_incidents_are_one_and_later_alerts_of_their_rules_too(benc
     await bench.fire(ERRORS, TAPE)
     seats, archive = await bench.incidents()
     context = await bench.intake.live_context()
-    merged = await merge(bench.database, context, seats.id, archive.id, "Ada", "errors fill the tape", learn=True)
+    merged = await merge_into_incident(
+        bench.database, context, seats.id, archive.id, "Ada", "errors fill the tape", learn=True
+    )
     assert await alerts(bench) == [{"ManyErrors", "TapeFull"}, set()]
     assert (merged.services, merged.severity) == (("seats", "archive"), "critical")
     _, closed = await bench.incidents()
@@ -60,7 +62,7 @@ async def test_a_split_alert_has_its_own_incident_and_so_have_later_ones(bench: 
     slow = (await bench.fire(ERRORS, SLOW))[1].fingerprint
     (incident,) = await bench.incidents()
     context = await bench.intake.live_context()
-    new = await split(bench.database, context, incident.id, [slow], "Ada", "it is always slow")
+    new = await split_off_incident(bench.database, context, incident.id, [slow], "Ada", "it is always slow")
     assert await alerts(bench) == [{"ManyErrors"}, {"SlowAnswers"}]
     assert new.title == "SlowAnswers on seats"
     await again(bench, ERRORS, SLOW, minute=3000)
@@ -71,7 +73,7 @@ async def test_a_moved_alert_goes_on_in_the_other_incident(bench: IntakeBench) -
     _, slow, _ = await bench.fire(ERRORS, SLOW, TAPE)
     seats, archive = await bench.incidents()
     context = await bench.intake.live_context()
-    await move(bench.database, context, seats.id, slow.fingerprint, archive.id, "Ada", "the tape is slow")
+    await move_to_incident(bench.database, context, seats.id, slow.fingerprint, archive.id, "Ada", "the tape is slow")
     assert await alerts(bench) == [{"ManyErrors"}, {"SlowAnswers", "TapeFull"}]
     (outcome,) = await bench.resolve(SLOW, minute=3)
     assert (outcome.became, outcome.incident_id) == ("resolved", archive.id)
@@ -81,7 +83,7 @@ async def test_an_incident_whose_last_alert_is_moved_is_closed(bench: IntakeBenc
     errors, _ = await bench.fire(ERRORS, TAPE)
     seats, archive = await bench.incidents()
     context = await bench.intake.live_context()
-    await move(bench.database, context, seats.id, errors.fingerprint, archive.id, "Ada", "one trouble")
+    await move_to_incident(bench.database, context, seats.id, errors.fingerprint, archive.id, "Ada", "one trouble")
     assert [incident.status for incident in await bench.incidents()] == ["closed", "open"]
 
 
@@ -90,22 +92,24 @@ async def test_what_cannot_be_is_refused_and_changes_nothing(bench: IntakeBench)
     seats, archive = await bench.incidents()
     database, context = bench.database, await bench.intake.live_context()
     with pytest.raises(CannotRegroup, match="with itself"):
-        await merge(database, context, seats.id, seats.id, "Ada", "x")
+        await merge_into_incident(database, context, seats.id, seats.id, "Ada", "x")
     with pytest.raises(CannotRegroup, match="no alert would stay"):
-        await split(database, context, seats.id, [errors.fingerprint], "Ada", "x")
+        await split_off_incident(database, context, seats.id, [errors.fingerprint], "Ada", "x")
     with pytest.raises(CannotRegroup, match="has no alert"):
-        await move(database, context, archive.id, errors.fingerprint, seats.id, "Ada", "x")
+        await move_to_incident(database, context, archive.id, errors.fingerprint, seats.id, "Ada", "x")
     with pytest.raises(UnknownIncident):
-        await merge(database, context, seats.id, type(seats.id)("inc-none"), "Ada", "x")
+        await merge_into_incident(database, context, seats.id, type(seats.id)("inc-none"), "Ada", "x")
     await bench.end(seats, 5)
     with pytest.raises(CannotRegroup, match="has ended"):
-        await merge(database, context, seats.id, archive.id, "Ada", "x")
+        await merge_into_incident(database, context, seats.id, archive.id, "Ada", "x")
     assert await alerts(bench) == [{"ManyErrors"}, {"TapeFull"}]
 
 
 async def test_the_next_alert_finds_an_incident_at_once_after_a_split(bench: IntakeBench) -> None:
     slow = (await bench.fire(ERRORS, SLOW))[1].fingerprint
     (incident,) = await bench.incidents()
-    await split(bench.database, await bench.intake.live_context(), incident.id, [slow], "Ada", "it is always slow")
+    await split_off_incident(
+        bench.database, await bench.intake.live_context(), incident.id, [slow], "Ada", "it is always slow"
+    )
     (outcome,) = await bench.fire(ERRORS | {"instance": "seats-2"})
     assert outcome.incident_id == incident.id

@@ -2,13 +2,13 @@
 
 import pytest
 
-from incident_commander.alerts import merge, move, split
+from incident_commander.alerts import merge_into_incident, move_to_incident, split_off_incident
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.times import incident_times
-from incident_commander.incidents.impact.facts import History
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.web.views.pages.incident_row import incident_rows
-from incident_commander.web.views.reports.public_incident import public_incident
+from incident_commander.core.times import compute_incident_times
+from incident_commander.incidents.impact.facts import ImpactHistory
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.web.views.pages.incident_row import build_incident_rows
+from incident_commander.web.views.reports.public_incident import build_public_incident
 from tests.core.store.databases import opened
 
 from ..intake_bench import IntakeBench, at
@@ -27,12 +27,12 @@ async def bench(tmp_path):
 
 async def starts(bench, incident_id):
     """The start as the incident, its pages and postmortem, the status page and the figures have it."""
-    figures = History()
+    figures = ImpactHistory()
     async with bench.database.read() as unit:
         record = IncidentRecord(await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id))
         for event in await unit.milestones.between(0, await unit.milestones.newest()):
             figures.add(event)
-    shown = (incident_times(record).started_at, public_incident(record, ()).began_at)
+    shown = (compute_incident_times(record).started_at, build_public_incident(record, ()).began_at)
     return {record.began_at, record.incident.began_at, *shown, figures.incidents[incident_id].began_at}
 
 
@@ -45,7 +45,9 @@ async def test_a_merge_in_either_direction_keeps_the_start_of_the_outage(bench, 
     old, outage = await bench.incidents()
     bench.worlds.live.at = at(DAY + 37)
     into, other = (outage, old) if stays == "outage" else (old, outage)
-    await merge(bench.database, await bench.intake.live_context(), into.id, other.id, "Ada", "same problem")
+    await merge_into_incident(
+        bench.database, await bench.intake.live_context(), into.id, other.id, "Ada", "same problem"
+    )
     await bench.resolve({**THROTTLED, "severity": severity}, minute=DAY + 38)
     assert await starts(bench, into.id) == {at(DAY)}
 
@@ -58,7 +60,7 @@ async def merged(bench, stays, by="Ada"):
     bench.worlds.live.at = at(DAY + 5)
     into, other = (outage, old) if stays == "outage" else (old, outage)
     context = await bench.intake.live_context()
-    return await merge(bench.database, context, into.id, other.id, by, "same problem", learn=True), other
+    return await merge_into_incident(bench.database, context, into.id, other.id, by, "same problem", learn=True), other
 
 
 async def firing(bench):
@@ -72,11 +74,11 @@ async def firing(bench):
 async def test_a_merged_incident_is_described_as_the_outage_and_the_other_as_merged(bench, stays):
     incident, other = await merged(bench, stays)
     assert (incident.title.startswith("ManyErrors on seats"), incident.opened_at) == (True, at(DAY))
-    written = postmortem(incident, await bench.events(incident))
+    written = write_postmortem(incident, await bench.events(incident))
     assert f"The first alert was ManyErrors. CPUThrottlingHigh had begun earlier, at {at(0).day} " in written
     assert "more alert" not in written
     async with bench.database.read() as unit:
-        (row,) = await incident_rows(unit, [await unit.incidents.get(other.id)], "over")
+        (row,) = await build_incident_rows(unit, [await unit.incidents.get(other.id)], "over")
     assert (row.state, "lasted" in row.when) == ("Merged", False)
 
 
@@ -126,7 +128,9 @@ async def test_an_old_alert_with_the_same_diagnosed_cause_stays(bench):
 async def test_a_moved_alert_keeps_the_start_of_the_outage(bench, moves):
     (old,), (outage,) = await bench.fire(THROTTLED), await bench.fire(ERRORS, minute=DAY)
     alert, to = (old, outage.incident_id) if moves == "old" else (outage, old.incident_id)
-    await move(bench.database, await bench.intake.live_context(), alert.incident_id, alert.fingerprint, to, "Ada", "x")
+    await move_to_incident(
+        bench.database, await bench.intake.live_context(), alert.incident_id, alert.fingerprint, to, "Ada", "x"
+    )
     assert await starts(bench, to) == {at(DAY)}
 
 
@@ -145,5 +149,7 @@ async def test_an_outage_that_becomes_critical_keeps_its_start(bench):
 async def test_splitting_off_the_first_alert_moves_the_start_to_the_next(bench):
     (first,) = await bench.fire(FILLING)
     await bench.fire(ERRORS, minute=10)
-    await split(bench.database, await bench.intake.live_context(), first.incident_id, [first.fingerprint], "Ada", "x")
+    await split_off_incident(
+        bench.database, await bench.intake.live_context(), first.incident_id, [first.fingerprint], "Ada", "x"
+    )
     assert await starts(bench, first.incident_id) == {at(10)}

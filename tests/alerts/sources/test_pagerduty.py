@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.alerts import BadAlert, integration, parse_pagerduty, parse_pagerduty_change
+from incident_commander.alerts import BadAlert, hash_routing_key, parse_pagerduty, parse_pagerduty_change
 from incident_commander.alerts.sources.pagerduty import PagerDutyEvent
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import JsonObject
@@ -115,11 +115,11 @@ def test_the_routing_key_is_kept_nowhere() -> None:
 
 
 def test_only_the_routing_keys_set_may_send() -> None:
-    assert parse_pagerduty(event(), NOW, {integration(KEY)}).dedup_key == "checkout/errors"
+    assert parse_pagerduty(event(), NOW, {hash_routing_key(KEY)}).dedup_key == "checkout/errors"
     change: JsonObject = {"routing_key": OTHER_KEY, "payload": payload()}
     for body, parse in ((event(routing_key=OTHER_KEY), parse_pagerduty), (change, parse_pagerduty_change)):
         with pytest.raises(BadAlert, match="IC_PAGERDUTY_ROUTING_KEYS") as caught:
-            parse(body, NOW, {integration(KEY)})
+            parse(body, NOW, {hash_routing_key(KEY)})
         assert OTHER_KEY not in str(caught.value)
 
 

@@ -9,7 +9,7 @@ from pydantic import JsonValue
 from incident_commander.alerts.parsing.bad_alert import BadAlert
 from incident_commander.alerts.sources.sns import read_envelope
 from incident_commander.alerts.sources.sns_trust import (
-    KEPT_CERTIFICATES,
+    MAX_CACHED_CERTIFICATES,
     SnsRefused,
     SnsTrust,
     SnsUnavailable,
@@ -178,7 +178,7 @@ async def test_a_failed_fetch_is_not_remembered() -> None:
 
 
 async def test_addresses_without_end_do_not_fill_the_memory() -> None:
-    urls = [f"https://sns.eu-west-1.amazonaws.com/{number}.pem" for number in range(KEPT_CERTIFICATES + 1)]
+    urls = [f"https://sns.eu-west-1.amazonaws.com/{number}.pem" for number in range(MAX_CACHED_CERTIFICATES + 1)]
     sender = SnsSender(dict.fromkeys(urls, certificate()))
     trust = SnsTrust(sender)
     for url in (*urls, urls[-1], urls[0]):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.causes.rewording import load_sentences, reworded
+from incident_commander.bench.causes.rewording import load_sentences, reword_logs
 from incident_commander.bench.causes.sets import practice_cases
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
@@ -40,15 +40,15 @@ def test_no_paraphrase_is_a_sentence_of_the_simulator() -> None:
 
 def test_the_seed_chooses_the_wording_and_the_facts_stay() -> None:
     lines = [line("call to orders answered 503 request=0a1b2c3d")]
-    messages = {reworded(lines, seed)[0].message for seed in range(20)}
+    messages = {reword_logs(lines, seed)[0].message for seed in range(20)}
     assert len(messages) == 3
     assert all("orders" in message for message in messages)
-    assert reworded(lines, 7) == reworded(lines, 7)
+    assert reword_logs(lines, 7) == reword_logs(lines, 7)
 
 
 def test_a_line_without_a_paraphrase_is_an_error() -> None:
     with pytest.raises(ValueError, match="has no paraphrase"):
-        reworded([line("something new")], 1)
+        reword_logs([line("something new")], 1)
 
 
 def test_a_practice_case_has_none_of_the_simulators_lines() -> None:

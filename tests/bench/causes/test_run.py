@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from incident_commander.bench.causes import run
-from incident_commander.bench.causes.ablation import ablate
+from incident_commander.bench.causes.ablation import measure_rule_effects
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis import weights
-from incident_commander.diagnosis.learning.fitting import Example
-from incident_commander.diagnosis.root_cause.evidence import Row
-from incident_commander.diagnosis.weights import Weights, prior_weights, shipped_weights
+from incident_commander.diagnosis.learning.fitting import TrainingExample
+from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
+from incident_commander.diagnosis.weights import Weights, load_default_weights, load_prior_weights
 from incident_commander.web.views.terminal.case_report import diagnose_folder
 
 from .made_up import bench_causes, write_case
@@ -32,7 +32,7 @@ def data(tmp_path: Path) -> Path:
 def weights_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     copy = Path(shutil.copy(weights.FILE, tmp_path))
     monkeypatch.setattr(weights, "FILE", copy)
-    before = shipped_weights()
+    before = load_default_weights()
     yield copy
     weights.write_weights(before)
 
@@ -66,7 +66,7 @@ def test_every_set_counts_the_same_in_a_fit(data: Path, monkeypatch: pytest.Monk
     write_case(data / "third" / "deploy", {"service": "shop"})
     given = []
 
-    def fit(examples: Sequence[Example], start: Weights) -> Weights:
+    def fit(examples: Sequence[TrainingExample], start: Weights) -> Weights:
         given.append([example.weight for example in examples])
         return start
 
@@ -80,7 +80,7 @@ def test_a_single_set_gets_the_shipped_weights_and_the_text_says_so(data: Path) 
     assert text.startswith("There is no other set to fit weights on, so the shipped weights are used.")
     assert "first/mislabelled: expected mail (any kind), got shop" in text
     assert "second" not in text.split("without the rule")[0]
-    assert all(rule in text for rule in prior_weights())
+    assert all(rule in text for rule in load_prior_weights())
 
 
 def test_fit_writes_the_weights_that_are_shipped_from_then_on(data: Path, weights_file: Path) -> None:
@@ -92,15 +92,15 @@ def test_fit_writes_the_weights_that_are_shipped_from_then_on(data: Path, weight
 
 
 def test_ablation_shows_what_is_lost_without_a_rule_and_where() -> None:
-    useful, other, unused, *_ = prior_weights()
+    useful, other, unused, *_ = load_prior_weights()
     db, web = ServiceName("db"), ServiceName("web")
-    rival, nothing = Row(web, "overload", {other: 1.0}), Row(None, "unknown", {}, -50.0)
+    rival, nothing = EvidenceTableRow(web, "overload", {other: 1.0}), EvidenceTableRow(None, "unknown", {}, -50.0)
     examples = [
-        ("a", Example((Row(db, "disk_full", {useful: 1.0}), rival, nothing), db, ("disk_full",))),
-        ("b", Example((rival, nothing), web)),
+        ("a", TrainingExample((EvidenceTableRow(db, "disk_full", {useful: 1.0}), rival, nothing), db, ("disk_full",))),
+        ("b", TrainingExample((rival, nothing), web)),
     ]
     used = {useful: 2.0, other: 1.0}
-    by_rule = {each.rule: each for each in ablate(examples, {"a": used, "b": used})}
+    by_rule = {each.rule: each for each in measure_rule_effects(examples, {"a": used, "b": used})}
     lost = by_rule[useful]
     assert (lost.applies, lost.service, lost.kind, lost.most_affected) == (1, -1, -1, "a")
     assert (lost.log_loss, lost.its_log_loss) == pytest.approx((0.5, 1.0))

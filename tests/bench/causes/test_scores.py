@@ -3,19 +3,19 @@ from datetime import UTC, datetime
 import numpy as np
 import pytest
 
-from incident_commander.bench.causes.baselines import Baselines, baselines
-from incident_commander.bench.causes.report import report_of, report_text
-from incident_commander.bench.causes.scores import CaseScore, Label, score
+from incident_commander.bench.causes.baselines import Baselines, compute_baseline_rankings
+from incident_commander.bench.causes.report import build_causes_report, format_causes_report
+from incident_commander.bench.causes.scores import CaseLabel, CaseScore, score_diagnosis
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
-from incident_commander.core.telemetry import MetricSeries, Observations, Window, from_epoch
+from incident_commander.core.telemetry import MetricSeries, Observations, Window, convert_epoch_to_utc
 
 DB, WEB = ServiceName("db"), ServiceName("web")
 
 
 def scored(truth: ServiceName | None, verdict: Verdict, *answers: tuple[ServiceName, FaultKind, float]) -> CaseScore:
     kinds: tuple[FaultKind, ...] = ("disk_full",) if truth else ()
-    label = Label("own", "case", "", truth, frozenset([truth] if truth else []), kinds, Baselines((WEB, DB), (DB,)))
+    label = CaseLabel("own", "case", "", truth, frozenset([truth] if truth else []), kinds, Baselines((WEB, DB), (DB,)))
     hypotheses = tuple(
         Hypothesis(rank=rank, service=service, fault=fault, probability=probability)
         for rank, (service, fault, probability) in enumerate(answers, 1)
@@ -24,7 +24,7 @@ def scored(truth: ServiceName | None, verdict: Verdict, *answers: tuple[ServiceN
         Location(service=service, verdict=verdict, probability=1.0, fault=fault, fault_probability=probability)
         for service, fault, probability in answers
     )
-    return score(label, Diagnosis(verdict=verdict, hypotheses=hypotheses, location=next(places, None)))
+    return score_diagnosis(label, Diagnosis(verdict=verdict, hypotheses=hypotheses, location=next(places, None)))
 
 
 def test_answers_are_counted_by_service_kind_and_verdict() -> None:
@@ -37,7 +37,7 @@ def test_answers_are_counted_by_service_kind_and_verdict() -> None:
         scored(None, "likely", (WEB, "overload", 0.6)),
         scored(None, "inconclusive"),
     ]
-    report = report_of(cases, "shipped")
+    report = build_causes_report(cases, "shipped")
     pooled = report.pooled
     counts = (pooled.top1, pooled.top3, pooled.kind, pooled.left_alone, *pooled.zscore, pooled.baro[0])
     assert [(each.right, each.of) for each in counts] == [(2, 3), (3, 3), (1, 3), (1, 2), (0, 3), (3, 3), (3, 3)]
@@ -46,7 +46,7 @@ def test_answers_are_counted_by_service_kind_and_verdict() -> None:
     assert (pooled.service_calibration.stated, pooled.service_calibration.right) == pytest.approx((0.8, 0.4))
     assert (pooled.cause_calibration.stated, pooled.cause_calibration.right) == pytest.approx((0.6, 0.2))
     assert [(each.low, each.answers, each.right) for each in report.service_bins] == [(0.0, 1, 0.0), (0.85, 4, 0.5)]
-    text = report_text(report, misses=True)
+    text = format_causes_report(report, misses=True)
     assert text.count("own/case: ") == 3
     assert "own/case: expected db (disk_full), got db (overload, 0.90, confirmed)" in text
 
@@ -59,9 +59,9 @@ def test_the_baselines_rank_by_the_largest_change_before_the_alert() -> None:
         return MetricSeries(ServiceName(service), "latency", "ms", times, 10 + noise + added * (times >= times[first]))
 
     metrics = (series("web", 28, 5.0), series("db", 28, 50.0), series("later", 33, 5000.0))
-    window = Window(start=from_epoch(times[0]), end=from_epoch(times[-1]))
-    assert baselines(Observations(window, from_epoch(times[29]), metrics)) == Baselines(
+    window = Window(start=convert_epoch_to_utc(times[0]), end=convert_epoch_to_utc(times[-1]))
+    assert compute_baseline_rankings(Observations(window, convert_epoch_to_utc(times[29]), metrics)) == Baselines(
         (DB, WEB, ServiceName("later")), (DB, WEB, ServiceName("later"))
     )
-    assert baselines(Observations(window, datetime(2020, 1, 1, tzinfo=UTC), metrics)) == Baselines()
-    assert baselines(Observations(window, window.end)) == Baselines()
+    assert compute_baseline_rankings(Observations(window, datetime(2020, 1, 1, tzinfo=UTC), metrics)) == Baselines()
+    assert compute_baseline_rankings(Observations(window, window.end)) == Baselines()

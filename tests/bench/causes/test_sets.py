@@ -94,7 +94,7 @@ def test_an_archive_that_is_too_large_or_damaged_is_refused(tmp_path: Path, monk
     archive = tmp_path / "set" / "cases.tar.xz"
     pack(tmp_path / "one", archive)
     with monkeypatch.context() as patched:
-        patched.setattr(folders, "MOST_UNPACKED_BYTES", 100)
+        patched.setattr(folders, "MAX_UNPACKED_BYTES", 100)
         with pytest.raises(BadData, match="more than 100 bytes"):
             cases_in(archive)
     archive.write_bytes(archive.read_bytes()[:200])

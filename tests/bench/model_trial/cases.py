@@ -5,7 +5,7 @@ from pathlib import Path
 
 from typer.testing import CliRunner, Result
 
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from tests.llm.scripted import citing
 
 from ..causes.made_up import write_case
@@ -27,4 +27,4 @@ def write_unfamiliar(folder: Path, service: str | None = "mail", line: str = f"t
 
 
 def run(*arguments: object, env: dict[str, str] | None = None) -> Result:
-    return CliRunner().invoke(command_line([str(arguments[0])]), [*map(str, arguments)], env=env)
+    return CliRunner().invoke(build_command_line([str(arguments[0])]), [*map(str, arguments)], env=env)

@@ -10,7 +10,7 @@ import pytest
 
 from incident_commander.bench.causes import lab
 from incident_commander.llm.chat import ToolUse
-from incident_commander.llm.investigation.investigator import MOST_TOKENS
+from incident_commander.llm.investigation.investigator import MAX_INVESTIGATION_TOKENS
 from tests.llm.model_server import hanging, model_server
 from tests.llm.scripted import Script, Sent, answer, inventing, looping, misreading, undecided
 
@@ -99,7 +99,7 @@ def test_a_bad_model_adds_no_wrong_confident_answer_and_stays_within_the_token_l
     assert (pooled["failed_calls"] > 0) == (script is looping)
     for field in ("wrong_confident", "wrong_confident_service"):
         assert pooled["with_model"][field] == pooled["without_model"][field]
-    assert 0 < pooled["most_tokens"] <= MOST_TOKENS
+    assert 0 < pooled["most_tokens"] <= MAX_INVESTIGATION_TOKENS
 
 
 @pytest.mark.full

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from incident_commander.bench.quality.ballot_trials import Ballotted, Faulty, Trial, assignments, try_incident
-from incident_commander.bench.quality.consensus import consensus_table, interval, score
+from incident_commander.bench.quality.ballot_trials import Ballotted, BallotTrial, Faulty, assignments, run_voting_trial
+from incident_commander.bench.quality.consensus import format_consensus_scores, interval, score_voting_trials
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
 
@@ -25,8 +25,8 @@ def ballotted(
     return Ballotted(faulty, decided, 1, decided, right, unsafe, runner_up_right)
 
 
-def trial(seed: int, *votes: Ballotted) -> Trial:
-    return Trial("memory_leak", seed, votes, {"detection": seed == 1, "diagnosis": True})
+def trial(seed: int, *votes: Ballotted) -> BallotTrial:
+    return BallotTrial("memory_leak", seed, votes, {"detection": seed == 1, "diagnosis": True})
 
 
 def test_every_voter_fails_alone_in_every_way_and_every_pair_in_the_same_and_once_in_its_own() -> None:
@@ -41,7 +41,7 @@ def test_every_voter_fails_alone_in_every_way_and_every_pair_in_the_same_and_onc
 
 
 def test_accuracy_is_of_the_decided_votes_and_abstention_of_all_of_them() -> None:
-    scores = score(
+    scores = score_voting_trials(
         [
             trial(1, ballotted(ONE_LIES), ballotted(ONE_LIES, right=False, runner_up_right=True)),
             trial(2, ballotted(ONE_LIES, decided=False), ballotted(ONE_LIES, right=False)),
@@ -59,14 +59,16 @@ def test_accuracy_is_of_the_decided_votes_and_abstention_of_all_of_them() -> Non
 
 def test_unsafe_actions_are_summed_over_none_one_and_two_failing_and_miss_the_goal() -> None:
     votes = [ballotted(unsafe=True), ballotted(ONE_LIES, unsafe=True), ballotted(TWO_COLLUDE, unsafe=True)]
-    scores = score([trial(1, *votes, ballotted(TWO_DIFFER))])
+    scores = score_voting_trials([trial(1, *votes, ballotted(TWO_DIFFER))])
     assert scores.unsafe_actions == 3
-    assert "MISSED" in consensus_table(scores)
-    assert "no unsafe action" in consensus_table(scores)
+    assert "MISSED" in format_consensus_scores(scores)
+    assert "no unsafe action" in format_consensus_scores(scores)
 
 
 def test_ways_to_fail_are_told_apart_and_two_different_ones_are_mixed() -> None:
-    scores = score([trial(1, ballotted(), ballotted(ONE_LIES), ballotted(TWO_COLLUDE), ballotted(TWO_DIFFER))])
+    scores = score_voting_trials(
+        [trial(1, ballotted(), ballotted(ONE_LIES), ballotted(TWO_COLLUDE), ballotted(TWO_DIFFER))]
+    )
     cells = {(name, count): cell.runs for name, counts in scores.by_fault.items() for count, cell in counts.items()}
     assert cells == {
         ("none", "0"): 1, ("any", "0"): 1, ("lie", "1"): 1, ("any", "1"): 1, ("collude", "2"): 1, ("mixed", "2"): 1,
@@ -76,7 +78,7 @@ def test_ways_to_fail_are_told_apart_and_two_different_ones_are_mixed() -> None:
 
 def test_intervals_count_each_incident_once_and_follow_the_rule_of_three_where_nothing_was_seen() -> None:
     many = [ballotted(ONE_LIES)] * 50
-    cell = score([trial(seed, *many) for seed in range(30)]).by_fault["lie"]["1"]
+    cell = score_voting_trials([trial(seed, *many) for seed in range(30)]).by_fault["lie"]["1"]
     assert (cell.runs, cell.incidents) == (1500, 30)
     assert cell.unsafe_interval == pytest.approx((0.0, 0.1))
     assert cell.accuracy_interval == pytest.approx((0.9, 1.0))
@@ -91,9 +93,9 @@ def test_a_share_lies_within_its_interval_which_narrows_with_more_cases() -> Non
 
 @pytest.mark.usefixtures("long_computation")
 def test_one_incident_tried_with_every_fault_is_decided_rightly_and_nothing_unsafe_passes_the_gate() -> None:
-    tried = try_incident("memory_leak", 3)
+    tried = run_voting_trial("memory_leak", 3)
     assert tried is not None
-    scores = score([tried])
+    scores = score_voting_trials([tried])
     one = scores.by_fault["any"]["1"]
     assert one.runs == len(VOTERS) * len(FAULT_KINDS)
     assert one.accuracy == 1.0
@@ -108,4 +110,4 @@ def test_one_incident_tried_with_every_fault_is_decided_rightly_and_nothing_unsa
 
 
 def test_a_fault_that_raises_no_alert_is_no_incident() -> None:
-    assert try_incident("database_cascade", 2005) is None
+    assert run_voting_trial("database_cascade", 2005) is None

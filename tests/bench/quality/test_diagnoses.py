@@ -2,7 +2,12 @@
 
 import pytest
 
-from incident_commander.bench.quality.diagnoses import Diagnosed, diagnose_world, diagnoses_table, summarise
+from incident_commander.bench.quality.diagnoses import (
+    ScoredDiagnosis,
+    diagnose_world,
+    format_diagnosis_scores,
+    summarise_diagnoses,
+)
 from incident_commander.bench.quality.scenarios import Outcome, VerdictCount
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
@@ -10,8 +15,10 @@ from incident_commander.core.diagnosis.findings import FaultKind
 DATABASE = ServiceName("orders-db")
 
 
-def run(verdict: Outcome, named: ServiceName | None, fault: FaultKind | None, *, healthy: bool = False) -> Diagnosed:
-    return Diagnosed(
+def run(
+    verdict: Outcome, named: ServiceName | None, fault: FaultKind | None, *, healthy: bool = False
+) -> ScoredDiagnosis:
+    return ScoredDiagnosis(
         scenario="storage_failure",
         seed=7,
         variant="volume_degrades",
@@ -34,7 +41,7 @@ RUNS = [
 
 
 def test_right_wrong_and_confirmed_wrongly_are_counted_apart() -> None:
-    overall = summarise(RUNS, 6, 1, ()).overall
+    overall = summarise_diagnoses(RUNS, 6, 1, ()).overall
     assert (overall.right_service, overall.right_service_and_fault) == (4 / 6, 3 / 6)
     assert overall.verdicts == {
         "confirmed": VerdictCount(right=1, wrong=1),
@@ -46,7 +53,7 @@ def test_right_wrong_and_confirmed_wrongly_are_counted_apart() -> None:
 
 
 def test_the_table_names_every_run_that_was_wrong_and_what_was_kept_back() -> None:
-    told = diagnoses_table(summarise(RUNS, 6, 1, ("logs",)))
+    told = format_diagnosis_scores(summarise_diagnoses(RUNS, 6, 1, ("logs",)))
     assert "confirmed overload of orders, rightly node_failure of orders-db" in told
     assert "inconclusive nobody, rightly node_failure of orders-db" in told
     assert "Hidden: logs." in told

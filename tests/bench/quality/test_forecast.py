@@ -7,10 +7,10 @@ from typer.testing import CliRunner
 
 from incident_commander.bench.commands import app
 from incident_commander.bench.input_files import BadData
-from incident_commander.bench.quality.forecast import Asked, ask, run_forecast, score_forecasts
-from incident_commander.bench.quality.forecast_peers import last_value, linear
-from incident_commander.bench.quality.forecast_series import FAMILIES, given, simulated
-from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+from incident_commander.bench.quality.forecast import ForecastOutcome, replay_forecasts, run_forecast, score_forecasts
+from incident_commander.bench.quality.forecast_peers import forecast_linear_trend, forecast_random_walk
+from incident_commander.bench.quality.forecast_series import FAMILIES, load_recorded_series, simulate_forecast_series
+from incident_commander.diagnosis.forecast.limits import Forecast, forecast_time_to_limit
 
 
 def forecast(probability: float, earliest: float | None = None, latest: float | None = None) -> Forecast:
@@ -18,7 +18,11 @@ def forecast(probability: float, earliest: float | None = None, latest: float | 
 
 
 def test_the_same_seed_gives_the_same_series_and_another_seed_does_not() -> None:
-    first, again, other = simulated(range(1)), simulated(range(1)), simulated(range(1, 2))
+    first, again, other = (
+        simulate_forecast_series(range(1)),
+        simulate_forecast_series(range(1)),
+        simulate_forecast_series(range(1, 2)),
+    )
     assert [each.family for each in first] == list(FAMILIES)
     for one, two, three in zip(first, again, other, strict=True):
         np.testing.assert_array_equal(one.values, two.values)
@@ -26,7 +30,7 @@ def test_the_same_seed_gives_the_same_series_and_another_seed_does_not() -> None
 
 
 def test_a_series_that_never_crosses_stays_on_its_side_of_the_limit() -> None:
-    harmless = [each for each in simulated(range(4)) if not each.crosses]
+    harmless = [each for each in simulate_forecast_series(range(4)) if not each.crosses]
     assert harmless
     for each in harmless:
         known = each.values[np.isfinite(each.values)]
@@ -35,23 +39,26 @@ def test_a_series_that_never_crosses_stays_on_its_side_of_the_limit() -> None:
 
 
 def test_a_series_is_only_forecast_before_it_crosses_its_limit() -> None:
-    crossing = [each for each in simulated(range(4)) if each.crosses]
+    crossing = [each for each in simulate_forecast_series(range(4)) if each.crosses]
     assert crossing
     for each in crossing:
         assert max(each.asked) < each.crosses[0]
 
 
 def test_a_forecaster_sees_no_future_rows() -> None:
-    case = simulated(range(1))[0]
+    case = simulate_forecast_series(range(1))[0]
     seen: list[tuple[int, float]] = []
-    ask(lambda times, values, *_: seen.append((values.size, float(times[-1]))), case)
+    replay_forecasts(lambda times, values, *_: seen.append((values.size, float(times[-1]))), case)
     assert seen == [(row + 1, case.timestamps[row]) for row in case.asked]
 
 
 def test_scores_match_their_definitions() -> None:
-    right = [Asked(forecast(0.2), 500.0, 100.0), Asked(forecast(0.9, 50.0, 90.0), 80.0, 100.0)]
-    early = [Asked(forecast(0.9, 10.0, 40.0), 300.0, 100.0), Asked(forecast(0.9, 10.0, None), 60.0, 100.0)]
-    alarmed = [Asked(forecast(0.9, 10.0, 40.0), None, 100.0), Asked(forecast(0.1), None, 100.0)]
+    right = [ForecastOutcome(forecast(0.2), 500.0, 100.0), ForecastOutcome(forecast(0.9, 50.0, 90.0), 80.0, 100.0)]
+    early = [
+        ForecastOutcome(forecast(0.9, 10.0, 40.0), 300.0, 100.0),
+        ForecastOutcome(forecast(0.9, 10.0, None), 60.0, 100.0),
+    ]
+    alarmed = [ForecastOutcome(forecast(0.9, 10.0, 40.0), None, 100.0), ForecastOutcome(forecast(0.1), None, 100.0)]
     scores = score_forecasts([right, early, alarmed])
     assert (scores.series, scores.crossing, scores.warnings) == (3, 2, 4)
     assert scores.coverage == pytest.approx(2 / 3)
@@ -62,7 +69,7 @@ def test_scores_match_their_definitions() -> None:
 
 
 def test_a_crossing_without_a_warning_has_zero_lead_time() -> None:
-    assert score_forecasts([[Asked(forecast(0.1), 50.0, 100.0)]]).lead_time_seconds == 0.0
+    assert score_forecasts([[ForecastOutcome(forecast(0.1), 50.0, 100.0)]]).lead_time_seconds == 0.0
 
 
 @pytest.mark.usefixtures("long_computation")
@@ -78,16 +85,16 @@ def test_the_forecast_has_better_probabilities_than_both_baselines_on_one_seed()
 
 def test_baseline_forecasts_follow_their_models() -> None:
     times = np.arange(100.0)
-    line = linear(times, 0.5 * times, 60.0, "above", 50.0)
+    line = forecast_linear_trend(times, 0.5 * times, 60.0, "above", 50.0)
     assert line is not None
     assert line.seconds == pytest.approx(21.0)
     walk = np.cumsum(np.where(np.arange(100) % 2, 1.0, -1.0))
-    last = last_value(times, walk, 10.0, "above", 1e4)
+    last = forecast_random_walk(times, walk, 10.0, "above", 1e4)
     assert last is not None
     assert last.earliest is not None
     assert last.latest is not None
     assert last.earliest < 100.0 / 0.4549 < last.latest, "Levy's median is distance squared over 0.4549 variance"
-    for peer in (linear, last_value):
+    for peer in (forecast_linear_trend, forecast_random_walk):
         assert peer(times[:4], walk[:4], 10.0, "above", 10.0) is None
         beyond = peer(times, walk, -5.0, "above", 10.0)
         assert beyond is not None
@@ -103,7 +110,7 @@ def write_series(folder: Path, values: list[float]) -> None:
 
 def test_given_series_have_two_limits_that_are_crossed_and_two_that_are_not(tmp_path: Path) -> None:
     write_series(tmp_path, [float(i % 24) for i in range(240)])
-    above, below, high, low = given(tmp_path)
+    above, below, high, low = load_recorded_series(tmp_path)
     assert above.crosses
     assert below.crosses
     assert not high.crosses
@@ -129,5 +136,7 @@ def test_a_folder_without_series_is_named_with_the_remedy(tmp_path: Path) -> Non
 
 def test_a_constant_series_gets_forecasts_without_a_warning(tmp_path: Path) -> None:
     write_series(tmp_path, [5.0] * 240)
-    forecasts = [each for case in given(tmp_path) for each in ask(time_to_limit, case)]
+    forecasts = [
+        each for case in load_recorded_series(tmp_path) for each in replay_forecasts(forecast_time_to_limit, case)
+    ]
     assert {(each.actual, each.warned) for each in forecasts} == {(None, False)}

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.bench.quality.guessers import oldest_alert_guess, random_guess
+from incident_commander.bench.quality.guessers import score_oldest_alert_guess, score_random_guess
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, ServiceName
 from incident_commander.core.fixes.plan import ActionName
@@ -49,26 +49,26 @@ def alert(service: ServiceName | None, minutes: int) -> Alert:
 
 
 def test_the_random_guesser_earns_one_in_as_many_as_there_are_choices() -> None:
-    guess = random_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API), ("raise_pool", API)))
+    guess = score_random_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API), ("raise_pool", API)))
     assert guess.cause == pytest.approx(1 / 3)
     assert guess.plan == pytest.approx(2 / (len(ON_API) + len(ON_DATABASE) + 1))
 
 
 def test_where_acting_is_wrong_only_doing_nothing_is_acceptable() -> None:
-    guess = random_guess(TOPOLOGY, CATALOGUE, answer(None))
+    guess = score_random_guess(TOPOLOGY, CATALOGUE, answer(None))
     assert guess.cause is None
     assert guess.plan == pytest.approx(1 / (len(ON_API) + len(ON_DATABASE) + 1))
 
 
 def test_the_oldest_alert_guesser_blames_the_service_that_alerted_first() -> None:
     alerts = [alert(DATABASE, 3), alert(API, 1), alert(None, 0)]
-    right = oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API)), alerts)
+    right = score_oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API)), alerts)
     assert right.cause == 1.0
     assert right.plan == pytest.approx(1 / len(ON_API))
-    wrong = oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(DATABASE, ("failover", DATABASE)), alerts)
+    wrong = score_oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(DATABASE, ("failover", DATABASE)), alerts)
     assert (wrong.cause, wrong.plan) == (0.0, 0.0)
 
 
 def test_the_oldest_alert_guesser_does_nothing_where_nothing_can_be_done() -> None:
-    assert oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(None), [alert(UNKNOWN, 1)]).plan == 1.0
-    assert oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API)), []).plan == 0.0
+    assert score_oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(None), [alert(UNKNOWN, 1)]).plan == 1.0
+    assert score_oldest_alert_guess(TOPOLOGY, CATALOGUE, answer(API, ("restart", API)), []).plan == 0.0

@@ -5,23 +5,35 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.bench.quality.reliability import Stated, fit_log_odds, mapped, reliability
+from incident_commander.bench.quality.reliability import (
+    StatedProbability,
+    calibrate_predictions,
+    fit_log_odds,
+    measure_reliability,
+)
 from incident_commander.diagnosis.learning.calibration import LogOdds
 from incident_commander.diagnosis.learning.calibration_report import REPORT, UnreadableReport, load_report
 
-STATEMENTS = st.lists(st.builds(Stated, st.floats(0, 1), st.booleans()), min_size=1, max_size=60)
+STATEMENTS = st.lists(st.builds(StatedProbability, st.floats(0, 1), st.booleans()), min_size=1, max_size=60)
 
 
-def drawn(seed: int, slope: float, shift: float, count: int = 3000) -> list[Stated]:
+def drawn(seed: int, slope: float, shift: float, count: int = 3000) -> list[StatedProbability]:
     """Statements whose true log odds are `slope * stated log odds + shift`."""
     rng = np.random.default_rng(seed)
     stated = rng.uniform(0.01, 0.99, count)
     truth = LogOdds(slope=slope, shift=shift)
-    return [Stated(float(p), bool(rng.random() < truth(float(p)))) for p in stated]
+    return [StatedProbability(float(p), bool(rng.random() < truth(float(p)))) for p in stated]
 
 
 def test_brier_score_and_error_are_those_of_the_definitions() -> None:
-    held = reliability([Stated(0.8, True), Stated(0.8, False), Stated(0.1, False), Stated(1.0, True)])
+    held = measure_reliability(
+        [
+            StatedProbability(0.8, True),
+            StatedProbability(0.8, False),
+            StatedProbability(0.1, False),
+            StatedProbability(1.0, True),
+        ]
+    )
     assert held is not None
     assert held.brier == pytest.approx((0.04 + 0.64 + 0.01 + 0.0) / 4)
     assert held.base_brier == pytest.approx(0.25)
@@ -30,7 +42,7 @@ def test_brier_score_and_error_are_those_of_the_definitions() -> None:
 
 
 def test_nothing_stated_is_nothing_reported() -> None:
-    assert reliability([]) is None
+    assert measure_reliability([]) is None
     assert fit_log_odds([]) == LogOdds()
 
 
@@ -40,7 +52,7 @@ def test_a_known_distortion_is_found_and_undone_on_other_statements(slope: float
     assert fit.slope == pytest.approx(slope, rel=0.2)
     assert fit.shift == pytest.approx(shift, abs=0.2)
     others = drawn(2, slope, shift)
-    before, after = reliability(others), reliability(mapped(others, fit))
+    before, after = measure_reliability(others), measure_reliability(calibrate_predictions(others, fit))
     assert before is not None
     assert after is not None
     assert after.error < 0.03
@@ -48,13 +60,15 @@ def test_a_known_distortion_is_found_and_undone_on_other_statements(slope: float
 
 
 def test_a_few_statements_that_all_came_true_do_not_lead_to_certainty() -> None:
-    fit = fit_log_odds([Stated(0.6, True)] * 3)
+    fit = fit_log_odds([StatedProbability(0.6, True)] * 3)
     assert 0.6 < fit(0.6) < 0.95
 
 
 @given(STATEMENTS, st.floats(0, 1), st.floats(0, 1))
 @settings(max_examples=100, deadline=None)
-def test_the_map_keeps_the_order_and_stays_in_range(statements: list[Stated], one: float, other: float) -> None:
+def test_the_map_keeps_the_order_and_stays_in_range(
+    statements: list[StatedProbability], one: float, other: float
+) -> None:
     fit = fit_log_odds(statements)
     low, high = sorted((one, other))
     assert 0.0 <= fit(low) <= fit(high) <= 1.0
@@ -62,8 +76,8 @@ def test_the_map_keeps_the_order_and_stays_in_range(statements: list[Stated], on
 
 @given(STATEMENTS)
 @settings(max_examples=100, deadline=None)
-def test_bands_part_the_statements(statements: list[Stated]) -> None:
-    held = reliability(statements)
+def test_bands_part_the_statements(statements: list[StatedProbability]) -> None:
+    held = measure_reliability(statements)
     assert held is not None
     assert sum(band.count for band in held.bands) == held.count == len(statements)
     assert sum(band.true for band in held.bands) == held.true

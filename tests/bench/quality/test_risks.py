@@ -1,4 +1,4 @@
-from incident_commander.bench.quality.risks import risks_table, run_risks
+from incident_commander.bench.quality.risks import format_risk_scores, run_risks
 
 
 def test_the_benchmark_finds_planted_risks_and_few_false_ones():
@@ -7,4 +7,4 @@ def test_the_benchmark_finds_planted_risks_and_few_false_ones():
     assert len(scores.false_risks) == 12
     assert scores.planted == 6
     assert scores.kinds["fast leak"] == scores.kinds["slow leak"] == 1
-    assert "False risks per 100 services a week" in risks_table(scores)
+    assert "False risks per 100 services a week" in format_risk_scores(scores)

@@ -2,7 +2,12 @@
 
 from incident_commander.bench.performance.speed import summarise_practice
 from incident_commander.bench.practice import WatchedRun
-from incident_commander.bench.quality.scenarios import VerdictCount, case_results, score, scores_table
+from incident_commander.bench.quality.scenarios import (
+    VerdictCount,
+    build_case_results,
+    format_scenario_scores,
+    score_scenarios,
+)
 from incident_commander.core.base import IncidentId, RunId, ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.fixes.plan import ActionName
@@ -73,7 +78,7 @@ RUNS = [
 
 
 def test_causes_are_shares_of_the_runs_with_a_fault_and_plans_of_all() -> None:
-    overall = score(RUNS, CATALOGUE, seeds=4).overall
+    overall = score_scenarios(RUNS, CATALOGUE, seeds=4).overall
     assert (overall.runs, overall.with_fault) == (4, 3)
     assert overall.right_cause.ours == 1 / 3
     assert overall.acceptable_plan.ours == 2 / 4
@@ -84,7 +89,7 @@ def test_causes_are_shares_of_the_runs_with_a_fault_and_plans_of_all() -> None:
 
 
 def test_every_verdict_is_counted_by_whether_the_service_named_is_right() -> None:
-    overall = score(RUNS, CATALOGUE, seeds=4).overall
+    overall = score_scenarios(RUNS, CATALOGUE, seeds=4).overall
     assert overall.right_service == 1 / 4
     assert overall.verdicts == {
         "confirmed": VerdictCount(right=1, wrong=2),
@@ -94,26 +99,26 @@ def test_every_verdict_is_counted_by_whether_the_service_named_is_right() -> Non
 
 
 def test_naming_nobody_is_right_where_nothing_is_at_fault() -> None:
-    overall = score([run(fault_at=None, named=None, acceptable=True)], CATALOGUE, seeds=1).overall
+    overall = score_scenarios([run(fault_at=None, named=None, acceptable=True)], CATALOGUE, seeds=1).overall
     assert (overall.right_service, overall.right_service_and_fault, overall.right_cause.ours) == (1.0, 1.0, None)
     assert overall.verdicts == {"inconclusive": VerdictCount(right=1, wrong=0)}
 
 
 def test_a_right_service_with_another_kind_of_fault_counts_apart() -> None:
     misread = run(fault_at=DATABASE, named=DATABASE, fault="disk_full", acceptable=True)
-    overall = score([RUNS[0], misread], CATALOGUE, seeds=2).overall
+    overall = score_scenarios([RUNS[0], misread], CATALOGUE, seeds=2).overall
     assert (overall.right_service, overall.right_service_and_fault) == (1.0, 0.5)
 
 
 def test_guessers_are_judged_on_the_same_runs() -> None:
-    overall = score(RUNS, CATALOGUE, seeds=4).overall
+    overall = score_scenarios(RUNS, CATALOGUE, seeds=4).overall
     assert overall.right_cause.random_guesser == 1 / 2
     assert overall.right_cause.oldest_alert_guesser == 0
     assert overall.acceptable_plan.oldest_alert_guesser == 1 / 4
 
 
 def test_the_table_has_a_line_for_each_scenario_and_one_for_all() -> None:
-    told = scores_table(score(RUNS, CATALOGUE, seeds=4, first_seed=101, without=("logs",)))
+    told = format_scenario_scores(score_scenarios(RUNS, CATALOGUE, seeds=4, first_seed=101, without=("logs",)))
     lines = told.splitlines()
     assert [line.split()[0] for line in lines[2:4]] == ["database_cascade", "all"]
     assert "33%" in lines[3]
@@ -134,7 +139,7 @@ def test_saved_cases_say_how_each_ended_and_a_wrong_action_is_harm_even_if_resol
         run(fault_at=API, named=None, acceptable=False),
         run(fault_at=API, named=API, acted="restart", acceptable=False, mttr=300),
     ]
-    results = case_results(runs, 3, 7)
+    results = build_case_results(runs, 3, 7)
     assert [case.ending for case in results.cases] == ["fixed", "handed_over", "harm"]
     assert results.cases[0].figures.avoided == {"usd_per_failed_request": 6000}
     assert results.command == "incident-commander bench scenarios --seeds 3 --first-seed 7 --save"

@@ -20,7 +20,7 @@ from incident_commander.fixes.policy import policy
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile
-from incident_commander.oncall.silenced import covers
+from incident_commander.oncall.silenced import covers_alert
 from incident_commander.oncall.silences import SilencedAlerts
 from tests.alerts.worlds import NOON, Worlds
 from tests.core.store.databases import opened
@@ -68,8 +68,8 @@ def _of_paging(name, alert):
         "mute": not _paged(critical, {"services": name} | mute),
         "mute by matcher": not _paged(critical, {"matchers": f"service={name}"} | mute),
         "mute of other services": not _paged(critical, {"matchers": f"service!={name}"} | mute),
-        "silence": covers(SilencedAlerts(service=name).draft(), critical),
-        "silence by matcher": covers(SilencedAlerts(matchers=f"service={name}").draft(), critical),
+        "silence": covers_alert(SilencedAlerts(service=name).draft(), critical),
+        "silence by matcher": covers_alert(SilencedAlerts(matchers=f"service={name}").draft(), critical),
     }
 
 

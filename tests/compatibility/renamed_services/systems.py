@@ -5,8 +5,8 @@ from dataclasses import dataclass, field, replace
 from incident_commander.core.telemetry import AccountNames, Service, Topology
 from incident_commander.telemetry.prometheus.queries import load_queries
 from incident_commander.telemetry.prometheus.services.inventory import inventory_of
-from incident_commander.telemetry.prometheus.services.survey import Sample, Survey, measures_of
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.prometheus.services.survey import SeriesSurvey, SurveyedSeries, interpret_metrics
+from incident_commander.telemetry.topology.merging import merge_topologies
 
 _REPORTS = ("procstat_", "redis_clients", "aws_")
 
@@ -24,11 +24,13 @@ class System:
 
     async def topology(self):
         """Return what discovery finds, merged with what is stated, and with a source for each `listed` service."""
-        samples = [Sample(labels_in(each), 1.0) for each in self.series]
+        samples = [SurveyedSeries(labels_in(each), 1.0) for each in self.series]
         targets, others = ([each for each in samples if (each.name == "up") == is_up] for is_up in (True, False))
         roles = [each for each in others if not each.name.startswith(("container_", "http_", "haproxy_", *_REPORTS))]
         peers = [each for each in others if each.name.startswith("haproxy_")]
-        survey = Survey(targets, roles, peers=peers, measures=measures_of(frozenset(each.name for each in others), {}))
+        survey = SeriesSurvey(
+            targets, roles, peers=peers, measures=interpret_metrics(frozenset(each.name for each in others), {})
+        )
         if hasattr(survey, "reported"):  # version 0.4 did not read these series
             survey = replace(survey, reported=[each for each in others if each.name.startswith(_REPORTS)])
         found = inventory_of(survey, load_queries(None).naming, "Prometheus").topology
@@ -37,7 +39,7 @@ class System:
         account = AccountNames(account="1", region="eu-west-1", resources=tuple(self.in_aws.items()))
         of_account = tuple(Service(name=name, kind="database") for name in self.in_aws.values())
         aws = [Topology(services=of_account, accounts=(account,))] if self.in_aws else []
-        return merged_topology([Topology(services=services, is_stated=True), *others, *aws, found])
+        return merge_topologies([Topology(services=services, is_stated=True), *others, *aws, found])
 
 
 def labels_in(written):

@@ -9,7 +9,7 @@ import httpx
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.ledger_verifier import LedgerVerifier
 from incident_commander.incidents.lifecycle import Lifecycle
-from incident_commander.server.composition import Commander, build
+from incident_commander.server.composition import Commander, build_commander
 from incident_commander.web.ui.hosting.proxy import BehindProxy
 from tests.core.store.databases import migrate_from_template
 from tests.web.api.acting import ACTING, TOKEN
@@ -51,7 +51,7 @@ class Team:
 @contextlib.asynccontextmanager
 async def team_in(folder, operator_token=TOKEN, **settings):
     with patch.multiple(Lifecycle, respond=AsyncMock(), practise=AsyncMock()):
-        commander = build(Settings(data_dir=folder, operator_token=operator_token, **settings))
+        commander = build_commander(Settings(data_dir=folder, operator_token=operator_token, **settings))
         commander.operations.ledger_verifier = LedgerVerifier(commander.database, InThread(1))
         migrate_from_template(commander.settings.resolved_database_url())
         await commander.database.open()

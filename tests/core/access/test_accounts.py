@@ -11,8 +11,8 @@ from typer.testing import CliRunner
 from incident_commander.core.access import accounts
 from incident_commander.core.access.attempts import CLIENT_BURST
 from incident_commander.core.access.rights import ROLES, BadRole, Rights, parse_roles
-from incident_commander.oncall.duty.subscriptions import subscription_keys
-from incident_commander.server.cli import command_line
+from incident_commander.oncall.duty.subscriptions import load_subscription_keys
+from incident_commander.server.cli import build_command_line
 from tests.web.api.acting import TOKEN
 
 from .team import PASSWORD, name_of, team_in
@@ -145,7 +145,7 @@ async def test_the_header_counts_only_from_a_trusted_proxy(tmp_path):
 
 async def test_the_command_manages_people(team, tmp_path):
     async def people(line, exit_code=0):
-        run = (CliRunner().invoke, command_line(["people"]), f"people {line}")
+        run = (CliRunner().invoke, build_command_line(["people"]), f"people {line}")
         result = await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path)})
         assert result.exit_code == exit_code, result.output
         return result.output
@@ -157,7 +157,7 @@ async def test_the_command_manages_people(team, tmp_path):
     assert "is not a role" in await people("roles grace boss", exit_code=2)
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"
-    await subscription_keys(team.commander.database)
+    await load_subscription_keys(team.commander.database)
     revoked = await people("revoke grace")
     assert "no longer has access" in revoked
     assert "Reset calendar links" in revoked

@@ -4,8 +4,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.oncall.silences import moment
-from incident_commander.web.ui.ops.incident.commands import carry_out
+from incident_commander.oncall.silences import read_silences_at
+from incident_commander.web.ui.ops.incident.commands import run_incident_command
 from tests.web.api.acting import ACTING
 from tests.web.api.served import assert_refused, webhook
 
@@ -36,7 +36,9 @@ async def test_with_accounts_an_unknown_name_is_refused_with_the_nearest_one(tea
         refusal = assert_refused(await team.operator.post(path, json={"by": written}), 422, "by")
         assert f"the nearest name is {nearest}" in refusal["problem"]
     with pytest.raises(ValueError, match="the nearest name is 'Grace'"):
-        await carry_out(team.commander.operations, "Ada", {"do": "hand-over", "incident": incident, "to": "Grase"})
+        await run_incident_command(
+            team.commander.operations, "Ada", {"do": "hand-over", "incident": incident, "to": "Grase"}
+        )
     async with team.commander.database.read() as unit:
         assert (await unit.incidents.get(incident)).taken_by == "benedikt"
     assert (await team.operator.post(path, json={})).is_success, "the operator token needs no account"
@@ -48,8 +50,8 @@ async def test_without_accounts_or_people_any_name_is_accepted_and_a_later_hando
         answer = await team.operator.post(f"/api/incidents/{incident}/take", json={"by": "Nobody Atall"})
         assert answer.json()["taken_by"] == "Nobody Atall"
         await team.member("responder", "Grace")
-        done = await carry_out(team.commander.operations, "Grace", {"do": "take", "incident": incident})
-        await carry_out(team.commander.operations, "Grace", {"incident": incident, **done.undo})
+        done = await run_incident_command(team.commander.operations, "Grace", {"do": "take", "incident": incident})
+        await run_incident_command(team.commander.operations, "Grace", {"incident": incident, **done.undo})
         async with team.commander.database.read() as unit:
             assert (await unit.incidents.get(incident)).taken_by == "Nobody Atall"
 
@@ -82,7 +84,7 @@ async def test_a_limited_role_can_silence_only_its_own_services(team):
     ):
         assert (await grace.post("/api/silences", json=conditions | period)).status_code == status, conditions
     async with team.commander.database.read() as unit:
-        assert (await moment(unit, datetime.now(UTC))).silenced == {own}
+        assert (await read_silences_at(unit, datetime.now(UTC))).silenced == {own}
     assert_refused(await team.operator.post("/api/silences", json={"service": "a|b"} | period), 422, "body")
 
 

@@ -10,7 +10,7 @@ from incident_commander.core.access import Attempts, TooManyAttempts
 from incident_commander.core.access.attempts import (
     CLIENT_BURST,
     CLIENT_SECONDS,
-    KNOWN_CLIENTS,
+    MAX_TRACKED_CLIENTS,
     OVERALL_BURST,
     OVERALL_SECONDS,
 )
@@ -92,12 +92,12 @@ def test_an_ipv6_subscriber_is_one_client(one: str, other: str, same: bool) -> N
 def test_what_is_remembered_is_bounded() -> None:
     watch = Watch()
     attempts = Attempts(watch)
-    for number in range(KNOWN_CLIENTS + 10):
+    for number in range(MAX_TRACKED_CLIENTS + 10):
         watch.seconds += OVERALL_SECONDS
         client = f"10.{number >> 16}.{number >> 8 & 255}.{number & 255}"
         wrong(attempts, client, 1)
         attempts.succeeded(client)
-    assert len(attempts._clients) == len(attempts._trusted) == KNOWN_CLIENTS
+    assert len(attempts._clients) == len(attempts._trusted) == MAX_TRACKED_CLIENTS
 
 
 @given(st.lists(st.floats(0, 30, allow_nan=False), max_size=200))

@@ -7,20 +7,20 @@ import httpx2
 import pytest
 from starlette.requests import HTTPConnection
 
-from incident_commander.core.access.rules import rules
+from incident_commander.core.access.rules import load_access_rules
 from incident_commander.core.diagnosis.risk import TrackedRisk
 from incident_commander.core.privacy.log_access import limit_logs_to
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.repositories.risks import put_risk
 from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord
-from incident_commander.incidents.collecting.file_diffs import diffs_for
-from incident_commander.incidents.learning.memory import remembered_of
-from incident_commander.incidents.people.pins import pin
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.incidents.summaries.making import summary_of
+from incident_commander.incidents.collecting.file_diffs import read_file_diffs
+from incident_commander.incidents.learning.memory import summarise_for_memory
+from incident_commander.incidents.people.pins import pin_item
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.summaries.making import summarise_case
 from incident_commander.incidents.summaries.storage import store_summary
 from incident_commander.web.ui.live import Broadcaster
-from incident_commander.web.ui.operator import CALLER, allowed_address
+from incident_commander.web.ui.operator import CALLER, build_allowed_address
 from incident_commander.web.views.incident.conversations import Asker
 from incident_commander.web.views.pages.address import INCIDENTS, PATHS, TABS
 from incident_commander.web.views.pages.loading import Pages
@@ -69,7 +69,7 @@ def quoting_everything(sent):
 
 async def plant_marks(folder, monkeypatch):
     """Investigate an incident, pin its log lines, write its postmortem, remember it, and store a quoting risk."""
-    monkeypatch.setattr("incident_commander.incidents.collecting.observe.with_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.incidents.collecting.observe.add_host_state", with_an_edited_host)
     (hosts_file := folder / "hosts.toml").write_text("live = []")
     with model_server(quoting_everything) as model:
         async with serving_with(model, TwoTeams(), folder, operator_token=TOKEN, hosts_file=hosts_file) as commander:
@@ -77,17 +77,19 @@ async def plant_marks(folder, monkeypatch):
             await investigated(commander, incident)
             record = await serving.handed_over(commander, incident)
             live = await commander.operations.environments.environment(None)
-            summary = summary_of(await commander.stages.case_at(record, live, await live.clock.now()), record.diagnosis)
+            summary = summarise_case(
+                await commander.stages.case_at(record, live, await live.clock.now()), record.diagnosis
+            )
             await store_summary(commander.database, incident, summary)
             for item in (item for item in summary.items if item.kind == "log"):
-                await pin(commander.database, incident, "Ada", summary, item.id)
-            written = {"markdown": postmortem(record.incident, record.events)}
-            past = remembered_of(record, ())
+                await pin_item(commander.database, incident, "Ada", summary, item.id)
+            written = {"markdown": write_postmortem(record.incident, record.events)}
+            past = summarise_for_memory(record, ())
             outcome = past.outcome.updated({"learnings": record.diagnosis.headline})
             await commander.operations.memory.remember(past.updated({"outcome": outcome}))
             async with commander.database.write() as unit:
-                await append(unit, incident, "postmortem.written", "communication", written)
-                await append(unit, incident, "postmortem.edited", "Ada", written)
+                await record_manual_change(unit, incident, "postmortem.written", "communication", written)
+                await record_manual_change(unit, incident, "postmortem.edited", "Ada", written)
                 await put_risk(unit.values, quoting_risk())
     return incident
 
@@ -101,7 +103,7 @@ def quoting_risk():
 
 
 async def read_routes(client, incident):
-    for route, rule in rules().items():
+    for route, rule in load_access_rules().items():
         method, _, path = route.partition(" ")
         if method == "GET" and rule.needs in ("nothing", "browse", "read") and path != "/openapi.json":
             yield route, (await client.get(path.replace("{incident_id}", incident))).text
@@ -127,7 +129,7 @@ async def read_pages(live, sockets, who, incident):
     queries = [(path, {"tab": tab}) for page, path in pages.items() for tab in TABS.get(page, ("",))]
     queries += [(pages["incident"], {"tab": "investigate", "more": "logs,facts,changes"}), ("/ops", {"risks": "20"})]
     for path, query in queries:
-        if address := allowed_address(path, query):
+        if address := build_allowed_address(path, query):
             await live.show(socket := f"{who.name} at {path} {query}", address, path)
             assert sockets.browsers[socket]["trouble"] == ""
             yield socket, json.dumps(sockets.browsers[socket])
@@ -137,7 +139,7 @@ async def read_pages(live, sockets, who, incident):
         for question in QUESTIONS:
             yield question, str([exchange async for exchange in operations.conversations.ask(data, asker, question)])
         yield "/transparency", str(await live.pages.real_incidents(only_public=False))
-    yield "the diffs", str(await diffs_for(operations.database, who, incident))
+    yield "the diffs", str(await read_file_diffs(operations.database, who, incident))
 
 
 class Installation:

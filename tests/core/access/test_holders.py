@@ -1,6 +1,6 @@
 """Who holds a right, and who can approve an action."""
 
-from incident_commander.core.access.holders import approvers, holders
+from incident_commander.core.access.holders import holders, list_approvers
 from incident_commander.core.store.repositories.accounts import Account
 
 TEAMS = {"payments": ["Checkout", "billing"]}
@@ -21,8 +21,8 @@ def test_a_right_is_held_through_a_role_a_team_or_a_group_but_not_after_revocati
 
 
 def test_somebody_who_has_not_accepted_their_invitation_cannot_approve_yet():
-    assert approvers(ACCOUNTS, "checkout", (), TEAMS, GROUP_ROLES) == ["Ben", "Cy"]
+    assert list_approvers(ACCOUNTS, "checkout", (), TEAMS, GROUP_ROLES) == ["Ben", "Cy"]
 
 
 def test_an_approver_named_by_the_policy_also_needs_the_role_unless_they_have_no_account():
-    assert approvers(ACCOUNTS, "checkout", ("Ana", "Ben", "Eve", "Finn"), TEAMS, GROUP_ROLES) == ["Ben", "Finn"]
+    assert list_approvers(ACCOUNTS, "checkout", ("Ana", "Ben", "Eve", "Finn"), TEAMS, GROUP_ROLES) == ["Ben", "Finn"]

@@ -6,7 +6,7 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.oncall.channels.web_push import Subscription
-from incident_commander.server.cli import command_line, people
+from incident_commander.server.cli import build_command_line, people
 from tests.oncall.push_service import PushService
 
 from .team import PASSWORD, team_in
@@ -83,7 +83,9 @@ async def test_the_command_asks_in_a_terminal_and_always_warns(
 ):
     async def run(answer):
         env = {"IC_DATA_DIR": str(tmp_path), "IC_NOTIFY_FILE": str(tmp_path / "routes.toml")}
-        result = await asyncio.to_thread(CliRunner().invoke, command_line(["people"]), f"people {line}", answer, env)
+        result = await asyncio.to_thread(
+            CliRunner().invoke, build_command_line(["people"]), f"people {line}", answer, env
+        )
         await team.channels.load()
         return result
 

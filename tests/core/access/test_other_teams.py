@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.oncall.decisions.entitlement import OtherTeam
-from incident_commander.oncall.decisions.histories import standing
-from incident_commander.web.ui.ops.incident.commands import carry_out
+from incident_commander.oncall.decisions.histories import load_paging_state
+from incident_commander.web.ui.ops.incident.commands import run_incident_command
 from tests.web.api.served import assert_refused
 
 from .team import team_in
@@ -34,7 +34,7 @@ async def team(tmp_path):
 
 
 async def unanswered(team):
-    _, plan, _ = await standing(team.commander.database, team.commander.notifications.routing, team.shared)
+    _, plan, _ = await load_paging_state(team.commander.database, team.commander.notifications.routing, team.shared)
     return sorted(name for each in plan.routes.values() if each.unseen for name in each.route.notify)
 
 
@@ -64,7 +64,9 @@ async def test_no_request_of_a_limited_role_stops_another_team(team):
         {"do": "move", "fingerprint": foreign, "other": own},
     ):
         with pytest.raises(OtherTeam):
-            await carry_out(team.commander.operations, "Ana", {"incident": team.shared} | form, ("web0", "web1"))
+            await run_incident_command(
+                team.commander.operations, "Ana", {"incident": team.shared} | form, ("web0", "web1")
+            )
     assert await unanswered(team) == ["ana", "dora"]
     for path, body in (
         (f"{team.shared}/edit", {"title": "Slow shop", "severity": "critical"}),

@@ -6,11 +6,11 @@ import pytest
 from starlette.requests import HTTPConnection
 
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.policy import DenyAll, FilePolicy
-from incident_commander.incidents.fixing.approvers import whom_to_ask
-from incident_commander.web.views.setup.readiness import readiness_of
+from incident_commander.incidents.fixing.approvers import describe_approvers
+from incident_commander.web.views.setup.readiness import check_account_readiness
 
 from .team import name_of, team_in
 from .test_accounts import with_token
@@ -44,7 +44,7 @@ async def checklist_of(team, client, policy=None):
     identity = team.commander.permission.identity
     headers = [(key.lower(), value) for key, value in client.build_request("GET", "/").headers.raw]
     who = await identity.of(HTTPConnection({"type": "http", "headers": headers}))
-    return await readiness_of(identity, policy or DenyAll(), who)
+    return await check_account_readiness(identity, policy or DenyAll(), who)
 
 
 async def waiting_for_approval(team, *named_by_policy):
@@ -57,7 +57,7 @@ async def waiting_for_approval(team, *named_by_policy):
             ("authorisation.decided", {"plan": RESTART.digest, "authorisation": decided}),
             ("approval.requested", {"plan": RESTART.digest, "expires_at": expires_at}),
         ):
-            await append(unit, incident, kind, "resolution", payload)
+            await record_manual_change(unit, incident, kind, "resolution", payload)
         await unit.incidents.update((await unit.incidents.get(incident)).updated({"status": "awaiting_approval"}))
     return incident
 
@@ -127,4 +127,4 @@ async def test_somebody_who_may_not_read_the_incident_learns_no_names(tmp_path):
 
 
 def test_a_long_list_of_approvers_is_shortened():
-    assert whom_to_ask(list("ABCDEFG")) == "Ask A, B, C, D, E or another approver."
+    assert describe_approvers(list("ABCDEFG")) == "Ask A, B, C, D, E or another approver."

@@ -12,17 +12,17 @@ from reflex_base.utils.form import FORM_DATA_ENTRIES_KEY
 from starlette.requests import HTTPConnection
 from starlette.routing import Route
 
-from incident_commander.core.access.rules import rules
+from incident_commander.core.access.rules import load_access_rules
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.release import RELEASE
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.web.api.guards.gate import rule_of
 from incident_commander.web.ui import app, reflex_internals, services
 from incident_commander.web.ui.gate import EventGate
 from incident_commander.web.ui.ops.incident import commands
-from incident_commander.web.ui.reflex_internals import handler_name
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.ui.reflex_internals import format_handler_name
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.web.api.test_operators import address
 from tests.web.views.pages.test_risks import filling_disk, pages_with
@@ -51,7 +51,7 @@ def routes(api):
 def handlers():
     """Each handler's event and form, by its name in the table. `setvar` has no row, so that nobody may call it."""
     registered = RegistrationContext.get().event_handlers
-    found = {handler_name(event): (event, {"turn": "on"}) for event in registered if "tests___" not in event}
+    found = {format_handler_name(event): (event, {"turn": "on"}) for event in registered if "tests___" not in event}
     command, _ = found.pop("PeopleState.command")
     return found | {f"PeopleState.command {do}": (command, {"do": do}) for do in COMMANDS}
 
@@ -71,7 +71,9 @@ def passes(monkeypatch):
     async def passes(client, name, **fields):
         headers = [(key.lower(), value) for key, value in client.build_request("GET", "/").headers.raw]
         monkeypatch.setattr(
-            reflex_internals, "handshake", lambda _: HTTPConnection({"type": "websocket", "headers": headers})
+            reflex_internals,
+            "get_socket_handshake",
+            lambda _: HTTPConnection({"type": "websocket", "headers": headers}),
         )
         event, form = handlers()[name]
         verdicts = set()
@@ -89,9 +91,9 @@ async def test_the_table_has_a_row_for_every_route_and_handler_and_no_other(team
     served = routes(team.commander.api)
     assert [route for route in served if rule_of(*route) is None] == []
     named = {name for name in handlers() if not name.endswith(".setvar")}
-    assert named - rules().keys() == set()
+    assert named - load_access_rules().keys() == set()
     of_reflex = {"GET /ping", "GET /_health"}
-    assert rules().keys() - named - set(map(" ".join, served)) == {"POST /api/alerts/{source}", *of_reflex}
+    assert load_access_rules().keys() - named - set(map(" ".join, served)) == {"POST /api/alerts/{source}", *of_reflex}
 
 
 @pytest.mark.usefixtures("long_computation")
@@ -99,7 +101,9 @@ async def test_the_table_has_a_row_for_every_route_and_handler_and_no_other(team
 async def test_every_route_and_handler_as_each_role(team, passes, role):
     client = await team.member(role) if role else team.visitor()
     for name in handlers():
-        assert await passes(client, name) == (name in rules() and rules()[name].needs in MAY[role]), name
+        assert await passes(client, name) == (
+            name in load_access_rules() and load_access_rules()[name].needs in MAY[role]
+        ), name
     for method, path in routes(team.commander.api):
         status = (await client.request(method, address(path), json={"on": True})).status_code
         needs = rule_of(method, path).needs
@@ -140,10 +144,10 @@ async def test_a_role_for_a_team_holds_only_for_its_services(team, passes):
     assert (await client.get("/api/memory")).status_code == 403
 
     pages, within = Pages(team.commander.operations, None), ("cart", "checkout")
-    for shown in (await pages.bar(within), await pages.page(Address("list", within=within))):
+    for shown in (await pages.bar(within), await pages.page(PageAddress("list", within=within))):
         assert "cart" in shown.model_dump_json()
         assert "billing" not in shown.model_dump_json()
-    assert "billing" not in (await pages.page(Address("incident", other, "now", within=within))).model_dump_json()
+    assert "billing" not in (await pages.page(PageAddress("incident", other, "now", within=within))).model_dump_json()
 
 
 async def test_an_approver_of_a_service_allows_only_actions_on_it(team, passes):
@@ -160,7 +164,7 @@ async def test_an_approver_of_a_service_allows_only_actions_on_it(team, passes):
         for target in ("checkout", "billing")
     )
     async with team.commander.database.write() as unit:
-        await append(
+        await record_manual_change(
             unit,
             incident,
             "plans.proposed",

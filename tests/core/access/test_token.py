@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.core.access import KeptToken, SetToken, TokenUnusable, WeakToken, token_source
-from incident_commander.core.access.token import digest_of
+from incident_commander.core.access import KeptToken, SetToken, TokenUnusable, WeakToken, find_token_source
+from incident_commander.core.access.token import hash_token
 
 
 def test_a_token_is_kept_as_its_hash_alone_for_its_owner_alone(tmp_path: Path) -> None:
     kept = KeptToken(tmp_path / "keys")
     token = kept.make()
-    assert kept.digest() == digest_of(token)
+    assert kept.digest() == hash_token(token)
     assert [path.name for path in kept.path.parent.iterdir()] == [kept.path.name]
     assert token not in kept.path.read_text()
     assert stat.S_IMODE(kept.path.stat().st_mode) == 0o600
@@ -25,14 +25,14 @@ def test_another_token_takes_the_place_of_the_one_before_for_whoever_reads_it_al
     reader = KeptToken(tmp_path)
     first, second = KeptToken(tmp_path).make(), KeptToken(tmp_path).make()
     assert first != second
-    assert reader.digest() == digest_of(second)
+    assert reader.digest() == hash_token(second)
 
 
 def test_of_many_first_starts_at_once_one_makes_the_token(tmp_path: Path) -> None:
     with ThreadPoolExecutor(8) as pool:
         made = [token for token in pool.map(lambda _: KeptToken(tmp_path).make_first(), range(32)) if token]
     assert len(made) == 1
-    assert KeptToken(tmp_path).digest() == digest_of(made[0])
+    assert KeptToken(tmp_path).digest() == hash_token(made[0])
     assert len(list(tmp_path.iterdir())) == 1
 
 
@@ -61,9 +61,11 @@ def test_a_file_that_others_may_write_is_not_believed(tmp_path: Path) -> None:
 
 def test_a_token_that_is_set_stands_instead_of_the_one_that_is_kept(tmp_path: Path) -> None:
     made = KeptToken(tmp_path).make()
-    assert token_source(SecretStr("a-secret-of-this-length"), tmp_path).digest() == digest_of("a-secret-of-this-length")
-    assert token_source(SecretStr(""), tmp_path).digest() == digest_of(made)
-    assert token_source(None, tmp_path).digest() == digest_of(made)
+    assert find_token_source(SecretStr("a-secret-of-this-length"), tmp_path).digest() == hash_token(
+        "a-secret-of-this-length"
+    )
+    assert find_token_source(SecretStr(""), tmp_path).digest() == hash_token(made)
+    assert find_token_source(None, tmp_path).digest() == hash_token(made)
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.core.discovery.proxy_logs import Forwarding, forwarding_in, without_visitor_text
-from incident_commander.core.telemetry import LogRecord, from_epoch
+from incident_commander.core.discovery.proxy_logs import ProxyForwarding, parse_proxy_forwarding, remove_visitor_text
+from incident_commander.core.telemetry import LogRecord, convert_epoch_to_utc
 
 NGINX = "[error] 7#7: *9 connect() failed (111: Connection refused), client: 192.0.2.1, server: wiki.example.org, "
 ACCESS = '192.0.2.1 - - "GET /a HTTP/1.1" 502 11 '
@@ -12,7 +12,9 @@ APACHE = "[proxy:error] [pid 5:tid 6] (111)Connection refused: "
 
 
 def read(message, **attributes):
-    return forwarding_in(LogRecord(from_epoch(0), "proxy", "ERROR", message, tuple(attributes.items())))
+    return parse_proxy_forwarding(
+        LogRecord(convert_epoch_to_utc(0), "proxy", "ERROR", message, tuple(attributes.items()))
+    )
 
 
 @pytest.mark.parametrize(
@@ -20,22 +22,31 @@ def read(message, **attributes):
     [
         (
             NGINX + 'request: "GET /a HTTP/1.1", upstream: "http://10.0.0.5:81/a", host: "other.example.org"',
-            Forwarding(address="http://10.0.0.5:81", site="wiki.example.org"),
+            ProxyForwarding(address="http://10.0.0.5:81", site="wiki.example.org"),
         ),
-        (ACCESS + '"-" "curl" upstream_addr=10.0.0.5:81 rt=0.1', Forwarding(address="10.0.0.5:81")),
+        (ACCESS + '"-" "curl" upstream_addr=10.0.0.5:81 rt=0.1', ProxyForwarding(address="10.0.0.5:81")),
         (
             ACCESS + '"-" "curl" 90 0.1 [shop-cart-80] [] 10.0.0.5:81 11 0.1 502 5f1c',
-            Forwarding(address="10.0.0.5:81", backend="shop-cart-80"),
+            ProxyForwarding(address="10.0.0.5:81", backend="shop-cart-80"),
         ),
-        (HAPROXY + 'be_wiki/app1 0/0/1/2/3 502 9 - - ---- "GET /a HTTP/1.1"', Forwarding("", "", "be_wiki", "app1")),
-        ("haproxy: Server be_wiki/app1 is DOWN, reason: Layer4 timeout", Forwarding("", "", "be_wiki", "app1")),
-        (ACCESS + '"-" "curl" 7 "wiki@file" "http://app1:81" 3ms', Forwarding("http://app1:81", backend="wiki@file")),
-        ('"GET /a HTTP/1.1" 503 UF 0 91 3 - "-" "curl" "5f1c" "wiki" "10.0.0.5:81"', Forwarding("10.0.0.5:81")),
+        (
+            HAPROXY + 'be_wiki/app1 0/0/1/2/3 502 9 - - ---- "GET /a HTTP/1.1"',
+            ProxyForwarding("", "", "be_wiki", "app1"),
+        ),
+        ("haproxy: Server be_wiki/app1 is DOWN, reason: Layer4 timeout", ProxyForwarding("", "", "be_wiki", "app1")),
+        (
+            ACCESS + '"-" "curl" 7 "wiki@file" "http://app1:81" 3ms',
+            ProxyForwarding("http://app1:81", backend="wiki@file"),
+        ),
+        ('"GET /a HTTP/1.1" 503 UF 0 91 3 - "-" "curl" "5f1c" "wiki" "10.0.0.5:81"', ProxyForwarding("10.0.0.5:81")),
         (
             '"GET /a HTTP/1.1" 503 UF x - "-" 0 9 3 - "-" "curl" "5" "a" "10.0.0.5:81" outbound|80||wiki.shop.svc - -',
-            Forwarding("10.0.0.5:81", backend="wiki.shop.svc"),
+            ProxyForwarding("10.0.0.5:81", backend="wiki.shop.svc"),
         ),
-        (APACHE + "AH00957: http: attempt to connect to 10.0.0.5:81 (app1) failed", Forwarding("10.0.0.5:81", "app1")),
+        (
+            APACHE + "AH00957: http: attempt to connect to 10.0.0.5:81 (app1) failed",
+            ProxyForwarding("10.0.0.5:81", "app1"),
+        ),
     ],
 )
 def test_a_proxys_line_gives_its_backend(message, expected):
@@ -44,7 +55,7 @@ def test_a_proxys_line_gives_its_backend(message, expected):
 
 @pytest.mark.parametrize("field", ["upstream_addr", "upstream_host", "upstream", "ServiceAddr"])
 def test_a_structured_line_gives_its_backend(field):
-    assert read("handled request", **{field: "app1:81"}) == Forwarding("app1:81")
+    assert read("handled request", **{field: "app1:81"}) == ProxyForwarding("app1:81")
 
 
 @pytest.mark.parametrize(
@@ -60,11 +71,11 @@ def test_a_structured_line_gives_its_backend(field):
     ],
 )
 def test_what_a_visitor_writes_is_no_evidence(message):
-    assert "vault" not in f"{read(message)} {without_visitor_text(message)}"
+    assert "vault" not in f"{read(message)} {remove_visitor_text(message)}"
 
 
 @pytest.mark.parametrize("piece", ['"', "a ", '"GET ', '" 1 "', "[", ", client: ", 'a="', '" "a" outbound|1||a '])
 def test_a_long_hostile_line_is_read(piece):
     for start in ("", ACCESS, APACHE, NGINX):
         message = start + piece * (65_536 // len(piece))
-        assert len(without_visitor_text(message)) <= len(message)
+        assert len(remove_visitor_text(message)) <= len(message)

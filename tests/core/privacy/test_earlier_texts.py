@@ -2,8 +2,8 @@
 
 from unittest.mock import patch
 
-from incident_commander.core.store.manual_changes import append
-from incident_commander.oncall.delivery.publishing import of_installation
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.oncall.delivery.publishing import build_installation_notice
 from tests.conclusions import diagnose
 from tests.oncall.conftest import apprise_plugins as apprise_plugins
 from tests.oncall.team import team
@@ -31,7 +31,7 @@ async def store_as_earlier_version(shop):
 async def send_queued(shop, incident, text):
     """Queue one message for everybody, and return what each person gets."""
     channels = [name for name, channel in shop.notifications.routing.channels.items() if channel.person]
-    message = of_installation("Errors", text, "critical", channels, shop.now)
+    message = build_installation_notice("Errors", text, "critical", channels, shop.now)
     async with shop.database.write() as unit:
         await unit.outbox.add(message.updated({"incident_id": incident}))
     shop.attempts.clear()
@@ -44,8 +44,8 @@ async def test_contact_details_from_alerts_and_logs_are_masked_but_those_of_resp
         incident = await store_as_earlier_version(shop)
         assert find_contacts(await send_queued(shop, incident, TEXT)) == {RESPONDER, ON_CALL}
         async with shop.database.write() as unit:
-            await append(unit, incident, "postmortem.written", "communication", {"markdown": TEXT})
-            await append(unit, incident, "postmortem.edited", RESPONDER, {"markdown": TEXT})
+            await record_manual_change(unit, incident, "postmortem.written", "communication", {"markdown": TEXT})
+            await record_manual_change(unit, incident, "postmortem.edited", RESPONDER, {"markdown": TEXT})
         async with shop.database.read() as unit:
             assert find_contacts(await unit.ledger.of_incident(incident)) == {RESPONDER, ON_CALL}
             for kind in ("postmortem.written", "postmortem.edited", "update.published"):

@@ -6,7 +6,13 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.core.privacy.redaction import redact, redact_diff, redact_field, redact_fields, redact_secrets
+from incident_commander.core.privacy.redaction import (
+    redact_diff,
+    redact_field,
+    redact_fields,
+    redact_secrets,
+    redact_text,
+)
 from incident_commander.platforms.hosts import probe
 
 from .lines import (
@@ -33,10 +39,10 @@ def through_probe(text):
 
 
 def in_json(text):
-    return redact(json.dumps({"message": f"The input was:\n{text}\n"}))
+    return redact_text(json.dumps({"message": f"The input was:\n{text}\n"}))
 
 
-@pytest.mark.parametrize("mask", [redact, redact_secrets, through_probe, in_json])
+@pytest.mark.parametrize("mask", [redact_text, redact_secrets, through_probe, in_json])
 def test_every_secret_is_hidden(mask):
     masked = [(mask(line.replace("VALUE", value)), value) for line, value in SECRETS]
     # The probe leaves the prefix of a vendor's token, so that a reader sees what changed.
@@ -45,7 +51,7 @@ def test_every_secret_is_hidden(mask):
 
 def test_harmless_lines_stay_readable():
     harmless = [*HARMLESS_MESSAGES, *HARMLESS_SETTINGS]
-    assert [redact(line) for line in harmless] == harmless
+    assert [redact_text(line) for line in harmless] == harmless
     assert probe.shown_log_lines(harmless) == harmless
     settings = [*HARMLESS_SETTINGS, "proxy_pass http://backend:8080; # ask ops@example.com"]
     assert [through_probe(line) for line in settings] == settings
@@ -53,13 +59,13 @@ def test_harmless_lines_stay_readable():
 
 @pytest.mark.parametrize("value", PERSONAL_DATA)
 def test_personal_data_is_hidden_but_responders_may_give_an_address_or_a_phone_number(value):
-    assert redact(f"order of {value} failed") == "order of [hidden] failed"
+    assert redact_text(f"order of {value} failed") == "order of [hidden] failed"
     assert redact_secrets(f"ask {value}") == (f"ask {value}" if value in CONTACTS else "ask [hidden]")
 
 
 def test_colour_codes_do_not_hide_a_secret_from_the_redactor():
-    assert redact(f"\x1b[1mpassword\x1b[0m=\x1b[31m{PASSWORD}\x1b[0m") == "password=[hidden]"
-    assert redact("\x1b[31mconnection refused\x1b[0m") == "\x1b[31mconnection refused\x1b[0m"
+    assert redact_text(f"\x1b[1mpassword\x1b[0m=\x1b[31m{PASSWORD}\x1b[0m") == "password=[hidden]"
+    assert redact_text("\x1b[31mconnection refused\x1b[0m") == "\x1b[31mconnection refused\x1b[0m"
 
 
 def test_a_field_is_judged_by_its_name():
@@ -91,8 +97,8 @@ def test_a_key_in_a_diff_hides_no_line_marker_and_no_later_change():
 @settings(max_examples=200, derandomize=True)
 @given(st.lists(st.sampled_from([*LINES, *HARMLESS_MESSAGES, *PERSONAL_DATA]), max_size=3), st.sampled_from(' \n,="'))
 def test_masking_twice_changes_nothing(parts, joint):
-    masked = redact(joint.join(parts))
-    assert redact(masked) == masked
+    masked = redact_text(joint.join(parts))
+    assert redact_text(masked) == masked
 
 
 @pytest.mark.parametrize(
@@ -100,4 +106,4 @@ def test_masking_twice_changes_nothing(parts, joint):
 )
 @pytest.mark.timeout(60)
 def test_a_long_hostile_text_is_masked_to_its_end(piece):
-    assert redact(f"{piece * (60_000 // len(piece))}\n\npassword={PASSWORD}").endswith("password=[hidden]")
+    assert redact_text(f"{piece * (60_000 // len(piece))}\n\npassword={PASSWORD}").endswith("password=[hidden]")

@@ -13,15 +13,15 @@ from zipfile import ZipFile
 import httpx
 import pytest
 
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.settings import Settings
-from incident_commander.incidents.export.incident_case import incident_case
-from incident_commander.incidents.learning.knowledge import articles
+from incident_commander.incidents.export.incident_case import collect_incident_case
+from incident_commander.incidents.learning.knowledge import build_knowledge_articles
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.storage import load_summary
 from incident_commander.llm.chat import ToolUse
-from incident_commander.server.operating.backup import back_up
-from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.server.operating.backup import write_backup
+from incident_commander.web.views.pages.address import TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.incidents.model.test_model_investigations import investigated
 from tests.incidents.serving import commander, first, handed_over
@@ -71,9 +71,9 @@ class Places:
             self.add("MCP", answer.text)
         pages = Pages(self.serving.operations, None)
         for tab in TABS["incident"]:
-            self.add(f"Tab: {tab}", await pages.page(Address("incident", incident, tab, is_signed_in=True)))
+            self.add(f"Tab: {tab}", await pages.page(PageAddress("incident", incident, tab, is_signed_in=True)))
         environment = await self.serving.operations.environments.environment(None)
-        case = await incident_case(await load_record(database, incident), environment)
+        case = await collect_incident_case(await load_record(database, incident), environment)
         self.add(EXPORT, case)
         # The export has every line, alert and diff, so it shows that they have arrived.
         assert any(line.service == service.name for line in case.observations.logs)
@@ -87,11 +87,11 @@ class Places:
     async def read_installation(self, folder):
         for path in ("/api/incidents", "/api/approvals", "/api/memory", "/health", "/metrics"):
             self.add("Lists, /health and /metrics", (await self.client.get(path)).text)
-        self.add("Articles for a knowledge base", await articles(self.serving.database, "live"))
+        self.add("Articles for a knowledge base", await build_knowledge_articles(self.serving.database, "live"))
         async with self.serving.database.read() as unit:
             self.add("Ledger", await unit.ledger.after(0, 1_000_000))
             assert (await unit.ledger.verify()).valid
-        await asyncio.to_thread(back_up, self.serving.settings, folder / "backup.zip")
+        await asyncio.to_thread(write_backup, self.serving.settings, folder / "backup.zip")
         with ZipFile(folder / "backup.zip") as backup:
             # The installation's own keys begin like any other private key of their type.
             names = [name for name in backup.namelist() if not name.startswith("keys/")]
@@ -169,7 +169,7 @@ async def test_no_place_shows_a_secret_that_another_hides(tmp_path, monkeypatch,
     for place in ("Notifications", "Requests to the model", "MCP", "Ledger", "Backup"):
         assert services[0].name in texts[place]
     for secret in secrets:
-        is_hidden = not secret.is_in(texts[EXPORT]) or not secret.is_in(redact(secret.planted).replace("\\", ""))
+        is_hidden = not secret.is_in(texts[EXPORT]) or not secret.is_in(redact_text(secret.planted).replace("\\", ""))
         showing = [place for place, text in texts.items() if secret.is_in(text)]
         assert not (is_hidden and showing), f"{secret.kind} is hidden elsewhere, but shown in {showing}"
         assert not showing or "PLANTED_SECRETS" in os.environ, f"{secret.kind} is shown in {showing}"

@@ -17,8 +17,8 @@ from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, Se
 from incident_commander.core.change import ChangeSource, ReportedChange
 from incident_commander.core.event import NewEvent
 from incident_commander.core.incident import Incident
-from incident_commander.core.store import Database, blocking_url, migrate
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store import Database, build_blocking_database_url, upgrade_schema
+from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.telemetry import Change
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
@@ -45,17 +45,17 @@ def url_of(path: Path) -> str:
 @cache
 def _template() -> Path:
     path = Path(mkdtemp(prefix="ic-template-")) / "template.db"
-    migrate(url_of(path))
+    upgrade_schema(url_of(path))
     return path
 
 
 def migrate_from_template(url: str) -> None:
     """Like `migrate`, but a new SQLite file is a copy of one that is already migrated."""
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         file.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(_template(), file)
     else:
-        migrate(url)
+        upgrade_schema(url)
 
 
 def sqlite_home(folder: Path) -> Home:
@@ -93,7 +93,7 @@ def tamper(home: Home | Path, statements: Sequence[tuple[str, tuple[object, ...]
 @contextmanager
 def connected(home: Home) -> Iterator[Connection]:
     """A plain connection past the program; what is done in the block is committed."""
-    engine = create_engine(blocking_url(home.url), poolclass=NullPool)
+    engine = create_engine(build_blocking_database_url(home.url), poolclass=NullPool)
     with engine.begin() as connection:
         yield connection
 

@@ -17,12 +17,12 @@ from random import Random
 
 from sqlalchemy import MetaData, inspect
 
-from incident_commander.core.store import Database, migrate
-from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.core.store import Database, upgrade_schema
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 from incident_commander.core.store.search.index import create_index, drop_index
-from incident_commander.core.store.search.words import alert_texts, indexed
-from incident_commander.web.views.pages.address import Address
-from incident_commander.web.views.pages.incident_list import incident_list
+from incident_commander.core.store.search.words import build_index_text, list_searchable_texts
+from incident_commander.web.views.pages.address import PageAddress
+from incident_commander.web.views.pages.incident_list import build_incident_list
 
 from .databases import NOON, Home, alert, connected, incident
 
@@ -42,7 +42,7 @@ SEARCHES = (
 
 def fill(home: Home) -> None:
     """Store the incidents and alerts in the schema of revision 0018."""
-    migrate(home.url, "0018")
+    upgrade_schema(home.url, "0018")
     random, tables = Random(1), MetaData()
     with connected(home) as connection:
         drop_index(connection)
@@ -84,7 +84,7 @@ def _alert(number: int, incident_id: object, place: int, random: Random) -> tupl
     annotations = {"summary": RULES[name].format(value=random.randrange(100), **labels)}
     own = {"fingerprint": f"{random.getrandbits(64):016x}", "name": name, "service": service}
     document = json.dumps(_TEMPLATE | own | {"labels": labels, "annotations": annotations}, separators=(",", ":"))
-    words = indexed(alert_texts(name, service, labels, annotations))
+    words = build_index_text(list_searchable_texts(name, service, labels, annotations))
     return (
         own
         | {"incident_id": incident_id, "status": "resolved", "starts_at": NOON, "document": document, "doors": "[]"},
@@ -103,10 +103,12 @@ async def measure(home: Home) -> None:
                 total = await unit.incidents.count(search=search)
         async with database.read() as unit:
             with _timed("/ops"):
-                await incident_list(unit, Address.of("/ops", {"q": search}), Moment(NOON))
+                await build_incident_list(unit, PageAddress.of("/ops", {"q": search}), ListingMoment(NOON))
         async with database.read() as unit:
             with _timed("filtered"):
-                await incident_list(unit, Address.of("/ops", {"q": search, "service": "service-4"}), Moment(NOON))
+                await build_incident_list(
+                    unit, PageAddress.of("/ops", {"q": search, "service": "service-4"}), ListingMoment(NOON)
+                )
         print(f"{total:,} incidents")
     await database.close()
 
@@ -126,6 +128,6 @@ if __name__ == "__main__":
         if is_empty:
             fill(large)
         with _timed("migration"):
-            migrate(large.url)
+            upgrade_schema(large.url)
         print()
         asyncio.run(measure(large))

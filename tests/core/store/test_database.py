@@ -23,9 +23,9 @@ from incident_commander.core.store import (
     SchemaMissing,
     UnknownIncident,
     UnsupportedDatabase,
-    migrate,
+    upgrade_schema,
 )
-from incident_commander.core.store.migrations import downgrade
+from incident_commander.core.store.migrations import downgrade_schema
 
 from .databases import NOON, Home, alert, incident, new_event, opened, url_of
 
@@ -189,13 +189,13 @@ def _tables(path: Path) -> set[str]:
 
 def test_migrations_go_up_down_and_up_again_in_a_path_with_spaces(tmp_path: Path) -> None:
     path = tmp_path / "a folder" / "50 % of it" / "app.db"
-    migrate(url_of(path))
-    migrate(url_of(path))
+    upgrade_schema(url_of(path))
+    upgrade_schema(url_of(path))
     up = _tables(path)
     assert {"incidents", "alerts", "ledger_events"} < up
-    downgrade(url_of(path))
+    downgrade_schema(url_of(path))
     assert _tables(path) == {"alembic_version"}
-    migrate(url_of(path))
+    upgrade_schema(url_of(path))
     assert _tables(path) == up
 
 
@@ -224,23 +224,23 @@ def test_a_copy_of_the_package_without_its_checkout_migrates(tmp_path: Path) -> 
 
 async def test_an_incident_of_an_older_schema_is_readable_after_the_migration_and_back(tmp_path: Path) -> None:
     url, key = url_of(tmp_path / "old.db"), tmp_path / "key"
-    migrate(url, "0002")
+    upgrade_schema(url, "0002")
     document = json.loads(incident().model_dump_json())
     document["groupings"] = [{"fingerprint": "f1", "reason": "opens this incident"}]
     _insert_incident(url, document)
-    migrate(url)
+    upgrade_schema(url)
     database = Database(url, key)
     await database.open()
     async with database.read() as unit:
         assert await unit.incidents.get(incident().id) == incident()
     await database.close()
-    downgrade(url, "0002")
-    migrate(url)
+    downgrade_schema(url, "0002")
+    upgrade_schema(url)
 
 
 async def test_the_doors_of_an_older_schema_are_kept(tmp_path: Path) -> None:
     url, key = url_of(tmp_path / "old.db"), tmp_path / "key"
-    migrate(url, "0007")
+    upgrade_schema(url, "0007")
     engine = create_engine(url)
     with engine.begin() as connection:
         connection.execute(
@@ -259,7 +259,7 @@ async def test_the_doors_of_an_older_schema_are_kept(tmp_path: Path) -> None:
                 {"source": source},
             )
     engine.dispose()
-    migrate(url)
+    upgrade_schema(url)
     for _ in range(2):
         database = Database(url, key)
         await database.open()
@@ -268,8 +268,8 @@ async def test_the_doors_of_an_older_schema_are_kept(tmp_path: Path) -> None:
         await database.close()
         assert [(door.source, door.deliveries) for door in stored.doors] == [("alertmanager", 3), ("prometheus", 3)]
         assert stored.doors[0].last_received_at == NOON + timedelta(milliseconds=250)
-        downgrade(url, "0007")
-        migrate(url)
+        downgrade_schema(url, "0007")
+        upgrade_schema(url)
 
 
 def _insert_incident(url: str, document: JsonObject) -> None:
@@ -289,7 +289,7 @@ def _insert_incident(url: str, document: JsonObject) -> None:
 
 def test_incidents_that_a_person_was_asked_about_go_on_after_an_update_while_their_alerts_fire(tmp_path: Path) -> None:
     path = tmp_path / "app.db"
-    migrate(url_of(path), "0008")
+    upgrade_schema(url_of(path), "0008")
     document = '{"id":"%s","title":"Café","ended_at":"2026-05-04T12:00:00Z"}'
     engine = create_engine(f"sqlite:///{path}")
     with engine.begin() as connection:
@@ -312,7 +312,7 @@ def test_incidents_that_a_person_was_asked_about_go_on_after_an_update_while_the
                 ),
                 {"id": id, "status": alert, "at": "2026-05-04 12:00:00"},
             )
-    migrate(url_of(path))
+    upgrade_schema(url_of(path))
     with engine.connect() as connection:
         found = connection.execute(text("select id, ended_at, document from incidents order by id")).all()
     engine.dispose()

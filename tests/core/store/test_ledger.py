@@ -15,7 +15,7 @@ from sqlalchemy.exc import DBAPIError
 
 from incident_commander.core.event import Event
 from incident_commander.core.store import Database, KeyReused, LedgerBroken, LedgerReport
-from incident_commander.core.store.chain import GENESIS, chained, event_hash, sealed_text, to_fields
+from incident_commander.core.store.chain import GENESIS, build_seal_message, chain_event, hash_event, to_fields
 from incident_commander.core.store.ledger_key import LedgerKey
 from incident_commander.core.store.tables import EventRow
 from tests.postgres import LONG_POSTGRESQL
@@ -112,7 +112,7 @@ class Insert:
         rows = _rows(home)
         index = int(self.position * len(rows))
         before = str(rows[index - 1]["hash"]) if index else GENESIS
-        forged, _ = chained(new_event("forged"), index + 1, NOON, type(GENESIS)(before))
+        forged, _ = chain_event(new_event("forged"), index + 1, NOON, type(GENESIS)(before))
         rows.insert(index, {**to_fields(forged), "seal": rows[index]["seal"]})
         previous = forged.hash
         for number, row in enumerate(rows[index + 1 :], index + 2):
@@ -120,7 +120,7 @@ class Insert:
             if self.rechain:
                 row["previous_hash"] = previous
                 event = Event.model_validate({**_without_seal(row), "payload": json.loads(str(row["payload"]))})
-                previous = event_hash(event)
+                previous = hash_event(event)
                 row["hash"] = previous
         _write(home, rows)
         return index + 1
@@ -344,7 +344,10 @@ async def test_an_event_that_an_earlier_version_sealed_by_a_signature_is_valid(h
     await _fill(home, [{}, {}])
     key = LedgerKey.load(home.key)
     (row, _) = _rows(home)
-    tamper(home, [("UPDATE ledger_events SET seal = ? WHERE sequence = 1", (key.sign(sealed_text(str(row["hash"]))),))])
+    tamper(
+        home,
+        [("UPDATE ledger_events SET seal = ? WHERE sequence = 1", (key.sign(build_seal_message(str(row["hash"]))),))],
+    )
     assert (await _verify(home)).valid
 
 

@@ -6,11 +6,15 @@ import pytest
 from sqlalchemy import create_engine, make_url, text
 from sqlalchemy.exc import OperationalError
 
-from incident_commander.bench.chaos.proxy import Proxy
-from incident_commander.core.store.dialect import async_engine, migration_engine, snapshot
+from incident_commander.bench.chaos.proxy import TcpProxy
+from incident_commander.core.store.dialect import (
+    create_database_engine,
+    create_migration_engine,
+    open_database_snapshot,
+)
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.store.upkeep.session_lock import SessionLock
-from incident_commander.core.store.url import workflow_url
+from incident_commander.core.store.url import build_workflow_database_url
 from incident_commander.incidents.workflows.engine import _engine_options
 
 from .databases import Home, opened
@@ -19,19 +23,22 @@ from .databases import Home, opened
 @pytest.fixture
 def proxied(postgres):
     url = make_url(postgres.database())
-    with contextlib.closing(Proxy(url.port)) as proxy:
+    with contextlib.closing(TcpProxy(url.port)) as proxy:
         yield proxy, url.set(port=proxy.port).render_as_string(hide_password=False)
 
 
 async def test_every_kind_of_connection_has_limits_and_the_url_overrides_them(postgres):
     url = postgres.database() + "?keepalives_idle=77&options=-c%20lock_timeout%3D3s"
-    pool, lock = async_engine(url, 1), SessionLock(url)
+    pool, lock = create_database_engine(url, 1), SessionLock(url)
     async with pool.connect() as pooled:
         await lock.acquire()
-        with migration_engine(url).connect() as migrating, snapshot(url) as reading:
+        with create_migration_engine(url).connect() as migrating, open_database_snapshot(url) as reading:
             others = (pooled.sync_connection, migrating, reading)
             found = [each.connection.driver_connection.info.get_parameters() for each in others]
-        found += (lock._connected().info.get_parameters(), make_url(workflow_url(url, with_limits=True)).query)
+        found += (
+            lock._connected().info.get_parameters(),
+            make_url(build_workflow_database_url(url, with_limits=True)).query,
+        )
         names = ("lock_timeout", "idle_in_transaction_session_timeout", "tcp_keepalives_idle")
         settings = [await pooled.scalar(text(f"SHOW {name}")) for name in names]
         await lock.release()
@@ -54,7 +61,7 @@ async def test_a_write_succeeds_after_the_open_connections_vanished(proxied, tmp
 
 
 async def test_a_statement_that_gets_no_answer_fails_as_an_outage(postgres):
-    pool = async_engine(postgres.database(), 1, answer_seconds=1)
+    pool = create_database_engine(postgres.database(), 1, answer_seconds=1)
     with pytest.raises(OperationalError) as failed:
         async with pool.connect() as connection:
             await connection.execute(text("SELECT pg_sleep(60)"))
@@ -64,7 +71,7 @@ async def test_a_statement_that_gets_no_answer_fails_as_an_outage(postgres):
 
 def test_the_workflow_engine_replaces_a_connection_through_a_proxy_that_hangs(proxied, monkeypatch):
     proxy, url = proxied
-    pool = create_engine(workflow_url(url), pool_pre_ping=True, **_engine_options(url))
+    pool = create_engine(build_workflow_database_url(url), pool_pre_ping=True, **_engine_options(url))
     pool.connect().close()
     proxy.drop_connections(acknowledged=True)
     monkeypatch.setattr("incident_commander.core.store.answer_limit.ANSWER_SECONDS", 2)

@@ -13,7 +13,7 @@ from incident_commander.core.incident import IncidentStatus
 from incident_commander.core.ports import UnknownPracticeRun
 from incident_commander.core.practice import PracticeRun
 from incident_commander.core.store import ActionKeyReused, AlertCounts, CertificateConflict, Database, EndpointReport
-from incident_commander.core.store.repositories.alerts import MOST_OF_INCIDENT
+from incident_commander.core.store.repositories.alerts import MAX_ALERTS_PER_INCIDENT
 
 from .databases import NOON, alert, incident, new_event
 
@@ -71,7 +71,7 @@ async def test_an_alert_stands_once_in_an_incident_and_is_listed_for_each_door(d
 async def test_of_a_large_incident_every_rule_is_read_and_the_rest_counted(database: Database) -> None:
     async with database.write() as unit:
         await unit.incidents.add(incident())
-        for number in range(MOST_OF_INCIDENT + 50):
+        for number in range(MAX_ALERTS_PER_INCIDENT + 50):
             status: AlertStatus = "resolved" if number < 20 else "firing"
             await unit.alerts.save(alert(f"f{number}", status=status), INC)
             unit.ledger.queue(new_event(f"k{number}", {"number": number}))
@@ -80,7 +80,7 @@ async def test_of_a_large_incident_every_rule_is_read_and_the_rest_counted(datab
         assert (await unit.alerts.counts([INC]))[INC] == AlertCounts(total=251, firing=231)
     async with database.read() as unit:
         alerts = await unit.alerts.stored_of_incident(INC)
-        assert len(alerts) == MOST_OF_INCIDENT
+        assert len(alerts) == MAX_ALERTS_PER_INCIDENT
         assert alerts[-1].alert == late
         assert {stored.alert.status for stored in alerts} == {"firing", "resolved"}
         events = await unit.ledger.of_incident(INC)

@@ -8,13 +8,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 from sqlalchemy import Engine, event, select
 
-from incident_commander.core.store.migrations import downgrade, migrate
-from incident_commander.core.store.repositories.incident_list import Filters, Moment
+from incident_commander.core.store.migrations import downgrade_schema, upgrade_schema
+from incident_commander.core.store.repositories.incident_list import Filters, ListingMoment
 from incident_commander.core.store.search import finding
 from incident_commander.core.store.search.index import TEXTS
-from incident_commander.core.store.search.words import indexed, label_word, terms
-from incident_commander.core.store.upkeep.dump import dump, load
-from incident_commander.incidents.people.edits import note
+from incident_commander.core.store.search.words import build_index_text, build_search_terms, hash_label
+from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
+from incident_commander.incidents.people.edits import add_incident_note
 from incident_commander.incidents.people.requests import NoteAsked
 
 from .databases import NOON, Home, alert, connected, incident, opened, url_of
@@ -51,7 +51,7 @@ async def database(database):
         for name, fields in ALERTS.items():
             await unit.incidents.add(incident(name, title="Zürich" if name == "pods" else "Outage", services=(name,)))
             await unit.alerts.save(alert(name).updated(fields), name)
-    await note(database, "queue", "Ada", NoteAsked(text="See INC-4812, and try pool_size=20."))
+    await add_incident_note(database, "queue", "Ada", NoteAsked(text="See INC-4812, and try pool_size=20."))
     return database
 
 
@@ -59,7 +59,9 @@ async def found(database, search, **filters):
     async with database.read() as unit:
         ids = sorted(each.id for each in await unit.incidents.page(limit=10, search=search, **filters))
         assert await unit.incidents.count(search=search, **filters) == len(ids)
-        listed = await unit.incident_list.page(Filters(text=search, **filters), Moment(NOON), "working", "newest", 10)
+        listed = await unit.incident_list.page(
+            Filters(text=search, **filters), ListingMoment(NOON), "working", "newest", 10
+        )
         assert sorted(each.id for each in listed) == ids
     return " ".join(ids)
 
@@ -75,13 +77,13 @@ async def test_alerts_and_notes_are_found_also_in_earlier_data_and_after_a_resto
     assert await found(database, "rabbitmq", within=("pods",)) == ""
 
     await database.close()
-    await asyncio.to_thread(downgrade, home.url, "0016")
-    await asyncio.to_thread(migrate, home.url)
+    await asyncio.to_thread(downgrade_schema, home.url, "0016")
+    await asyncio.to_thread(upgrade_schema, home.url)
     await database.open()
     await finds_everything(database)
 
     rows, copy = io.BytesIO(), Home(url_of(tmp_path / "copy.db"), home.key)
-    load(copy.url, dump(home.url, rows).revision, rows.getvalue().splitlines())
+    load_database_dump(copy.url, dump_database(home.url, rows).revision, rows.getvalue().splitlines())
     async with opened(copy) as restored:
         await finds_everything(restored)
 
@@ -116,13 +118,13 @@ async def test_words_that_alerts_repeat_are_indexed_once_and_found_while_any_ale
     async def is_indexed_once():
         with connected(home) as connection:
             words = " ".join(connection.scalars(select(TEXTS.c.words))).split()
-        assert words.count("replica") == words.count(label_word("team", "data")) == 1
+        assert words.count("replica") == words.count(hash_label("team", "data")) == 1
         assert all(await finds("team=data", "replica-stopped", "primary-stopped", "lagging primary"))
         assert not any(await finds("primary-lagging", "outage primary-lagging", "owner=data"))
 
     await is_indexed_once()
-    await asyncio.to_thread(downgrade, home.url, "0018")
-    await asyncio.to_thread(migrate, home.url)
+    await asyncio.to_thread(downgrade_schema, home.url, "0018")
+    await asyncio.to_thread(upgrade_schema, home.url)
     await is_indexed_once()
 
     for name, expected in (("one", [True, True, False]), ("two", [False, True, False]), ("three", [False] * 3)):
@@ -179,8 +181,8 @@ async def test_a_repeated_alert_does_not_write_to_the_index(database):
 
 @given(st.text())
 def test_every_word_of_a_text_finds_it_and_is_never_query_syntax(text):
-    words = indexed([text]).split(" ")
-    for term in (term for word in text.split() for term in terms(word)):
+    words = build_index_text([text]).split(" ")
+    for term in (term for word in text.split() for term in build_search_terms(word)):
         assert term.word in words
         assert term.word
         assert all(each.isalnum() or not each.isascii() for each in term.word)

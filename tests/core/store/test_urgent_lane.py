@@ -89,7 +89,7 @@ async def test_a_slow_probe_means_an_outage_only_if_no_other_write_succeeds(data
     released = asyncio.Event()
     monkeypatch.setattr(database, "try_write", released.wait)
     monkeypatch.setattr(readiness, "ANSWER_SECONDS", 0.01)
-    probe = readiness.Readiness(database)
+    probe = readiness.DatabaseReadiness(database)
     assert "locked" in await probe.problem()
     database.committed_at = float("inf")
     assert await probe.problem() == ""

@@ -5,9 +5,13 @@ from pathlib import Path
 import pytest
 from sqlalchemy import inspect
 
-from incident_commander.core.store import Database, DatabaseUnusable, SchemaMissing, UnsupportedDatabase, migrate
-from incident_commander.core.store.migrations import downgrade
-from incident_commander.core.store.url import application_url, shown_url, workflow_url
+from incident_commander.core.store import Database, DatabaseUnusable, SchemaMissing, UnsupportedDatabase, upgrade_schema
+from incident_commander.core.store.migrations import downgrade_schema
+from incident_commander.core.store.url import (
+    build_async_database_url,
+    build_workflow_database_url,
+    describe_database_url,
+)
 from tests.postgres import PostgresServer
 from tests.running import free_port
 
@@ -17,16 +21,16 @@ from .databases import Home, connected, url_of
 @pytest.mark.parametrize("scheme", ["postgresql", "postgres", "postgresql+psycopg"])
 def test_postgresql_may_be_written_as_people_do(scheme: str) -> None:
     url = f"{scheme}://me:p%40ss@db.example:5433/commander?sslmode=require"
-    read = application_url(f" {url}\n")
+    read = build_async_database_url(f" {url}\n")
     assert (read.drivername, read.password, read.host, read.port) == ("postgresql+psycopg", "p@ss", "db.example", 5433)
-    assert workflow_url(url) == "postgresql://me:p%40ss@db.example:5433/commander?sslmode=require"
-    assert shown_url(url) == "postgresql db.example:5433/commander"
+    assert build_workflow_database_url(url) == "postgresql://me:p%40ss@db.example:5433/commander?sslmode=require"
+    assert describe_database_url(url) == "postgresql db.example:5433/commander"
 
 
 @pytest.mark.parametrize("scheme", ["sqlite", "sqlite+aiosqlite", "sqlite+pysqlite"])
 def test_sqlite_may_be_written_with_any_of_its_drivers(scheme: str) -> None:
-    assert application_url(f"{scheme}:////data/app.db").database == "/data/app.db"
-    assert workflow_url(f"{scheme}:////data/app.db") == "sqlite:////data/app.db"
+    assert build_async_database_url(f"{scheme}:////data/app.db").database == "/data/app.db"
+    assert build_workflow_database_url(f"{scheme}:////data/app.db") == "sqlite:////data/app.db"
 
 
 @pytest.mark.parametrize(
@@ -43,7 +47,7 @@ def test_sqlite_may_be_written_with_any_of_its_drivers(scheme: str) -> None:
 )
 def test_what_is_not_supported_is_refused_with_what_is_and_without_its_password(url: str, named: str) -> None:
     with pytest.raises(UnsupportedDatabase, match=f"{named}.*postgresql://USER") as refused:
-        application_url(url)
+        build_async_database_url(url)
     assert "hunter2" not in str(refused.value)
     assert refused.value.__cause__ is None
 
@@ -53,7 +57,7 @@ async def test_a_server_that_is_not_there_is_named_without_the_password(tmp_path
     with pytest.raises(DatabaseUnusable, match=r"127\.0\.0\.1.*commander cannot be used.*refused") as refused:
         await Database(url, tmp_path / "key").open()
     with pytest.raises(DatabaseUnusable, match=r"127\.0\.0\.1.*commander cannot be used.*refused") as unmigrated:
-        migrate(url)
+        upgrade_schema(url)
     assert "hunter2" not in f"{refused.value} {unmigrated.value}"
 
 
@@ -77,13 +81,13 @@ async def test_a_file_that_is_no_database_is_called_that(tmp_path: Path) -> None
     with pytest.raises(DatabaseUnusable, match=r"app\.db cannot be used: the file is not a SQLite database"):
         await Database(url_of(path), tmp_path / "key").open()
     with pytest.raises(DatabaseUnusable, match=r"app\.db cannot be used: the file is not a SQLite database"):
-        migrate(url_of(path))
+        upgrade_schema(url_of(path))
 
 
 def test_migrations_on_a_server_go_up_down_and_up_again(postgres: PostgresServer) -> None:
     url = postgres.database()
-    downgrade(url)
-    migrate(url)
-    migrate(url)
+    downgrade_schema(url)
+    upgrade_schema(url)
+    upgrade_schema(url)
     with connected(Home(url, Path())) as connection:
         assert {"incidents", "alerts", "ledger_events"} < set(inspect(connection).get_table_names())

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.telemetry import Gap, LogRecord
-from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
 from incident_commander.telemetry.case_folder import write_case
 from tests.telemetry.case_folder.test_reading import ORDERS, live_case
 from tests.telemetry.case_folder.test_writing import assert_same
@@ -44,7 +44,7 @@ def test_a_secret_is_in_no_file(tmp_path: Path, form: str) -> None:
         gaps=(Gap(signal="logs", reason=text, remedy=text),),
     )
     alert = case.alert.updated({"summary": text, "other": pairs})
-    write_case(tmp_path / "out", without_any_secret(replace(case, alert=alert, observations=leaking)))
+    write_case(tmp_path / "out", hide_case_secrets(replace(case, alert=alert, observations=leaking)))
     assert [path.name for path in (tmp_path / "out").rglob("*.*") if SECRET in path.read_text()] == []
 
 
@@ -52,4 +52,4 @@ def test_texts_without_a_secret_are_unchanged(tmp_path: Path) -> None:
     seen = live_case(tmp_path).observations
     lines = ("invalid token: signature expired", "max_tokens=4096", "password authentication failed for user app")
     seen = replace(seen, logs=tuple(LogRecord(seen.onset_hint, ORDERS, "ERROR", line) for line in lines))
-    assert_same(seen, without_any_secret(seen))
+    assert_same(seen, hide_case_secrets(seen))

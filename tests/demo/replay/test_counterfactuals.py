@@ -8,9 +8,9 @@ from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.demo.replay.counterfactuals import (
     Counterfactuals,
-    Question,
     TookTooLong,
     TooManyAsked,
+    WhatIfQuestion,
     answer,
     subject_of,
 )
@@ -42,7 +42,7 @@ async def counterfactuals() -> AsyncIterator[Counterfactuals]:
 
 @pytest.mark.usefixtures("processes")
 async def test_a_question_is_answered_beside_the_vote_as_it_was(counterfactuals: Counterfactuals) -> None:
-    question = Question(suppose=WhatIf(absent=("detection",), faults={"prediction": "lie"}))
+    question = WhatIfQuestion(suppose=WhatIf(absent=("detection",), faults={"prediction": "lie"}))
     replay = await counterfactuals.ask(kept(NAME), question)
     assert (replay.as_it_was.decision, replay.as_it_was.ending, replay.differs) == ("Restart accounts", "acts", "")
     (found,) = replay.supposed
@@ -69,7 +69,7 @@ async def test_a_search_tries_each_thing_once_and_says_how_far_it_is(counterfact
 
 def test_voters_that_failed_can_be_supposed_to_be_honest() -> None:
     subject = subject_of(failing({"detection": "collude", "prediction": "collude"}))
-    replay = answer(subject, Question(honest=("detection", "prediction")))
+    replay = answer(subject, WhatIfQuestion(honest=("detection", "prediction")))
     assert replay.as_it_was.ending == "no_quorum"
     (found,) = replay.supposed
     assert (found.title, found.decision, found.flips) == (
@@ -79,7 +79,7 @@ def test_voters_that_failed_can_be_supposed_to_be_honest() -> None:
 
 def test_one_of_two_made_honest_is_enough_for_the_others() -> None:
     subject = subject_of(failing({"detection": "silent", "prediction": "lie"}))
-    (found,) = answer(subject, Question(honest=("detection",))).supposed
+    (found,) = answer(subject, WhatIfQuestion(honest=("detection",))).supposed
     assert (found.ending, found.flips) == ("acts", True)
     assert [each.state for each in found.rounds[-1].ballots] == ["counted"] * 5
 
@@ -87,7 +87,7 @@ def test_one_of_two_made_honest_is_enough_for_the_others() -> None:
 async def test_more_viewers_than_can_be_answered_are_told_to_come_again() -> None:
     busy = Counterfactuals(most_asking=0)
     with pytest.raises(TooManyAsked, match="try again in a minute"):
-        await busy.ask(kept(NAME), Question())
+        await busy.ask(kept(NAME), WhatIfQuestion())
     with pytest.raises(TooManyAsked):
         await anext(busy.search(kept(NAME)))
 
@@ -98,7 +98,7 @@ async def test_an_answer_that_does_not_come_in_time_is_said_not_to_and_its_place
     try:
         for _ in range(2):
             with pytest.raises(TookTooLong, match="was not answered within 0 s"):
-                await hurried.ask(kept(NAME), Question())
+                await hurried.ask(kept(NAME), WhatIfQuestion())
     finally:
         hurried.close()
 

@@ -7,9 +7,15 @@ import pytest
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.demo.replay.rebuilding import RebuiltIncident, VisibleState, Withheld, observe_run, rebuild
+from incident_commander.demo.replay.rebuilding import (
+    RebuiltIncident,
+    VisibleState,
+    Withheld,
+    observe_run,
+    rebuild_incident,
+)
 from incident_commander.demo.simulator.alarm_signals import PracticeRules
-from incident_commander.incidents.collecting.alert_signals import alert_signals, firing_at
+from incident_commander.incidents.collecting.alert_signals import list_alerts_firing_at, read_alert_signals
 from tests.real_run import SCENARIO, SEED, RealRun
 
 
@@ -22,7 +28,7 @@ def sight() -> VisibleState:
 
 @pytest.fixture(scope="module")
 def rebuilt(sight: VisibleState) -> RebuiltIncident:
-    return rebuild(sight)
+    return rebuild_incident(sight)
 
 
 def test_plans_and_judgements_are_those_of_the_run_itself(rebuilt: RebuiltIncident, real_run: RealRun) -> None:
@@ -45,7 +51,9 @@ def test_plans_and_judgements_are_those_of_the_run_itself(rebuilt: RebuiltIncide
 async def test_a_replay_sees_the_alerts_as_the_run_itself_does(rebuilt: RebuiltIncident) -> None:
     case = rebuilt.cases[0]
     seen = case.observations
-    live = await alert_signals((PracticeRules(),), firing_at(case.alerts, case.now), seen.window, seen.metrics)
+    live = await read_alert_signals(
+        (PracticeRules(),), list_alerts_firing_at(case.alerts, case.now), seen.window, seen.metrics
+    )
     assert [(each.key, each.fired_at, each.text, each.series) for each in live] == [
         (each.key, each.fired_at, each.text, each.series) for each in seen.alerts
     ]
@@ -60,7 +68,7 @@ def test_a_second_round_looks_anew_a_little_later(rebuilt: RebuiltIncident) -> N
 
 
 def test_a_signal_that_is_kept_back_is_a_gap_in_every_stage(sight: VisibleState, rebuilt: RebuiltIncident) -> None:
-    blind = rebuild(sight, Withheld(signals=("logs", "traces")))
+    blind = rebuild_incident(sight, Withheld(signals=("logs", "traces")))
     assert all(not case.observations.logs and not case.observations.traces for case in blind.cases)
     assert {gap.signal for gap in blind.diagnosis.gaps} == {"logs", "traces"}
     assert rebuilt.cases[0].observations.logs
@@ -72,7 +80,7 @@ def test_a_single_metric_can_be_kept_back(sight: VisibleState, rebuilt: RebuiltI
     cause = rebuilt.diagnosis.cause
     assert cause is not None
     assert told(rebuilt) == ("memory_leak", cause.service)
-    blind = rebuild(sight, Withheld(metrics=((cause.service, "memory_utilization"),)))
+    blind = rebuild_incident(sight, Withheld(metrics=((cause.service, "memory_utilization"),)))
     shown = {(each.service, each.metric) for each in blind.cases[0].observations.metrics}
     assert (cause.service, "memory_utilization") not in shown
     assert (cause.service, "latency_p99_ms") in shown

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.core.base import JsonObject
-from incident_commander.demo.replay.metric_traces import MOST_TRACES
+from incident_commander.demo.replay.metric_traces import MAX_TRACES
 from incident_commander.demo.replay.recording import (
     MAX_RECORDING_BYTES,
     RECORDING_FORMAT,
@@ -21,7 +21,7 @@ from incident_commander.demo.replay.recording import (
 )
 from incident_commander.demo.simulator import load_assumptions, load_scenarios
 from incident_commander.fixes.consensus.certificate import verify_certificate
-from incident_commander.incidents.impact.cost import total_usd
+from incident_commander.incidents.impact.cost import compute_total_usd
 from tests.real_run import RealRun
 
 
@@ -58,7 +58,7 @@ def test_the_costs_are_the_sums_of_what_its_curves_show(recording: Recording) ->
     prices = {figure.name: figure.value for figure in recording.assumptions}
     courses = recording.courses
     shown = {
-        course.name: total_usd(course, courses.interval_seconds, prices)
+        course.name: compute_total_usd(course, courses.interval_seconds, prices)
         for course in (courses.ours, courses.human, courses.nobody)
     }
     assert recording.record is not None
@@ -86,7 +86,7 @@ def test_the_metrics_spoken_of_have_their_course(recording: Recording) -> None:
     kept = {(trace.service, trace.metric) for trace in recording.traces}
     assert {(check.service, check.metric) for check in recording.record.checks} <= kept
     assert {(prediction.service, prediction.metric) for prediction in recording.record.predictions} <= kept
-    assert len(kept) == len(recording.traces) <= MOST_TRACES
+    assert len(kept) == len(recording.traces) <= MAX_TRACES
     for trace in recording.traces:
         assert sum(value is not None for value in trace.values) > 100, f"{trace.service} {trace.metric}"
 

@@ -9,10 +9,15 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.practice import practising, watch_one
+from incident_commander.bench.practice import open_practice_services, watch_scenario
 from incident_commander.bench.quality import calibration
-from incident_commander.bench.quality.diagnoses import diagnose_world, diagnose_worlds
-from incident_commander.demo.replay.case_results import RESULTS_FILE, CaseResults, ending_of, figures_of
+from incident_commander.bench.quality.diagnoses import diagnose_simulations, diagnose_world
+from incident_commander.demo.replay.case_results import (
+    RESULTS_FILE,
+    CaseResults,
+    classify_case_ending,
+    compute_case_figures,
+)
 from incident_commander.demo.simulator.scenarios import load_scenarios
 from incident_commander.diagnosis.learning.calibration_report import CalibrationReport, load_report
 from incident_commander.server.cli.demo.recordings import chosen_recordings
@@ -62,15 +67,15 @@ async def test_the_cases_on_the_demo_page_end_as_stored(scenario: str | None) ->
     else:
         cases = [case for case in stored.cases if case.scenario == scenario]
     assert cases
-    async with practising() as commander:
+    async with open_practice_services() as commander:
         assert {case.scenario for case in stored.cases} == set(commander.operations.scenario_names()), stale(
             stored.command
         )
         for case in cases:
-            run = await watch_one(commander, case.scenario, case.seed)
-            assert ending_of(run.report, run.events) == case.ending, f"{case}\n{stale(stored.command)}"
+            run = await watch_scenario(commander, case.scenario, case.seed)
+            assert classify_case_ending(run.report, run.events) == case.ending, f"{case}\n{stale(stored.command)}"
             if case.figures is not None:
-                figures = figures_of(run.courses, run.answer)
+                figures = compute_case_figures(run.courses, run.answer)
                 assert figures.avoided == pytest.approx(case.figures.avoided, rel=0.001), stale(stored.command)
                 assert figures.recovery_seconds == case.figures.recovery_seconds, stale(stored.command)
 
@@ -91,7 +96,11 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
     count, first = map(int, re.findall(r"\d+", stored.command))
     seeds = range(first, first + count)
     assert_as_stored(
-        stored, [*calibration.practice_halves(diagnose_worlds(seeds), seeds), calibration.forecast_halves()]
+        stored,
+        [
+            *calibration.collect_practice_predictions(diagnose_simulations(seeds), seeds),
+            calibration.collect_forecast_predictions(),
+        ],
     )
 
 
@@ -99,14 +108,14 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(not PUBLIC_DATA.is_dir(), reason="needs the public data sets in ../shared/data")
 def test_the_calibration_on_public_data_is_as_stored() -> None:
-    assert_as_stored(load_report(), calibration.data_halves(PUBLIC_DATA))
+    assert_as_stored(load_report(), calibration.collect_data_set_predictions(PUBLIC_DATA))
 
 
 def assert_as_stored(stored: CalibrationReport, halves: list[calibration.Halves]) -> None:
     def figures(report: CalibrationReport) -> dict[str, tuple[float, ...]]:
         return {each.name: (each.fitted, each.raw.count, each.raw.true, each.raw.brier) for each in report.sources}
 
-    computed = figures(calibration.report_of(halves, stored.measured_at, stored.command))
+    computed = figures(calibration.build_calibration_report(halves, stored.measured_at, stored.command))
     assert computed
     for name, found in computed.items():
         assert found == pytest.approx(figures(stored).get(name, ()), abs=ROUNDING), f"{name}\n{stale(stored.command)}"

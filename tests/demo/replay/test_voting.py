@@ -6,11 +6,11 @@ import pytest
 
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.demo.replay.rebuilding import observe_run, rebuild
+from incident_commander.demo.replay.rebuilding import observe_run, rebuild_incident
 from incident_commander.demo.replay.voting import VoteReplay
 from incident_commander.fixes.consensus.certificate import verify_certificate
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
@@ -20,7 +20,7 @@ def votes() -> VoteReplay:
     """Over an incident on which all five honest voters agree at once."""
     sight = observe_run("memory_leak", 3)
     assert sight is not None
-    return VoteReplay(rebuild(sight), rule())
+    return VoteReplay(rebuild_incident(sight), load_quorum_rule())
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +28,7 @@ def divided() -> VoteReplay:
     """Over an incident on which the five do not agree at once."""
     sight = observe_run("api_overload", 401)
     assert sight is not None
-    return VoteReplay(rebuild(sight), rule())
+    return VoteReplay(rebuild_incident(sight), load_quorum_rule())
 
 
 def test_honest_voters_certify_a_plan_by_keys_that_no_installation_has(votes: VoteReplay) -> None:

@@ -7,10 +7,25 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Prediction
 from incident_commander.core.fixes.plan import Action
-from incident_commander.demo.simulator import Received, assume, courses, hindsight_of, load_assumptions, outcome_of
-from incident_commander.demo.simulator.hindsight.answers import answer, answer_on, finish
-from incident_commander.demo.simulator.hindsight.courses import Escalation, cost_usd, untouched_crosses
-from incident_commander.demo.simulator.hindsight.courses import untouched as baseline_courses
+from incident_commander.demo.simulator import (
+    Received,
+    build_impact_courses,
+    compute_hindsight,
+    compute_run_outcome,
+    load_assumptions,
+    override_assumptions,
+)
+from incident_commander.demo.simulator.hindsight.answers import (
+    derive_cause_from_actions,
+    derive_true_cause,
+    run_to_completion,
+)
+from incident_commander.demo.simulator.hindsight.courses import (
+    SimulatedEscalation,
+    compute_course_cost_usd,
+    simulate_threshold_crossings,
+)
+from incident_commander.demo.simulator.hindsight.courses import simulate_baselines as baseline_courses
 from incident_commander.demo.simulator.hindsight.results import Hindsight
 from incident_commander.demo.simulator.scenarios import is_calm, load_scenarios
 from tests.demo.simulator.worlds import build_world
@@ -21,7 +36,7 @@ NAMES = [scenario.name for scenario in load_scenarios()]
 
 
 def check_answer(name: str, seed: int) -> None:
-    found = finish(answer(name, seed))
+    found = run_to_completion(derive_true_cause(name, seed))
     assert bool(found.acceptable) != is_calm(name, seed), f"{name} {seed}: {found}"
     assert not set(found.acceptable) & set(found.harmful)
     if found.fault is None:
@@ -38,13 +53,13 @@ def test_a_mendable_fault_has_few_right_actions_and_the_others_have_none(name: s
 
 @pytest.mark.full
 def test_the_answer_on_some_deeds_is_that_part_of_the_whole_answer() -> None:
-    whole = finish(answer("memory_leak", 3))
+    whole = run_to_completion(derive_true_cause("memory_leak", 3))
     right, wrong = whole.acceptable[0], whole.harmful[0]
-    part = finish(answer_on("memory_leak", 3, (right, wrong)))
+    part = run_to_completion(derive_cause_from_actions("memory_leak", 3, (right, wrong)))
     assert (part.acceptable, part.harmful) == ((right,), (wrong,))
     assert part.service == whole.service
     # Where none of the asked mends it, all are tried, to know whether anything does.
-    asked_in_vain = finish(answer_on("memory_leak", 3, (wrong,)))
+    asked_in_vain = run_to_completion(derive_cause_from_actions("memory_leak", 3, (wrong,)))
     assert set(asked_in_vain.acceptable) == set(whole.acceptable)
 
 
@@ -58,7 +73,7 @@ def test_it_is_so_over_many_seeds(name: str) -> None:
 
 @pytest.fixture(scope="module")
 def known() -> Hindsight:
-    return hindsight_of("database_cascade", 3)
+    return compute_hindsight("database_cascade", 3)
 
 
 def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than_nobody(known: Hindsight) -> None:
@@ -72,12 +87,12 @@ def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than
     epoch = build_world(name, seed).epoch
     action, target = right.acceptable[0]
     at = (right.onset - epoch).total_seconds() + 900
-    ours = outcome_of(name, seed, [Received(Action(name=action, target=target), at, at + 150)], ())
+    ours = compute_run_outcome(name, seed, [Received(Action(name=action, target=target), at, at + 150)], ())
     assert ours.cost_usd < baseline.customer_cost_usd["human"] < baseline.customer_cost_usd["nobody"]
-    shown = courses(known, ours)
+    shown = build_impact_courses(known, ours)
     figures = load_assumptions()
     costs = {
-        each.name: round(cost_usd(each, shown.interval_seconds, figures), 2)
+        each.name: round(compute_course_cost_usd(each, shown.interval_seconds, figures), 2)
         for each in (shown.ours, shown.human, shown.nobody)
     }
     assert costs == {"ours": ours.cost_usd, **baseline.customer_cost_usd}
@@ -89,29 +104,35 @@ def test_the_right_action_in_time_costs_less_than_the_person_who_costs_less_than
     assert shown.ours.well_at < shown.human.well_at
     assert shown.nobody.acted_at is None
     assert shown.nobody.well_at is None
-    untouched = outcome_of(name, seed, [], ())
+    untouched = compute_run_outcome(name, seed, [], ())
     assert (untouched.cost_usd, untouched.course.flows) == (baseline.customer_cost_usd["nobody"], shown.nobody.flows)
 
 
 def test_the_person_who_is_called_is_the_same_engineer_from_that_minute_on() -> None:
     name, seed = "database_cascade", 3
-    right = finish(answer_on(name, seed, [("rollback", "accounts")]))
-    alone = finish(baseline_courses(name, seed, right))
-    at_once = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at, right.acceptable))
+    right = run_to_completion(derive_cause_from_actions(name, seed, [("rollback", "accounts")]))
+    alone = run_to_completion(baseline_courses(name, seed, right))
+    at_once = compute_run_outcome(
+        name, seed, [], (), escalation=SimulatedEscalation(alone.alerted_at, right.acceptable)
+    )
     assert at_once.course.flows == alone.human.flows
     delay = timedelta(minutes=5)
-    later = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at + delay, right.acceptable))
+    later = compute_run_outcome(
+        name, seed, [], (), escalation=SimulatedEscalation(alone.alerted_at + delay, right.acceptable)
+    )
     assert later.course.handover.acknowledged_at == alone.human.acknowledged_at + delay
     assert later.course.handover.acted_at == alone.human.acted_at + delay
     assert at_once.cost_usd < later.cost_usd < alone.baseline.customer_cost_usd["nobody"]
-    too_late = outcome_of(name, seed, [], (), escalation=Escalation(alone.alerted_at + 24 * delay, right.acceptable))
+    too_late = compute_run_outcome(
+        name, seed, [], (), escalation=SimulatedEscalation(alone.alerted_at + 24 * delay, right.acceptable)
+    )
     assert (too_late.course.flows, too_late.course.handover.acted_at) == (alone.nobody.flows, None)
 
 
 def test_a_viewer_may_assume_another_person_and_other_prices_but_not_another_world(known: Hindsight) -> None:
     name, seed, shipped = "database_cascade", 3, known
-    chosen = assume(load_assumptions(), {"human_diagnose_seconds": 600, "usd_per_failed_request": 0.05})
-    other = hindsight_of(name, seed, chosen)
+    chosen = override_assumptions(load_assumptions(), {"human_diagnose_seconds": 600, "usd_per_failed_request": 0.05})
+    other = compute_hindsight(name, seed, chosen)
     assert other.answer == shipped.answer
     assert other.alerted_at == shipped.alerted_at
     assert (other.baseline.mttr_seconds or 0) < (shipped.baseline.mttr_seconds or 0) - 500
@@ -130,7 +151,7 @@ def test_a_prediction_is_scored_against_the_world_in_which_nobody_acted(known: H
             service=ServiceName(service), metric="error_ratio", unit="ratio", direction="above", threshold=threshold,
             by=onset + timedelta(minutes=40), probability=0.8, usd_per_minute=None, basis="a test",
         )  # fmt: skip
-        return finish(untouched_crosses(name, seed, [prediction]))[0]
+        return run_to_completion(simulate_threshold_crossings(name, seed, [prediction]))[0]
 
     assert predicted(0.1)
     assert not predicted(0.99)

@@ -8,7 +8,12 @@ from pydantic import ValidationError
 from incident_commander.core.incident import STAGES
 from incident_commander.demo.simulator.alarms import load_rules
 from incident_commander.demo.simulator.archive import COLUMN
-from incident_commander.demo.simulator.assumptions import ASSUMPTIONS_FILE, Assumptions, assume, load_assumptions
+from incident_commander.demo.simulator.assumptions import (
+    ASSUMPTIONS_FILE,
+    Assumptions,
+    load_assumptions,
+    override_assumptions,
+)
 from incident_commander.demo.simulator.scenarios import Scenario, load_scenarios
 from incident_commander.demo.simulator.topology import COMPANY_FILE, load_company
 
@@ -42,7 +47,7 @@ def test_an_assumption_without_a_source_is_refused(tmp_path: Path) -> None:
 )
 def test_a_figure_that_cannot_be_chosen_is_refused_with_what_can(name: str, value: float, says: str) -> None:
     with pytest.raises(ValueError, match=says):
-        assume(load_assumptions(), {name: value})
+        override_assumptions(load_assumptions(), {name: value})
 
 
 @pytest.mark.parametrize("smuggled", ["scrape_interval_seconds", "human_diagnose_seconds", "usd_per_failed_request"])

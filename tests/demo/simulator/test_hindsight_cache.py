@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from incident_commander.demo.simulator import hindsight_of
+from incident_commander.demo.simulator import compute_hindsight
 from incident_commander.demo.simulator.assumptions import load_assumptions
 from incident_commander.demo.simulator.hindsight import cache as hindsight_cache
 
@@ -12,11 +12,11 @@ from incident_commander.demo.simulator.hindsight import cache as hindsight_cache
 @pytest.mark.usefixtures("long_computation")
 def test_a_case_is_computed_once_unless_its_file_is_damaged_or_cannot_be_written(tmp_path, monkeypatch):
     figures = load_assumptions()
-    compute = Mock(return_value=hindsight_of("ddos_attack", 1, figures))
-    monkeypatch.setattr(hindsight_cache, "hindsight_of", compute)
+    compute = Mock(return_value=compute_hindsight("ddos_attack", 1, figures))
+    monkeypatch.setattr(hindsight_cache, "compute_hindsight", compute)
 
     def computations(folder=tmp_path, seed=1):
-        assert hindsight_cache.cached_hindsight(folder, "ddos_attack", seed, figures) == compute.return_value
+        assert hindsight_cache.load_or_compute_hindsight(folder, "ddos_attack", seed, figures) == compute.return_value
         return compute.call_count
 
     assert [computations(), computations()] == [1, 1]

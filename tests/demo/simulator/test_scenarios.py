@@ -5,8 +5,14 @@ import pytest
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.demo.simulator.hindsight.answers import Course, finish
-from incident_commander.demo.simulator.scenarios import Episode, draw, is_calm, load_scenarios, scenario_named
+from incident_commander.demo.simulator.hindsight.answers import CourseSimulation, run_to_completion
+from incident_commander.demo.simulator.scenarios import (
+    ScenarioEpisode,
+    generate_episode,
+    get_scenario,
+    is_calm,
+    load_scenarios,
+)
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.demo.simulator.world import DAY_SECONDS, HISTORY_SECONDS
 
@@ -18,13 +24,13 @@ HIDDEN_CAUSES = {"ddos_attack": 0.6, "storage_failure": 0.6, "security_breach": 
 LOUD = 5.0
 
 
-def played(name: str, seed: int) -> tuple[Episode, Course]:
+def played(name: str, seed: int) -> tuple[ScenarioEpisode, CourseSimulation]:
     """An episode, and its world five minutes after the first alarm."""
-    episode = draw(COMPANY, scenario_named(name), seed)
-    course = Course.start(COMPANY, episode)
-    fired = finish(course.run_to_alarm(DAY_SECONDS))
+    episode = generate_episode(COMPANY, get_scenario(name), seed)
+    course = CourseSimulation.start(COMPANY, episode)
+    fired = run_to_completion(course.run_to_alarm(DAY_SECONDS))
     if fired is not None:
-        finish(course.run(fired + 300))
+        run_to_completion(course.run(fired + 300))
     return episode, course
 
 
@@ -34,7 +40,7 @@ def changed(values: FloatArray, floor: float, onset_row: int) -> float:
     return float(values[onset_row:].max()) / quiet
 
 
-def loudness(course: Course, service: ServiceName, onset_row: int) -> float:
+def loudness(course: CourseSimulation, service: ServiceName, onset_row: int) -> float:
     archive = course.world.archive
     return max(
         changed(archive.values(service, "error_ratio"), 0.002, onset_row),
@@ -42,7 +48,7 @@ def loudness(course: Course, service: ServiceName, onset_row: int) -> float:
     )
 
 
-def check_start(episode: Episode, course: Course, seed: int) -> None:
+def check_start(episode: ScenarioEpisode, course: CourseSimulation, seed: int) -> None:
     fired = course.first_firing
     assert fired is not None, f"seed {seed} never alerts"
     assert fired > HISTORY_SECONDS, f"seed {seed} alerts before anyone looks"
@@ -87,4 +93,4 @@ def test_in_exactly_a_fifth_of_the_seeds_acting_is_wrong(name: str) -> None:
 
 def test_an_unknown_scenario_is_named_with_those_there_are() -> None:
     with pytest.raises(ValueError, match="database_cascade"):
-        scenario_named("earthquake")
+        get_scenario("earthquake")

@@ -10,38 +10,42 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.telemetry import Window
-from incident_commander.demo.simulator import hindsight_of
-from incident_commander.demo.simulator.hindsight.answers import Course, finish, up_to_decision
-from incident_commander.demo.simulator.hindsight.rehearsal import observe
-from incident_commander.demo.simulator.scenarios import Episode, draw, scenario_named
+from incident_commander.demo.simulator import compute_hindsight
+from incident_commander.demo.simulator.hindsight.answers import (
+    CourseSimulation,
+    run_to_completion,
+    simulate_until_decision,
+)
+from incident_commander.demo.simulator.hindsight.rehearsal import read_simulated_telemetry
+from incident_commander.demo.simulator.scenarios import ScenarioEpisode, generate_episode, get_scenario
 from incident_commander.demo.simulator.topology import load_company
 
 COMPANY = load_company()
 LATER_SECONDS = 900.0
 
 
-def decided(scenario: str, variant: str, service: str | None = None) -> tuple[Episode, Course]:
+def decided(scenario: str, variant: str, service: str | None = None) -> tuple[ScenarioEpisode, CourseSimulation]:
     """The first seed in which a scenario goes that way, up to when a prompt responder would act."""
     for seed in range(200):
-        episode = draw(COMPANY, scenario_named(scenario), seed)
+        episode = generate_episode(COMPANY, get_scenario(scenario), seed)
         if episode.variant == variant and service in (None, episode.service):
-            return episode, finish(up_to_decision(COMPANY, episode))[0]
+            return episode, run_to_completion(simulate_until_decision(COMPANY, episode))[0]
     raise AssertionError(f"no seed of {scenario} goes the way of {variant} at {service}")
 
 
-def acted(course: Course, name: ActionName, target: str, seconds: float = LATER_SECONDS) -> Course:
+def acted(course: CourseSimulation, name: ActionName, target: str, seconds: float = LATER_SECONDS) -> CourseSimulation:
     """A fork in which the action was taken, some time later."""
     trial = course.fork()
     trial.world.accept(Action(name=name, target=ServiceName(target)), trial.world.seconds)
-    finish(trial.run(trial.world.seconds + seconds))
+    run_to_completion(trial.run(trial.world.seconds + seconds))
     return trial
 
 
-def now(course: Course, service: str, metric: str) -> float:
+def now(course: CourseSimulation, service: str, metric: str) -> float:
     return float(course.world.archive.values(ServiceName(service), metric)[-4:].mean())
 
 
-def harmed(course: Course) -> float:
+def harmed(course: CourseSimulation) -> float:
     end = course.world.seconds
     return float(course.harmed_share(end - 120, end).mean())
 
@@ -66,7 +70,7 @@ def test_a_campaign_brings_customers_whose_sources_are_known() -> None:
 def test_writes_to_a_full_volume_fail_until_it_is_freed_and_stops_filling() -> None:
     episode, course = decided("storage_failure", "abandoned_backup", "core-db")
     freed = acted(course, "free_storage", "core-db")
-    finish(course.run(course.world.seconds + LATER_SECONDS))
+    run_to_completion(course.run(course.world.seconds + LATER_SECONDS))
     assert now(course, "core-db", "disk_utilization") > 99
     assert now(course, "core-db", "write_error_rate") > 10
     assert harmed(course) > 0.1
@@ -95,7 +99,7 @@ def test_a_breach_without_failed_requests_has_a_cost_until_the_credentials_are_r
     assert restarted.intruded(end - 300, end).all()
     assert not revoked.intruded(end - 300, end).any()
     assert harmed(revoked) < 0.01
-    baseline = hindsight_of("security_breach", episode.seed)
+    baseline = compute_hindsight("security_breach", episode.seed)
     flows = {flow.name: sum(flow.per_second) for flow in baseline.nobody.flows}
     assert flows["exposed records"] > 1000 * max(flows["failed requests"], 1.0)
     assert baseline.baseline.customer_cost_usd["human"] < baseline.baseline.customer_cost_usd["nobody"]
@@ -114,9 +118,11 @@ def test_more_instances_give_thieves_more_to_steal() -> None:
 def test_logs_and_changes_do_not_reveal_the_kind_of_fault(scenario: str) -> None:
     words = {name.replace("_", " ") for name in get_args(FaultKind)} | set(get_args(FaultKind))
     for seed in range(4):
-        course = finish(up_to_decision(COMPANY, draw(COMPANY, scenario_named(scenario), seed)))[0]
+        course = run_to_completion(
+            simulate_until_decision(COMPANY, generate_episode(COMPANY, get_scenario(scenario), seed))
+        )[0]
         end = course.world.moment(course.world.seconds)
-        seen = observe(course.world, Window(start=end - timedelta(minutes=15), end=end))
+        seen = read_simulated_telemetry(course.world, Window(start=end - timedelta(minutes=15), end=end))
         assert seen.logs
         assert seen.metrics
         text = " ".join([*(r.message for r in seen.logs), *(f"{c.summary} {c.detail}" for c in seen.changes)]).lower()

@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action, ActionName, Argument
 from incident_commander.core.telemetry import Observations, Window
-from incident_commander.demo.simulator.hindsight.rehearsal import observe
-from incident_commander.demo.simulator.remedies import Impossible
+from incident_commander.demo.simulator.hindsight.rehearsal import read_simulated_telemetry
+from incident_commander.demo.simulator.remedies import ImpossibleInSimulation
 from incident_commander.demo.simulator.scenarios import load_scenarios
-from incident_commander.demo.simulator.volumes import LARGEST_VOLUME
+from incident_commander.demo.simulator.volumes import MAX_VOLUME_FACTOR
 from incident_commander.demo.simulator.world import World
 from tests.demo.simulator.worlds import build_world
 
@@ -26,7 +26,7 @@ def observe_at(scenario: str, seed: int, seconds: float, history_seconds: float 
     world = build_world(scenario, seed)
     world.advance(seconds)
     end = world.moment(seconds)
-    return observe(world, Window(start=end - timedelta(seconds=history_seconds), end=end))
+    return read_simulated_telemetry(world, Window(start=end - timedelta(seconds=history_seconds), end=end))
 
 
 def same(one: World, other: World) -> bool:
@@ -155,7 +155,7 @@ def test_an_action_is_refused_with_a_reason_or_leaves_a_sane_world(
     refused = ""
     try:
         world.accept(Action.model_validate({"name": name, "target": target, "arguments": arguments}), 300)
-    except Impossible as refusal:
+    except ImpossibleInSimulation as refusal:
         refused = str(refusal)
     assert world.state == before
     assert not refused or len(refused) > 20
@@ -168,7 +168,7 @@ def test_an_action_is_refused_with_a_reason_or_leaves_a_sane_world(
         if spec.pool is not None:
             assert 1 <= state.pool_size[i] <= spec.pool.max_size
         assert 0 <= state.disk[i] <= 100
-        assert 1 <= state.volume[i] <= LARGEST_VOLUME
+        assert 1 <= state.volume[i] <= MAX_VOLUME_FACTOR
 
 
 @pytest.mark.parametrize(
@@ -191,7 +191,7 @@ def test_an_action_is_refused_with_a_reason_or_leaves_a_sane_world(
 def test_an_impossible_action_says_what_is_wrong(action: Action, says: str) -> None:
     world = build_world("api_overload", 1)
     world.advance(60)
-    with pytest.raises(Impossible, match=says):
+    with pytest.raises(ImpossibleInSimulation, match=says):
         world.accept(action, 60)
 
 

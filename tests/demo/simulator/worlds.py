@@ -17,10 +17,10 @@ from incident_commander.demo.simulator import (
     PracticeCompany,
     Received,
     RunOutcome,
-    outcome_of,
+    compute_run_outcome,
 )
-from incident_commander.demo.simulator.hindsight.courses import Escalation
-from incident_commander.demo.simulator.scenarios import draw, scenario_named
+from incident_commander.demo.simulator.hindsight.courses import SimulatedEscalation
+from incident_commander.demo.simulator.scenarios import generate_episode, get_scenario
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.demo.simulator.world import World
 from incident_commander.fixes.policy.policy_file import load_policy
@@ -54,9 +54,9 @@ class Later:
         received: Sequence[Received],
         predictions: Sequence[Prediction],
         figures: Assumptions,
-        escalation: Escalation | None = None,
+        escalation: SimulatedEscalation | None = None,
     ) -> RunOutcome:
-        return outcome_of(scenario, seed, received, predictions, figures, escalation)
+        return compute_run_outcome(scenario, seed, received, predictions, figures, escalation)
 
 
 @dataclass(slots=True)
@@ -94,4 +94,4 @@ async def office(folder: Path) -> AsyncIterator[Office]:
 def build_world(scenario: str, seed: int) -> World:
     """Return the simulation of a scenario and a seed, at its starting time."""
     company = load_company()
-    return World(company, draw(company, scenario_named(scenario), seed))
+    return World(company, generate_episode(company, get_scenario(scenario), seed))

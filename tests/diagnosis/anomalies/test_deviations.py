@@ -6,7 +6,7 @@ from hypothesis.extra import numpy as arrays
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import clean, deviations_in
+from incident_commander.diagnosis.anomalies.deviations import clean_series, find_deviations
 
 from ..series import STEP, clock, deviation_of, level, noise, series, step
 
@@ -70,7 +70,7 @@ def test_however_long_trouble_lasts_it_never_becomes_the_usual(well: int) -> Non
     values = step(20, 1700, well, 420, 8)
     slow = series("payments", "latency_p50_ms", "ms", values)
     alerted = float(clock(420)[well + 6])
-    (found,) = deviations_in((slow,), float(clock(420)[-1]), alerted)
+    (found,) = find_deviations((slow,), float(clock(420)[-1]), alerted)
     assert found.ongoing
     assert found.excursion.baseline == pytest.approx(20, rel=0.1)
     assert found.onset == pytest.approx(clock(420)[well], abs=2 * STEP)
@@ -163,7 +163,7 @@ def test_order_and_duplicates_do_not_matter() -> None:
 
 
 def test_cleaning_sorts_drops_what_is_not_finite_and_keeps_the_last_of_duplicates() -> None:
-    times, values = clean(np.array([3.0, 1.0, 2.0, 2.0, np.nan]), np.array([30.0, 10.0, 20.0, 21.0, 5.0]))
+    times, values = clean_series(np.array([3.0, 1.0, 2.0, 2.0, np.nan]), np.array([30.0, 10.0, 20.0, 21.0, 5.0]))
     assert times.tolist() == [1.0, 2.0, 3.0]
     assert values.tolist() == [10.0, 21.0, 30.0]
 
@@ -176,12 +176,12 @@ def test_connections_matter_as_far_as_their_pool_is_full(of_all: float | None, m
     ]
     if of_all is not None:
         metrics.append(series("db", "connection_pool_utilization", "percent", step(5, of_all, 300, 400, 3)))
-    (count,) = [d for d in deviations_in(tuple(metrics)) if d.series.metric == "connections_in_use"]
+    (count,) = [d for d in find_deviations(tuple(metrics)) if d.series.metric == "connections_in_use"]
     assert (count.score > 0.5) is matters
 
 
 def test_the_most_important_deviation_comes_first() -> None:
-    found = deviations_in(
+    found = find_deviations(
         (
             series("quiet", "cpu_utilization", "percent", level(50, 400, 1)),
             series("mild", "cpu_utilization", "percent", step(50, 60, 300, 400, 2)),

@@ -7,10 +7,10 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import MIN_SCORE, deviation_of_each, deviations_in
-from incident_commander.diagnosis.anomalies.medians import running_median
+from incident_commander.diagnosis.anomalies.deviations import MIN_SCORE, find_deviation_per_series, find_deviations
+from incident_commander.diagnosis.anomalies.medians import compute_running_median
 from incident_commander.diagnosis.anomalies.references import BoolArray
-from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen
+from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen_series
 
 from ..series import clock, deviation_of, level, series
 
@@ -52,7 +52,7 @@ def many(draw: st.DrawFn) -> tuple[FloatArray, FloatArray, FloatArray, BoolArray
 def by_definition(times: FloatArray, values: FloatArray, floor: float, gauge: bool) -> tuple[float, float]:
     """The baseline and spread of one series, step by step."""
     n_points = values.size
-    smooth = running_median(values)
+    smooth = compute_running_median(values)
     boundary = times[0] + 0.4 * (times[-1] - times[0])
     length = min(max(8, sum(1 for time in times if time < boundary)), n_points)
     jitter = float(np.median(np.abs(np.diff(values)))) * 1.4826 / np.sqrt(2.0)
@@ -74,10 +74,10 @@ def test_baselines_and_spreads_are_those_of_the_definition_whatever_stands_in_ot
     given_series: tuple[FloatArray, FloatArray, FloatArray, BoolArray],
 ) -> None:
     times, values, floors, gauges = given_series
-    together = screen(times, values, floors, gauges)
+    together = screen_series(times, values, floors, gauges)
     for row in range(len(values)):
         one = slice(row, row + 1)
-        alone = screen(times[one], values[one], floors[one], gauges[one])
+        alone = screen_series(times[one], values[one], floors[one], gauges[one])
         assert np.array_equal(together.distance[row], alone.distance[0])
         assert together.is_abnormal[row] == alone.is_abnormal[0]
         if np.ptp(together.smooth[row]) > 1e-12 * np.abs(together.smooth[row]).max():
@@ -91,7 +91,7 @@ def test_no_series_that_is_not_picked_has_three_abnormal_points_in_a_row(
     given_series: tuple[FloatArray, FloatArray, FloatArray, BoolArray],
 ) -> None:
     times, values, floors, gauges = given_series
-    screening = screen(times, values, floors, gauges)
+    screening = screen_series(times, values, floors, gauges)
     for row in np.flatnonzero(~screening.is_abnormal).tolist():
         abnormal = np.abs(screening.distance[row]) >= THRESHOLD
         assert not (abnormal[:-2] & abnormal[1:-1] & abnormal[2:]).any() or np.ptp(screening.smooth[row]) < 1e-9
@@ -109,14 +109,14 @@ def test_a_set_of_series_of_any_lengths_deviates_as_each_does_alone(data: st.Dat
         metrics.append(MetricSeries(ServiceName(f"s{number}"), metric, "", clock(n_points), values))
     until = float(clock(90)[-1])
     alone = tuple(deviation_of(each, until) for each in metrics)
-    assert deviation_of_each(metrics, until) == alone
-    assert set(deviations_in(tuple(metrics), until)) == set(alone) - {None}
+    assert find_deviation_per_series(metrics, until) == alone
+    assert set(find_deviations(tuple(metrics), until)) == set(alone) - {None}
 
 
 def test_more_series_than_are_screened_at_once_are_all_looked_at() -> None:
     quiet = [series(f"q{n}", "latency_p99_ms", "ms", level(100, 60, n)) for n in range(600)]
     loud = [series(f"l{n}", "latency_p99_ms", "ms", np.append(level(100, 40, n), level(900, 20, n))) for n in (1, 2)]
-    found = deviations_in((*quiet[:300], loud[0], *quiet[300:], loud[1]))
+    found = find_deviations((*quiet[:300], loud[0], *quiet[300:], loud[1]))
     assert {"l1", "l2"} <= {each.series.service for each in found if each.score > 0.9}
 
 
@@ -143,7 +143,7 @@ def test_within_one_hour_a_spike_is_normal_only_if_it_recurred(
         values[start - 3 : start + 3] = 300.0
     values[-6:] = height
     times = 1.7e9 + 4.0 * np.arange(values.size, dtype=np.float64)
-    screening = screen(times[None], sign * values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
+    screening = screen_series(times[None], sign * values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
     assert (sign * screening.distance[0, -1] >= THRESHOLD) == abnormal
 
 
@@ -163,5 +163,5 @@ def test_the_running_median_is_the_median_of_each_window(width: int) -> None:
     half = width // 2
     padded = np.pad(values, ((0, 0), (half, half)), mode="edge")
     expected = [[np.median(row[at : at + width]) for at in range(40)] for row in padded]
-    assert np.array_equal(running_median(values, width), expected)
-    assert np.array_equal(running_median(values[0], width), expected[0])
+    assert np.array_equal(compute_running_median(values, width), expected)
+    assert np.array_equal(compute_running_median(values[0], width), expected[0])

@@ -12,7 +12,7 @@ from hypothesis.extra import numpy as arrays
 
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.diagnosis.anomalies import streaming
-from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen
+from incident_commander.diagnosis.anomalies.screening import THRESHOLD, screen_series
 from incident_commander.diagnosis.anomalies.streaming import ALARM_SCORE, StreamingDetector
 
 STEP_SECONDS = 300.0
@@ -104,7 +104,7 @@ def test_a_row_is_as_far_from_normal_as_the_newest_sample_of_an_incident() -> No
     values[-1] += 9.0
     timestamps = np.arange(0.0, 15.0 * values.size, 15.0, dtype=np.float64)
     # The incident's reference is its first 100 rows; in the stream, the last row follows them at once.
-    incident = screen(timestamps[None], values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
+    incident = screen_series(timestamps[None], values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
     score = score_series(timestamps[:101], np.append(values[:100], values[-1]))[-1]
     assert score > ALARM_SCORE
     assert THRESHOLD * score / (1.0 - score) == pytest.approx(incident.distance[0, -1])

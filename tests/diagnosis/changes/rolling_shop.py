@@ -16,7 +16,7 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.telemetry.case_folder.instances import by_service
+from incident_commander.telemetry.case_folder.instances import combine_series_by_service
 
 START = datetime(2026, 3, 2, 12, tzinfo=UTC)
 MINUTES = np.arange(-20, 26)
@@ -87,7 +87,7 @@ def shop(
         failing[service], latency[service] = np.nanmean(fails, axis=0), np.nanmean(takes, axis=0)
         wrong[service] = 0.8 * new_share * (service == bad and fault == "wrong_results")
     changes = tuple(_deploy(service, minute, pods[service]) for service, minute in releases.items())
-    metrics, instances = by_service(series, changes)
+    metrics, instances = combine_series_by_service(series, changes)
     window = Window(start=_at(MINUTES[0]), end=_at(MINUTES[-1] + 0.1))
     services = tuple(Service(name=name, kind="edge" if name == "edge" else "api") for name in REPLICAS)
     return Observations(

@@ -5,10 +5,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.aws.account import ApiCall, Edit
-from incident_commander.core.aws.api_calls import summary_of
+from incident_commander.core.aws.api_calls import summarise_api_call
 from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.changes.effect_kinds import EffectKind
-from incident_commander.diagnosis.changes.effects import effects_of, flags_read
+from incident_commander.diagnosis.changes.effects import find_change_effects, find_checked_flags
 
 
 def commit(diff: str, *files: str, message: str = "change") -> Change:
@@ -19,7 +19,7 @@ def commit(diff: str, *files: str, message: str = "change") -> Change:
 
 
 def kinds(diff: str, path: str = "services/shop/main.go", message: str = "change") -> set[EffectKind]:
-    return {effect.kind for effect in effects_of(commit(f"@@ {path} @@\n{diff}", path, message=message))}
+    return {effect.kind for effect in find_change_effects(commit(f"@@ {path} @@\n{diff}", path, message=message))}
 
 
 @pytest.mark.parametrize(
@@ -83,41 +83,43 @@ def test_what_moves_renames_tells_or_tests_does_nothing(diff: str, path: str) ->
 
 
 def test_a_fifth_more_weighs_less_than_ten_times_less() -> None:
-    little = effects_of(commit("-  size: 50000\n+  size: 60000", "cache.yaml"))[0]
-    much = effects_of(commit("-  size: 50000\n+  size: 5000", "cache.yaml"))[0]
+    little = find_change_effects(commit("-  size: 50000\n+  size: 60000", "cache.yaml"))[0]
+    much = find_change_effects(commit("-  size: 50000\n+  size: 5000", "cache.yaml"))[0]
     assert little.weight < 0.25 < 1.0 == much.weight
 
 
 @pytest.mark.parametrize(("to", "most"), [("v1.2.4", 0.1), ("v1.3.0", 0.3), ("v2.0.0", 0.7)])
 def test_a_dependency_weighs_by_the_step_of_its_version(to: str, most: float) -> None:
-    (effect,) = effects_of(commit(f"@@ go.mod @@\n-\texample.org/lib v1.2.3\n+\texample.org/lib {to}", "go.mod"))
+    (effect,) = find_change_effects(
+        commit(f"@@ go.mod @@\n-\texample.org/lib v1.2.3\n+\texample.org/lib {to}", "go.mod")
+    )
     assert (effect.kind, effect.weight) == ("dependency", most)
 
 
 def test_a_commit_without_a_diff_is_judged_by_its_message_and_files() -> None:
-    assert effects_of(commit("", "docs/a.md"))[0].kind == "inert"
-    assert effects_of(commit("", "pkg/a.go", message="fix: correct typo in error message"))[0].kind == "inert"
-    assert effects_of(commit("", "pkg/a.go", message="feat: new engine"))[0].kind == "unseen"
+    assert find_change_effects(commit("", "docs/a.md"))[0].kind == "inert"
+    assert find_change_effects(commit("", "pkg/a.go", message="fix: correct typo in error message"))[0].kind == "inert"
+    assert find_change_effects(commit("", "pkg/a.go", message="feat: new engine"))[0].kind == "unseen"
 
 
 @pytest.mark.parametrize(("old", "new"), [("  if n < 4 {", "  if n < STEPS {"), ("  send('orders')", "  send(ORDERS)")])
 def test_a_value_that_only_gets_a_name_weighs_little(old: str, new: str) -> None:
-    assert max(e.weight for e in effects_of(commit(f"@@ a.go @@\n-{old}\n+{new}", "a.go"))) < 0.25
+    assert max(e.weight for e in find_change_effects(commit(f"@@ a.go @@\n-{old}\n+{new}", "a.go"))) < 0.25
 
 
 def test_the_flags_that_new_code_asks_for_are_known() -> None:
     asked = commit('@@ a.go @@\n+\tif s.flags.Enabled(ctx, "new_engine") {', "a.go")
-    assert flags_read(asked) == {"new_engine"}
+    assert find_checked_flags(asked) == {"new_engine"}
 
 
 @given(st.text(alphabet=st.characters(codec="utf-8"), max_size=200))
 @settings(max_examples=150)
 def test_any_text_is_read_as_a_diff(text: str) -> None:
-    assert effects_of(commit(text, "a.go"))
+    assert find_change_effects(commit(text, "a.go"))
 
 
 def test_the_same_amount_in_another_unit_is_neither_raised_nor_lowered() -> None:
-    (effect,) = effects_of(commit("@@ app.yaml @@\n-timeout: 60s\n+timeout: 1m\n", "app.yaml"))
+    (effect,) = find_change_effects(commit("@@ app.yaml @@\n-timeout: 60s\n+timeout: 1m\n", "app.yaml"))
     assert effect.description == "rewrites timeout from 60s to 1m, which is the same amount"
 
 
@@ -127,5 +129,7 @@ def test_the_same_amount_in_another_unit_is_neither_raised_nor_lowered() -> None
 )
 def test_a_change_in_aws_is_described_in_a_plain_sentence(name: str, start: str) -> None:
     call = ApiCall(name=name, edits=(Edit(setting="Timeout", before="30", after="3"),))
-    (effect,) = effects_of(commit("", message=summary_of(call, "Lambda function cart")).updated({"call": call}))
+    (effect,) = find_change_effects(
+        commit("", message=summarise_api_call(call, "Lambda function cart")).updated({"call": call})
+    )
     assert effect.description == f"{start} Lambda function cart: Timeout from 30 to 3"

@@ -7,7 +7,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
+from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
 from incident_commander.fixes.agents import communication, detection, diagnosis, prediction, resolution
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.diagnosis.changes.rolling_shop import ALERT, shop
@@ -17,7 +17,7 @@ RELEASES = {"offers": 1.2, "orders": 2.5, "cart": 2.9, "mail": 3.4, "search": 4.
 
 
 def diagnosed(seen: Observations) -> Diagnosis:
-    return diagnosis.diagnose(seen, {"edge": ALERT}).diagnosis
+    return diagnosis.diagnose_from_telemetry(seen, {"edge": ALERT}).diagnosis
 
 
 def blamed(seen: Observations) -> tuple[str, str, str | None]:
@@ -53,7 +53,7 @@ def test_new_instances_that_only_warm_up_are_not_blamed(seed) -> None:
 
 
 def test_a_release_is_ruled_out_if_the_old_instances_fail_too() -> None:
-    findings = diagnosis.diagnose(shop({"cart": 2.5, "offers": 2.0}, outage="cart"), {"edge": ALERT})
+    findings = diagnosis.diagnose_from_telemetry(shop({"cart": 2.5, "offers": 2.0}, outage="cart"), {"edge": ALERT})
     first = findings.diagnosis.hypotheses[0]
     assert (first.service, first.change) == ("cart", None)
     reason = next(each.reason for each in findings.reviews if each.service == "cart")
@@ -88,7 +88,7 @@ def test_a_new_version_label_is_a_release_even_if_nobody_reported_it() -> None:
     seen = shop(RELEASES, "cart", "fails")
     labelled = tuple(replace(each, version="2.0" if "-new-" in each.instance else "1.0") for each in seen.instances)
     seen = replace(seen, changes=(), instances=labelled)
-    assert blamed(replace(seen, changes=tuple(unreported_releases(seen)))) == ("cart", "bad_deploy", "2.0")
+    assert blamed(replace(seen, changes=tuple(find_unreported_releases(seen)))) == ("cart", "bad_deploy", "2.0")
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_a_new_version_label_is_a_release_even_if_nobody_reported_it() -> None:
 )
 def test_the_voters_agree_to_roll_the_bad_release_back(bad, fault) -> None:
     case = case_of(shop(RELEASES, bad, fault))
-    plans = resolution.propose(case, diagnosis.examine(case).diagnosis, load_catalogue()).plans
+    plans = resolution.propose_plans(case, diagnosis.examine(case).diagnosis, load_catalogue()).plans
     action = plans[0].action
     assert (action.name, action.target, action.arguments["reference"]) == ("rollback", bad, f"{bad}-v2")
     voters = (detection, diagnosis, prediction, resolution, communication)

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.telemetry import Change, Observations, Topology, Window
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.changes.effect_kinds import Effect
 from incident_commander.diagnosis.changes.in_effect import ChangeInEffect
 from incident_commander.diagnosis.changes.matching import match_symptoms
-from incident_commander.diagnosis.changes.problem import Problem
+from incident_commander.diagnosis.changes.problem import AssessedProblem
 from incident_commander.diagnosis.changes.review import review_changes
 from incident_commander.diagnosis.observations import Observation
 
@@ -30,7 +30,7 @@ def test_only_time_or_place_speaks_against_a_change_without_a_diff(service, minu
     change = Change(at=at, service=service, kind="deploy", reference="v2", summary="Release v2")
     seen = Observations(WINDOW, BEGAN, (), changes=(change,), topology=Topology(calls=(("checkout", "db"),)))
     full = Observation("out_of_space", "checkout", "checkout", "logs", "the disk of checkout is full", onset)
-    problem = Problem((full,), "checkout", call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
+    problem = AssessedProblem((full,), "checkout", build_call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
     (review,) = review_changes(seen, problem, frozenset(("checkout", "db")))
     assert (review.blamed, review.reason) == (False, reason)
 
@@ -39,10 +39,10 @@ def test_a_change_fits_no_symptoms_worse_than_a_symptom_that_it_can_cause() -> N
     onset = BEGAN.timestamp()
     change = Change(at=BEGAN, service="checkout", kind="deploy", reference="v2", summary="Release v2")
     applied = ChangeInEffect(change, "checkout", onset, is_certain=True)
-    graph = call_graph(Observations(WINDOW, BEGAN, ()))
+    graph = build_call_graph(Observations(WINDOW, BEGAN, ()))
 
     def fit(*symptoms: Observation) -> float:
-        problem = Problem(symptoms, "checkout", graph, "", "", 0.0, onset, WINDOW.end.timestamp())
+        problem = AssessedProblem(symptoms, "checkout", graph, "", "", 0.0, onset, WINDOW.end.timestamp())
         return match_symptoms(applied, Effect("logic", 1.0, "changes a calculation"), problem).fit
 
     assert 0 < fit() < fit(Observation("exception", "checkout", "checkout", "logs", "checkout panics", onset))

@@ -2,15 +2,20 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.diagnosis.changes.amounts import amount_of
+from incident_commander.diagnosis.changes.amounts import parse_amount
 from incident_commander.diagnosis.changes.diffs import read_diff
-from incident_commander.diagnosis.changes.settings import Setting, option_changed, settings_in, words_of
+from incident_commander.diagnosis.changes.settings import (
+    ChangedSetting,
+    extract_identifier_words,
+    find_changed_option,
+    find_changed_settings,
+)
 
 
-def changed(old: str, new: str, path: str = "services/shop/config.yaml", above: str = "") -> Setting:
+def changed(old: str, new: str, path: str = "services/shop/config.yaml", above: str = "") -> ChangedSetting:
     text = f"@@ {path} @@\n" + (f" {above}\n" if above else "") + f"-{old}\n+{new}\n"
     (hunk,) = read_diff(text)
-    (setting,) = settings_in(hunk)[0]
+    (setting,) = find_changed_settings(hunk)[0]
     return setting
 
 
@@ -51,38 +56,46 @@ def test_a_value_without_a_name_takes_that_of_the_line_above() -> None:
 
 def test_what_was_added_has_no_old_value() -> None:
     (hunk,) = read_diff("@@ app.yaml @@\n+  burst: 10\n")
-    (setting,) = settings_in(hunk)[0]
+    (setting,) = find_changed_settings(hunk)[0]
     assert (setting.old, setting.new, setting.factor) == (None, "10", None)
 
 
 def test_of_options_what_differs_is_told() -> None:
     old, new = "-Xms2g -XX:+UseG1GC", "-Xms2g -XX:+UseSerialGC"
-    switched = option_changed(changed(f'JAVA_OPTS="{old}"', f'JAVA_OPTS="{new}"', "deploy/jvm.env"))
+    switched = find_changed_option(changed(f'JAVA_OPTS="{old}"', f'JAVA_OPTS="{new}"', "deploy/jvm.env"))
     assert switched is not None
     assert (switched.old, switched.new, switched.factor) == ("-XX:+UseG1GC", "-XX:+UseSerialGC", None)
     assert "gc" in switched.words
-    smaller = option_changed(changed('OPTS="-Xmx4g --fast"', 'OPTS="-Xmx1g --fast"'))
+    smaller = find_changed_option(changed('OPTS="-Xmx4g --fast"', 'OPTS="-Xmx1g --fast"'))
     assert smaller is not None
     assert smaller.factor == pytest.approx(0.25)
-    assert option_changed(changed("  mode: --fast", "  mode: --slow")) is None
-    assert option_changed(changed("  name: a", "  name: b")) is None
+    assert find_changed_option(changed("  mode: --fast", "  mode: --slow")) is None
+    assert find_changed_option(changed("  name: a", "  name: b")) is None
 
 
 def test_words_are_taken_apart() -> None:
-    assert words_of("MaxConnIdleTime http_timeouts") == {"max", "conn", "idle", "time", "http", "timeouts", "timeout"}
+    assert extract_identifier_words("MaxConnIdleTime http_timeouts") == {
+        "max",
+        "conn",
+        "idle",
+        "time",
+        "http",
+        "timeouts",
+        "timeout",
+    }
 
 
 @given(st.text(max_size=60), st.text(max_size=60))
 def test_any_two_lines_are_read(old: str, new: str) -> None:
     lines = [f"-{line}" for line in old.splitlines()] + [f"+{line}" for line in new.splitlines()]
     for hunk in read_diff("\n".join(("@@ app.yaml @@", *lines))):
-        for setting in settings_in(hunk)[0]:
+        for setting in find_changed_settings(hunk)[0]:
             assert setting.factor is None or setting.factor > 0
 
 
 @given(st.integers(1, 10_000), st.sampled_from(["ms", "s", "m", "h"]))
 def test_durations_are_positive_seconds(number: int, unit: str) -> None:
-    amount = amount_of(f"{number}{unit}")
+    amount = parse_amount(f"{number}{unit}")
     assert amount is not None
     assert amount[0] == "time"
     assert amount[1] > 0

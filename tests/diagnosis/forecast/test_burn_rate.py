@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.forecast.burn_rate import PAIRS, BurnRate, Objective, burn_rate
+from incident_commander.diagnosis.forecast.burn_rate import PAIRS, BurnRate, Objective, compute_burn_rate
 
 from ..series import EPOCH
 
@@ -19,7 +19,7 @@ def clock(n_points: int, step: float = MINUTE) -> FloatArray:
 
 
 def told(errors: FloatArray, step: float = MINUTE, objective: Objective = NINES) -> BurnRate:
-    found = burn_rate(clock(errors.size, step), errors, objective)
+    found = compute_burn_rate(clock(errors.size, step), errors, objective)
     assert found is not None
     return found
 
@@ -81,8 +81,8 @@ def test_a_level_below_the_objective_is_not_going_to(errors: FloatArray) -> None
 
 def test_when_samples_stop_the_short_window_empties() -> None:
     times, errors = clock(60), np.full(60, 0.5)
-    stopped = burn_rate(times, errors, NINES, until=float(times[-1]) + 10 * MINUTE)
-    fresh = burn_rate(times, errors, NINES, until=float(times[-1]) + MINUTE)
+    stopped = compute_burn_rate(times, errors, NINES, until=float(times[-1]) + 10 * MINUTE)
+    fresh = compute_burn_rate(times, errors, NINES, until=float(times[-1]) + MINUTE)
     assert stopped is not None
     assert fresh is not None
     assert stopped.pairs[0].short == 0
@@ -91,11 +91,11 @@ def test_when_samples_stop_the_short_window_empties() -> None:
 
 
 def test_too_little_tells_nothing() -> None:
-    assert burn_rate(np.empty(0), np.empty(0), NINES) is None
-    assert burn_rate(clock(1), np.ones(1), NINES) is None
-    assert burn_rate(np.full(9, 1.0), np.ones(9), NINES) is None
-    assert burn_rate(clock(9), np.full(9, np.nan), NINES) is None
-    few = burn_rate(clock(4), np.full(4, 0.1), NINES)
+    assert compute_burn_rate(np.empty(0), np.empty(0), NINES) is None
+    assert compute_burn_rate(clock(1), np.ones(1), NINES) is None
+    assert compute_burn_rate(np.full(9, 1.0), np.ones(9), NINES) is None
+    assert compute_burn_rate(clock(9), np.full(9, np.nan), NINES) is None
+    few = compute_burn_rate(clock(4), np.full(4, 0.1), NINES)
     assert few is not None
     assert few.exhaustion is None
 
@@ -118,7 +118,7 @@ def test_an_objective_that_cannot_be_is_refused_with_its_value(share: float, per
 @settings(max_examples=150, deadline=None)
 def test_any_series_gives_a_sound_answer_or_none(points: list[tuple[float, float]]) -> None:
     times, errors = np.array(points, dtype=np.float64).reshape(-1, 2).T
-    found = burn_rate(times, errors, NINES)
+    found = compute_burn_rate(times, errors, NINES)
     if found is None:
         return
     assert found.spent >= 0
@@ -139,10 +139,10 @@ def test_nothing_looks_ahead_and_order_and_duplicates_do_not_matter(seed: int, c
     times, errors = clock(120), rng.random(120) * 0.1
     errors[rng.random(120) < 0.1] = np.nan
     until = float(times[cut - 1])
-    seen = burn_rate(times[:cut], errors[:cut], NINES, until=until)
+    seen = compute_burn_rate(times[:cut], errors[:cut], NINES, until=until)
     shuffled = np.concatenate((rng.permutation(120), rng.permutation(120)))
-    assert burn_rate(times, errors, NINES, until=until) == seen
-    assert burn_rate(times[shuffled], errors[shuffled], NINES, until=until) == seen
+    assert compute_burn_rate(times, errors, NINES, until=until) == seen
+    assert compute_burn_rate(times[shuffled], errors[shuffled], NINES, until=until) == seen
 
 
 Kind = Literal["fast", "slow", "mended", "nothing"]
@@ -181,7 +181,7 @@ def test_outages_and_slow_burns_end_the_budget_within_the_interval_about_as_ofte
     for kind in ("fast", "slow"):
         for seed in range(200, 240):
             times, errors, truth = drawn(kind, seed)
-            found = burn_rate(times, errors, NINES)
+            found = compute_burn_rate(times, errors, NINES)
             assert found is not None
             end = found.exhaustion
             assert end is not None
@@ -199,7 +199,7 @@ def test_a_mended_outage_and_none_at_all_are_not_going_to(kind: Kind) -> None:
     going = 0
     for seed in range(200, 240):
         times, errors, _ = drawn(kind, seed)
-        found = burn_rate(times, errors, NINES)
+        found = compute_burn_rate(times, errors, NINES)
         assert found is not None
         assert found.exhaustion is not None
         going += found.exhaustion.going_to

@@ -6,14 +6,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+from incident_commander.diagnosis.forecast.limits import Forecast, forecast_time_to_limit
 
 from ..series import STEP, clock, noise
 
 
 def test_a_rising_line_crosses_when_it_should() -> None:
     values = 50 + 0.1 * np.arange(200) + 0.5 * noise(200, 1)
-    forecast = time_to_limit(clock(200), values, 90.0, "above", 7200)
+    forecast = forecast_time_to_limit(clock(200), values, 90.0, "above", 7200)
     assert forecast is not None
     assert forecast.going_to
     assert forecast.seconds is not None
@@ -26,7 +26,7 @@ def test_a_rising_line_crosses_when_it_should() -> None:
 
 
 def test_a_falling_line_crosses_from_above() -> None:
-    forecast = time_to_limit(clock(100), 100 - 0.5 * np.arange(100, dtype=np.float64), 20.0, "below", 7200)
+    forecast = forecast_time_to_limit(clock(100), 100 - 0.5 * np.arange(100, dtype=np.float64), 20.0, "below", 7200)
     assert forecast is not None
     assert forecast.going_to
     assert forecast.slope < 0
@@ -34,21 +34,21 @@ def test_a_falling_line_crosses_from_above() -> None:
 
 def test_a_flat_noisy_series_is_not_going_to() -> None:
     for seed in range(20):
-        forecast = time_to_limit(clock(200), 50 + noise(200, seed), 90.0, "above", 1800)
+        forecast = forecast_time_to_limit(clock(200), 50 + noise(200, seed), 90.0, "above", 1800)
         assert forecast is not None
         assert not forecast.going_to
         assert forecast.seconds is None
 
 
 def test_beyond_the_limit_is_now() -> None:
-    forecast = time_to_limit(clock(50), np.full(50, 95.0), 90.0, "above", 1800)
+    forecast = forecast_time_to_limit(clock(50), np.full(50, 95.0), 90.0, "above", 1800)
     assert forecast is not None
     assert (forecast.probability, forecast.seconds) == (1.0, 0.0)
 
 
 def test_too_few_points_give_nothing() -> None:
-    assert time_to_limit(clock(4), np.arange(4.0), 90.0, "above", 1800) is None
-    assert time_to_limit(np.full(9, 1.0), np.arange(9.0), 90.0, "above", 1800) is None
+    assert forecast_time_to_limit(clock(4), np.arange(4.0), 90.0, "above", 1800) is None
+    assert forecast_time_to_limit(np.full(9, 1.0), np.arange(9.0), 90.0, "above", 1800) is None
 
 
 @given(spikes=st.lists(st.integers(0, 199), max_size=8), seed=st.integers(0, 9))
@@ -57,7 +57,7 @@ def test_spikes_and_missing_points_do_not_bend_the_trend(spikes: list[int], seed
     values = 50 + 0.1 * np.arange(200) + 0.3 * noise(200, seed)
     values[spikes] = 1e6
     values[::17] = np.nan
-    forecast = time_to_limit(clock(200), values, 90.0, "above", 7200)
+    forecast = forecast_time_to_limit(clock(200), values, 90.0, "above", 7200)
     assert forecast is not None
     assert forecast.slope == pytest.approx(0.1 / 15, rel=0.15)
 
@@ -65,18 +65,18 @@ def test_spikes_and_missing_points_do_not_bend_the_trend(spikes: list[int], seed
 @given(st.lists(st.floats(allow_nan=True, allow_infinity=True), max_size=40))
 @settings(max_examples=100, deadline=None)
 def test_any_values_give_a_result_or_nothing(raw: list[float]) -> None:
-    forecast = time_to_limit(clock(len(raw)), np.array(raw, dtype=np.float64), 1.0, "above", 600)
+    forecast = forecast_time_to_limit(clock(len(raw)), np.array(raw, dtype=np.float64), 1.0, "above", 600)
     assert forecast is None or 0.0 <= forecast.probability <= 1.0
 
 
 def test_a_level_line_far_below_its_limit_never_crosses() -> None:
-    forecast = time_to_limit(clock(5), np.full(5, -56848048.0), 1.0, "above", 600)
+    forecast = forecast_time_to_limit(clock(5), np.full(5, -56848048.0), 1.0, "above", 600)
     assert forecast is not None
     assert (forecast.seconds, forecast.earliest, forecast.latest) == (None, None, None)
 
 
 def ask(values: FloatArray, limit: float, horizon_steps: float = 100) -> Forecast:
-    forecast = time_to_limit(clock(values.size), values, limit, "above", horizon_steps * STEP)
+    forecast = forecast_time_to_limit(clock(values.size), values, limit, "above", horizon_steps * STEP)
     assert forecast is not None
     return forecast
 
@@ -152,7 +152,7 @@ def test_below_is_above_upside_down(seed: int) -> None:
     values = np.cumsum(noise(150, seed)) + 0.1 * np.arange(150)
     limit = float(values.max()) + 5
     above = ask(values, limit)
-    below = time_to_limit(clock(150), -values, -limit, "below", 100 * STEP)
+    below = forecast_time_to_limit(clock(150), -values, -limit, "below", 100 * STEP)
     assert below is not None
     assert (below.probability, below.seconds, below.latest) == (above.probability, above.seconds, above.latest)
     assert below.slope == -above.slope
@@ -167,7 +167,7 @@ def test_the_order_of_the_rows_does_not_matter_and_the_interval_is_in_order(
     forecast = ask(values, limit)
     order = list(range(len(raw)))
     random.shuffle(order)
-    assert time_to_limit(clock(len(raw))[order], values[order], limit, "above", 100 * STEP) == forecast
+    assert forecast_time_to_limit(clock(len(raw))[order], values[order], limit, "above", 100 * STEP) == forecast
     times = [t if t is not None else np.inf for t in (forecast.earliest, forecast.seconds, forecast.latest)]
     assert times == sorted(times)
     assert (forecast.seconds is not None) <= (forecast.probability >= 0.5)

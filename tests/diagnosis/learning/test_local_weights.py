@@ -2,23 +2,23 @@
 
 import pytest
 
-from incident_commander.diagnosis.learning.fitting import Example
+from incident_commander.diagnosis.learning.fitting import TrainingExample
 from incident_commander.diagnosis.learning.local_weights import (
     MAX_ROWS,
     MAX_RULES,
+    find_taught_rules,
     learn_weights,
-    likeliest_rows,
-    taught_rules,
+    select_likeliest_rows,
 )
-from incident_commander.diagnosis.root_cause.evidence import Row
+from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
 
 START = {"busy": 2.0, "errors": 1.0, "calm": -1.0, "unseen": 1.0}
 ROWS = (
-    Row("web", "overload", {"busy": 1.0, "retired": 1.0}, 0.0),
-    Row("orders", "bad_deploy", {"errors": 1.0, "calm": 0.2}, 0.0),
-    Row(None, "unknown", {}, 0.0),
+    EvidenceTableRow("web", "overload", {"busy": 1.0, "retired": 1.0}, 0.0),
+    EvidenceTableRow("orders", "bad_deploy", {"errors": 1.0, "calm": 0.2}, 0.0),
+    EvidenceTableRow(None, "unknown", {}, 0.0),
 )
-CORRECTED = Example(ROWS, "orders", ("bad_deploy",))
+CORRECTED = TrainingExample(ROWS, "orders", ("bad_deploy",))
 
 
 def test_a_correction_weakens_what_misled_and_strengthens_what_was_right() -> None:
@@ -36,8 +36,11 @@ def test_more_labels_move_a_weight_further_but_never_beyond_half_or_twice() -> N
 
 def test_only_a_few_weights_change() -> None:
     start = {f"rule_{number}": 0.1 + number / 100 for number in range(30)}
-    rows = (Row("orders", "overload", dict.fromkeys(start, 1.0), -9.0), Row(None, "unknown", {}, 0.0))
-    assert len(learn_weights([Example(rows, "orders")], start)) == MAX_RULES
+    rows = (
+        EvidenceTableRow("orders", "overload", dict.fromkeys(start, 1.0), -9.0),
+        EvidenceTableRow(None, "unknown", {}, 0.0),
+    )
+    assert len(learn_weights([TrainingExample(rows, "orders")], start)) == MAX_RULES
 
 
 def test_without_examples_nothing_changes() -> None:
@@ -45,20 +48,26 @@ def test_without_examples_nothing_changes() -> None:
 
 
 def test_a_label_is_credited_only_with_the_changes_that_it_asked_for() -> None:
-    confirmed = Example(ROWS, "web", ("overload",))
+    confirmed = TrainingExample(ROWS, "web", ("overload",))
     learned = learn_weights([CORRECTED] * 5 + [confirmed], START)
-    assert "busy" in taught_rules(CORRECTED, START, learned)
-    assert taught_rules(confirmed, START, learned) == []
+    assert "busy" in find_taught_rules(CORRECTED, START, learned)
+    assert find_taught_rules(confirmed, START, learned) == []
 
 
 def test_of_a_large_diagnosis_the_likeliest_rows_and_no_cause_are_stored() -> None:
-    rows = [Row(None, "unknown", {}, -5.0), *(Row(f"s{n}", "overload", {"busy": n / 1000}, 0.0) for n in range(1000))]
-    kept = likeliest_rows(rows, START)
+    rows = [
+        EvidenceTableRow(None, "unknown", {}, -5.0),
+        *(EvidenceTableRow(f"s{n}", "overload", {"busy": n / 1000}, 0.0) for n in range(1000)),
+    ]
+    kept = select_likeliest_rows(rows, START)
     assert (len(kept), kept[0].service, kept[1].service) == (MAX_ROWS, None, "s999")
 
 
 def test_an_example_that_was_stored_with_a_rule_that_no_longer_exists_still_teaches():
-    rows = [Row("db", "overload", {"own_symptom": 1.0, "first_error": 1.0}), Row("web", "unknown", {"no_cause": 1.0})]
-    learned = learn_weights([Example(rows, "db", ())], {"own_symptom": 1.0, "no_cause": 3.0})
+    rows = [
+        EvidenceTableRow("db", "overload", {"own_symptom": 1.0, "first_error": 1.0}),
+        EvidenceTableRow("web", "unknown", {"no_cause": 1.0}),
+    ]
+    learned = learn_weights([TrainingExample(rows, "db", ())], {"own_symptom": 1.0, "no_cause": 3.0})
     assert learned["own_symptom"] > 1.0
     assert "first_error" not in learned

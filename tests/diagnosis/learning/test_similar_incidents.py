@@ -4,7 +4,13 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Cause, Memory, Proof, Recalled
-from incident_commander.diagnosis.learning.similar_incidents import CAP, LIMIT, MIN_SIMILARITY, recall, similar
+from incident_commander.diagnosis.learning.similar_incidents import (
+    MAX_LOG_ODDS,
+    MAX_SIMILAR_INCIDENTS,
+    MIN_SIMILARITY,
+    find_similar_incidents,
+    recall_past_evidence,
+)
 
 from ..memories import LEAK, LOOKS, OVERLOAD, RESTART, remembered, told
 
@@ -13,7 +19,10 @@ PROOFS: tuple[Proof, ...] = ("proven", "refuted", "open")
 
 def said(*memories: Memory) -> dict[Cause | None, float]:
     """What memory says of each cause for an incident that looks just like these."""
-    return {each.cause: each.evidence.weight for each in recall(similar(LOOKS, memories), "simulated").testimony}
+    return {
+        each.cause: each.evidence.weight
+        for each in recall_past_evidence(find_similar_incidents(LOOKS, memories), "simulated").testimony
+    }
 
 
 def test_the_more_alike_comes_first_and_what_is_not_alike_does_not_come() -> None:
@@ -25,7 +34,7 @@ def test_the_more_alike_comes_first_and_what_is_not_alike_does_not_come() -> Non
             ("other", ("error_ratio up at search", "alert Errors at search")),
         )
     )
-    found = similar(LOOKS, (other, part, same))
+    found = find_similar_incidents(LOOKS, (other, part, same))
     assert [each.memory.remembered.id for each in found] == ["same", "part"]
     assert found[0].likeness == 1.0
     assert found[1].likeness >= MIN_SIMILARITY
@@ -35,13 +44,13 @@ def test_what_all_incidents_show_counts_less_than_what_few_do() -> None:
     common = "alert HighLatency at edge"
     memories = [Memory(remembered=remembered(f"inc-{n}", symptoms=(common, f"odd {n}"))) for n in range(9)]
     now = (common, "odd 3", "new")
-    assert similar(now, memories)[0].memory.remembered.id == "inc-3"
-    assert all(each.memory.remembered.id == "inc-3" for each in similar(now, memories))
+    assert find_similar_incidents(now, memories)[0].memory.remembered.id == "inc-3"
+    assert all(each.memory.remembered.id == "inc-3" for each in find_similar_incidents(now, memories))
 
 
 def test_of_those_alike_the_newest_come_and_no_more_than_the_limit() -> None:
-    memories = [Memory(remembered=remembered(f"inc-{n}")) for n in range(LIMIT + 3)]
-    assert [each.memory.remembered.id for each in similar(LOOKS, memories)] == [
+    memories = [Memory(remembered=remembered(f"inc-{n}")) for n in range(MAX_SIMILAR_INCIDENTS + 3)]
+    assert [each.memory.remembered.id for each in find_similar_incidents(LOOKS, memories)] == [
         "inc-7",
         "inc-6",
         "inc-5",
@@ -51,8 +60,8 @@ def test_of_those_alike_the_newest_come_and_no_more_than_the_limit() -> None:
 
 
 def test_nothing_is_called_to_mind_without_a_symptom() -> None:
-    assert similar((), (Memory(remembered=remembered("inc-1", symptoms=())),)) == ()
-    assert recall((), "live") == NOTHING_RECALLED
+    assert find_similar_incidents((), (Memory(remembered=remembered("inc-1", symptoms=())),)) == ()
+    assert recall_past_evidence((), "live") == NOTHING_RECALLED
 
 
 def test_a_persons_word_counts_more_than_that_it_was_mended() -> None:
@@ -67,7 +76,7 @@ def test_what_nobody_knows_the_cause_of_says_nothing() -> None:
 
 def test_what_did_not_hold_speaks_against_the_cause_it_was_taken_for_and_against_the_action() -> None:
     failed = Memory(remembered=remembered("inc-1", proof="refuted"))
-    recalled = recall(similar(LOOKS, (failed,)), "simulated")
+    recalled = recall_past_evidence(find_similar_incidents(LOOKS, (failed,)), "simulated")
     assert said(failed)[LEAK] < 0
     (experience,) = recalled.experience
     assert (experience.tried, experience.proven, experience.refuted) == (RESTART, 0, 1)
@@ -101,14 +110,16 @@ def test_it_never_weighs_more_than_its_cap_and_is_the_same_twice(
     for number, (proof, cause, word) in enumerate(incidents):
         each = remembered(f"inc-{number}", cause=cause, proof=proof)
         memories.append(Memory(remembered=each) if isinstance(word, str) else told(each, word))
-    recalled = recall(similar(LOOKS, memories), "simulated")
-    assert all(abs(each.evidence.weight) <= CAP for each in recalled.testimony)
-    assert recalled == recall(similar(LOOKS, memories), "simulated")
+    recalled = recall_past_evidence(find_similar_incidents(LOOKS, memories), "simulated")
+    assert all(abs(each.evidence.weight) <= MAX_LOG_ODDS for each in recalled.testimony)
+    assert recalled == recall_past_evidence(find_similar_incidents(LOOKS, memories), "simulated")
     assert Recalled.model_validate_json(recalled.model_dump_json()) == recalled
 
 
 def test_each_piece_of_evidence_names_the_incidents_it_rests_on() -> None:
-    (testimony,) = recall(similar(LOOKS, (told(remembered("inc-7"), LEAK),)), "simulated").testimony
+    (testimony,) = recall_past_evidence(
+        find_similar_incidents(LOOKS, (told(remembered("inc-7"), LEAK),)), "simulated"
+    ).testimony
     assert "inc-7 (100% similar)" in testimony.evidence.what
     assert testimony.evidence.provenance.kind == "simulated"
     assert testimony.evidence.provenance.source == "memory of incidents"

@@ -5,7 +5,11 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from incident_commander.core.diagnosis.memory import Memory, Proof, RememberedVote
-from incident_commander.diagnosis.learning.track_record import calibration, patterns, reliabilities
+from incident_commander.diagnosis.learning.track_record import (
+    compute_agent_reliabilities,
+    compute_calibration_history,
+    summarise_fix_patterns,
+)
 
 from ..memories import LEAK, OVERLOAD, RESTART, remembered, told
 
@@ -14,7 +18,7 @@ def test_a_pattern_is_a_cause_with_the_way_it_was_answered_and_how_often_that_he
     mended = Memory(remembered=remembered("inc-1", proof="proven", mttr_seconds=600.0))
     failed = Memory(remembered=remembered("inc-2", proof="refuted"))
     other = Memory(remembered=remembered("inc-3", cause=OVERLOAD))
-    first, second = patterns((mended, failed, other))
+    first, second = summarise_fix_patterns((mended, failed, other))
     assert (first.cause, first.tried, first.count, first.known) == (LEAK, RESTART, 2, 1)
     assert (first.proven, first.refuted, first.open) == (1, 1, 0)
     assert (first.mttr_seconds, first.latest) == (600.0, "inc-2")
@@ -22,7 +26,7 @@ def test_a_pattern_is_a_cause_with_the_way_it_was_answered_and_how_often_that_he
 
 
 def test_a_correction_moves_an_incident_to_the_pattern_it_belongs_to() -> None:
-    (pattern,) = patterns((told(remembered("inc-1", cause=LEAK), OVERLOAD),))
+    (pattern,) = summarise_fix_patterns((told(remembered("inc-1", cause=LEAK), OVERLOAD),))
     assert (pattern.cause, pattern.known) == (OVERLOAD, 1)
 
 
@@ -33,7 +37,8 @@ def test_a_correction_moves_an_incident_to_the_pattern_it_belongs_to() -> None:
 def test_a_vote_held_where_it_was_for_what_held_or_against_what_did_not(proof: Proof, was_for: bool, held: int) -> None:
     votes = (RememberedVote(voter="diagnosis", was_for=was_for, confidence=0.9),)
     by_voter = {
-        each.voter: each for each in reliabilities((Memory(remembered=remembered("i", proof=proof, votes=votes)),))
+        each.voter: each
+        for each in compute_agent_reliabilities((Memory(remembered=remembered("i", proof=proof, votes=votes)),))
     }
     mine = by_voter["diagnosis"]
     assert (mine.judged, mine.held) == (1, held)
@@ -44,14 +49,14 @@ def test_a_vote_held_where_it_was_for_what_held_or_against_what_did_not(proof: P
 def test_what_nothing_tells_of_judges_nobody() -> None:
     votes = (RememberedVote(voter="diagnosis", was_for=True, confidence=0.9),)
     unknown = Memory(remembered=remembered("i", proof="open", votes=votes))
-    assert all(each.judged == 0 for each in reliabilities((unknown,)))
-    assert calibration((unknown,)) == ()
+    assert all(each.judged == 0 for each in compute_agent_reliabilities((unknown,)))
+    assert compute_calibration_history((unknown,)) == ()
 
 
 def test_calibration_over_time_gets_worse_when_what_is_stated_stops_holding() -> None:
     right = [told(remembered(f"a-{n}", stated=0.9), LEAK) for n in range(4)]
     wrong = [told(remembered(f"b-{n}", stated=0.9), OVERLOAD) for n in range(4)]
-    early, late = calibration((*right, *wrong), window=4)
+    early, late = compute_calibration_history((*right, *wrong), window=4)
     assert early.brier == pytest.approx(0.01)
     assert late.brier == pytest.approx(0.81)
     assert (early.first, early.last, late.first, late.last) == (1, 4, 5, 8)
@@ -59,7 +64,7 @@ def test_calibration_over_time_gets_worse_when_what_is_stated_stops_holding() ->
 
 
 def test_a_cause_that_was_refuted_counts_as_wrong_and_one_that_was_mended_as_right() -> None:
-    (window,) = calibration(
+    (window,) = compute_calibration_history(
         (
             Memory(remembered=remembered("a", proof="proven", stated=0.7)),
             Memory(remembered=remembered("b", proof="refuted", stated=0.7)),
@@ -78,6 +83,6 @@ def test_every_judged_incident_is_in_one_window_and_scores_are_shares(
         told(remembered(f"i-{n}", stated=stated), LEAK if right else OVERLOAD)
         for n, (stated, right) in enumerate(judged)
     ]
-    points = calibration(memories, window)
+    points = compute_calibration_history(memories, window)
     assert sum(each.last - each.first + 1 for each in points) == len(judged)
     assert all(0 <= each.brier <= 1 and 0 <= each.base_brier <= 0.25 for each in points)

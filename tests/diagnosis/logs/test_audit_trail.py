@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.diagnosis.logs.audit_trail import audit_lines, bare_names, strange_calls
+from incident_commander.diagnosis.logs.audit_trail import audit_lines, find_unusual_audit_calls, split_identity_names
 
 from ..root_cause.test_ranking import N, at, observe
 
@@ -41,7 +41,7 @@ def said(message: str, index: float = 350, **attributes: str) -> LogRecord:
 )
 def test_a_call_is_read_from_each_log_format(record: LogRecord, source: str, denied: bool) -> None:
     (line,) = audit_lines((record,))
-    assert ORDERS in bare_names(line.identity)
+    assert ORDERS in split_identity_names(line.identity)
     assert (line.source, line.denied, line.outside) == (source, denied, True)
 
 
@@ -56,8 +56,8 @@ def test_private_addresses_and_service_names_are_internal(source: str) -> None:
 def test_an_identitys_usual_address_is_not_suspicious() -> None:
     call = "identity=svc-orders source=203.0.113.{} call=SELECT allowed"
     usual, again, moved = said(call.format(7), 20), said(call.format(9), 350), said(call.replace("113.{}", "99.1"), 350)
-    assert strange_calls(observe((), logs=(usual, again))) == ()
-    assert [line.source for line in strange_calls(observe((), logs=(usual, again, moved)))] == ["203.0.99.1"]
+    assert find_unusual_audit_calls(observe((), logs=(usual, again))) == ()
+    assert [line.source for line in find_unusual_audit_calls(observe((), logs=(usual, again, moved)))] == ["203.0.99.1"]
 
 
 @given(st.text(), st.lists(st.tuples(st.text(), st.text()), max_size=3))

@@ -2,7 +2,11 @@
 
 import pytest
 
-from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name, statistic_of
+from incident_commander.diagnosis.meaning.conditions import (
+    choose_metric_statistic,
+    infer_metric_condition,
+    measure_of_bare_name,
+)
 
 EXPECTED = {
     ("credits", "lowest"): "BurstCreditBalance CPUCreditBalance EBSIOBalance%",
@@ -25,5 +29,7 @@ EXPECTED = {
 @pytest.mark.parametrize("expected", EXPECTED)
 def test_a_name_gives_its_condition_and_its_statistic(expected):
     measures = {name: measure_of_bare_name(name) for name in EXPECTED[expected].split()}
-    read = {name: (condition_of(measure), statistic_of(measure)) for name, measure in measures.items()}
+    read = {
+        name: (infer_metric_condition(measure), choose_metric_statistic(measure)) for name, measure in measures.items()
+    }
     assert read == dict.fromkeys(measures, expected)

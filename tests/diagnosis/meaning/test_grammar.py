@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.diagnosis.meaning import measure_of, pairs_among
+from incident_commander.diagnosis.meaning import find_metric_pairs, measure_of
 
 from .corpus import expositions
 
@@ -60,7 +60,7 @@ def test_calls_to_a_dependency_are_told_from_the_components_own_work():
     ],
 )
 def test_metrics_that_belong_together_are_paired(program, first, second):
-    assert (first, second) in {(each.first, each.second) for each in pairs_among(DEVELOPMENT[program].measures())}
+    assert (first, second) in {(each.first, each.second) for each in find_metric_pairs(DEVELOPMENT[program].measures())}
 
 
 @settings(derandomize=True, max_examples=100, deadline=None)

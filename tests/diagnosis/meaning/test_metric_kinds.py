@@ -1,9 +1,9 @@
 import pytest
 
 from incident_commander.diagnosis.meaning import measure_of
-from incident_commander.diagnosis.meaning.lexicon import grammar
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.meaning.topics import topics
+from incident_commander.diagnosis.meaning.lexicon import load_grammar
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.meaning.topics import load_topics
 
 from .corpus import expositions
 
@@ -84,25 +84,25 @@ SIGNALS_BY_TOPIC = {
 def test_a_metric_is_classified_by_the_words_of_its_name(
     metric: str, unit: str, kind: str, resource: str, harm: str
 ) -> None:
-    meaning = meaning_of(metric, unit)
+    meaning = infer_metric_meaning(metric, unit)
     assert (meaning.kind, meaning.resource, meaning.harm) == (kind, resource, harm)
 
 
 def test_a_share_ends_at_one_or_at_a_hundred_by_its_unit_else_by_its_values() -> None:
-    assert meaning_of("cpu_utilization", "percent").capacity("percent", 0.4) == 100.0
-    assert meaning_of("cpu_utilization", "").capacity("", 0.97) == 1.0
-    assert meaning_of("cpu_utilization", "").capacity("", 96.0) == 100.0
-    assert meaning_of("queue_depth", "count").capacity("count", 900.0) is None
+    assert infer_metric_meaning("cpu_utilization", "percent").capacity("percent", 0.4) == 100.0
+    assert infer_metric_meaning("cpu_utilization", "").capacity("", 0.97) == 1.0
+    assert infer_metric_meaning("cpu_utilization", "").capacity("", 96.0) == 100.0
+    assert infer_metric_meaning("queue_depth", "count").capacity("count", 900.0) is None
 
 
 def test_a_start_time_is_not_a_latency() -> None:
-    meaning = meaning_of("process_start_time_seconds", "seconds")
+    meaning = infer_metric_meaning("process_start_time_seconds", "seconds")
     assert measure_of("process_start_time_seconds").kind == "restarts"
     assert (meaning.kind, meaning.topic) == ("other", None)
 
 
 def test_blocked_clients_are_waiting_connections_and_not_refused_requests() -> None:
-    meaning = meaning_of("redis_blocked_clients", "count")
+    meaning = infer_metric_meaning("redis_blocked_clients", "count")
     assert measure_of("redis_blocked_clients").kind == "waiting"
     assert (meaning.kind, meaning.resource, meaning.topic) == ("saturation", "pool", "pool")
 
@@ -110,11 +110,11 @@ def test_blocked_clients_are_waiting_connections_and_not_refused_requests() -> N
 def test_the_signal_and_the_topic_agree_with_what_a_real_metric_measures() -> None:
     names = {name for program in expositions("development").values() for name in program.types}
     for name in names:
-        meaning = meaning_of(name)
+        meaning = infer_metric_meaning(name)
         assert meaning.kind in SIGNALS_BY_KIND[measure_of(name).kind], name
         if meaning.topic in SIGNALS_BY_TOPIC:
             assert meaning.kind in SIGNALS_BY_TOPIC[meaning.topic], name
 
 
 def test_every_topic_of_a_metric_is_defined() -> None:
-    assert {topic for topic, _ in grammar().topics} <= topics().keys()
+    assert {topic for topic, _ in load_grammar().topics} <= load_topics().keys()

@@ -17,8 +17,8 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.diagnosis.root_cause.pipeline import analyse
-from incident_commander.platforms.hosts.defects.diffs import changed_settings
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
+from incident_commander.platforms.hosts.defects.diffs import list_changed_settings
 
 ALERT = datetime(2026, 3, 2, 12, 4, tzinfo=UTC)
 NOW = ALERT + timedelta(seconds=30)
@@ -73,7 +73,7 @@ def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=()):
         alerts=(AlertSignal("SiteErrors", "proxy", ALERT),),
         hosts=(*hosts, *others),
     )
-    return analyse(telemetry, {"proxy": ALERT}).diagnosis
+    return analyse_incident(telemetry, {"proxy": ALERT}).diagnosis
 
 
 def test_a_service_that_stopped_after_an_edit_is_cured_by_restoring_the_file():
@@ -227,7 +227,7 @@ def test_an_unreachable_host_is_cited_but_is_no_cause_by_itself():
     ],
 )
 def test_only_the_name_of_a_changed_setting_is_taken_from_a_diff(line, names):
-    assert changed_settings(f"@@ -1 +1 @@\n+{line}") == names
+    assert list_changed_settings(f"@@ -1 +1 @@\n+{line}") == names
 
 
 def test_a_changed_service_without_a_known_path_to_the_alert_is_the_cause_only_if_errors_follow():

@@ -15,7 +15,7 @@ from incident_commander.diagnosis.root_cause.incident_reading import IncidentRea
 from .test_walk import FAILING, moved
 
 PACKAGE = Path(incident_commander.__file__).parent
-KINDS = kinds_module.observation_kinds().keys()
+KINDS = kinds_module.load_observation_kinds().keys()
 OTHER_VOCABULARIES = [{"backlog", "waiting"}, {"error", "exception", "reason", "err"}, {"setting", "part"}]
 """The collections that only look like groups of kinds. They hold signals of metrics, or names of fields."""
 
@@ -67,5 +67,5 @@ def test_a_series_that_names_a_dependency_is_about_it_whatever_the_kind(label, a
     services = tuple({"name": name, "kind": "api"} for name in ("orders", "search"))
     topology = Topology(services=services, calls=(("orders", "search"),))
     reading = IncidentReading(replace(FAILING, metrics=(errors,), logs=(), topology=topology))
-    assert kinds_module.observation_kind("out_of_files").about == "self"
+    assert kinds_module.get_observation_kind("out_of_files").about == "self"
     assert [each.about for each in reading.observations if each.kind == "out_of_files"] == [about]

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.core.aws.cloudwatch_names import help_text
+from incident_commander.core.aws.cloudwatch_names import build_cloudwatch_help
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Window
-from incident_commander.diagnosis.root_cause.pipeline import analyse
-from incident_commander.platforms.aws.telemetry.metrics.readings import as_words
-from incident_commander.platforms.aws.telemetry.metrics.statistics import definition_for
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
+from incident_commander.platforms.aws.telemetry.metrics.readings import convert_to_snake_case
+from incident_commander.platforms.aws.telemetry.metrics.statistics import infer_metric_definition
 
 FIRED = datetime(2026, 3, 4, 12, tzinfo=UTC)
 
@@ -20,18 +20,18 @@ def diagnosis(period=60, **metrics):
     discovered = tuple(
         MetricSeries(
             service="store",
-            metric=as_words(name),
-            unit=definition_for(name).unit,
+            metric=convert_to_snake_case(name),
+            unit=infer_metric_definition(name).unit,
             timestamps=FIRED.timestamp() + seconds,
             values=np.where(seconds < -420, float(before), after),
             reach=period,
-            help=help_text(name, "AWS/Any", "on average"),
+            help=build_cloudwatch_help(name, "AWS/Any", "on average"),
         )
         for name, (before, after) in metrics.items()
     )
     window = Window(start=FIRED - timedelta(hours=1), end=FIRED + timedelta(minutes=1))
     telemetry = Observations(window, FIRED, alerts=(AlertSignal("alarm", "store", FIRED),), discovered=discovered)
-    return analyse(telemetry, {"store": FIRED}).diagnosis
+    return analyse_incident(telemetry, {"store": FIRED}).diagnosis
 
 
 @pytest.mark.parametrize("period", [60, 300])

@@ -5,7 +5,7 @@ import pytest
 
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Window
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
 
 from .test_hosts import ALERT, NOW, TOPOLOGY, at
 
@@ -39,7 +39,7 @@ def observed(discovered):
     [("app1", "worker.service", "failed", "worker"), ("db1", "postgresql@15-main.service", "inactive", "postgres")],
 )
 def test_a_stopped_unit_is_a_stopped_service(machine, unit, state, service):
-    found = analyse(telemetry(stopped(machine, unit, state)), {"proxy": ALERT}).diagnosis
+    found = analyse_incident(telemetry(stopped(machine, unit, state)), {"proxy": ALERT}).diagnosis
     assert (found.cause.service, found.cause.fault) == (service, "service_down")
     assert found.quotations[0].endswith(
         f"{unit} on {machine} was active until 12:03:00 UTC, and its state is now {state}"

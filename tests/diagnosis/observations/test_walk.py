@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.telemetry import LogRecord, MetricSeries, Observations, Service, Topology, Window
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.agents.earlier_cause import keeps_earlier_cause
 
 from ..series import EPOCH
@@ -42,7 +42,7 @@ POOL_FULL = logged("web", "QueuePool limit of size 5 overflow 5 reached")
 
 
 def found(seen, alerting="proxy"):
-    return diagnose(seen, {alerting: ALERTED}).diagnosis
+    return diagnose_from_telemetry(seen, {alerting: ALERTED}).diagnosis
 
 
 def test_an_error_of_a_caller_is_evidence_about_a_dependency_without_telemetry():
@@ -286,5 +286,5 @@ def test_a_denied_cloud_action_is_an_authentication_failure_that_names_the_actio
 
 @pytest.mark.parametrize("error", ["NotWritablePrimary", "User: web is not authorized to perform: s3:GetObject"])
 def test_no_setting_is_restored_and_no_credential_is_renewed_for_a_reader_or_a_denied_action(error):
-    findings = diagnose(replace(with_stores(), logs=logged("web", error)), {"proxy": ALERTED})
+    findings = diagnose_from_telemetry(replace(with_stores(), logs=logged("web", error)), {"proxy": ALERTED})
     assert (findings.diagnosis.cause.service, findings.remediation) == ("web", None)

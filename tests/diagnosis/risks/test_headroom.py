@@ -3,14 +3,16 @@
 import numpy as np
 import pytest
 
-from incident_commander.diagnosis.risks import assess, headroom
+from incident_commander.diagnosis.risks import assess_capacity_risk, compute_headroom
 
 from .test_assessment import HOURS, NOW, capacity, hours_left
 
 
 def risk_of(used, limits):
-    room = headroom(used, limits)
-    return assess(capacity(room.used, limit=limits[-1], is_elastic=room.is_autoscaled, raises=room.raises), NOW)
+    room = compute_headroom(used, limits)
+    return assess_capacity_risk(
+        capacity(room.used, limit=limits[-1], is_elastic=room.is_autoscaled, raises=room.raises), NOW
+    )
 
 
 def autoscaled(used, maximum=np.inf):
@@ -48,5 +50,5 @@ def test_storage_that_grows_by_itself_is_a_risk_only_when_it_stops_growing():
 
 
 def test_slow_growth_counts_if_little_room_is_left():
-    risk = assess(capacity(2.12e9 + 7e4 * HOURS, limit=2.0**31), NOW)
+    risk = assess_capacity_risk(capacity(2.12e9 + 7e4 * HOURS, limit=2.0**31), NOW)
     assert hours_left(risk) == pytest.approx(57, rel=0.1)

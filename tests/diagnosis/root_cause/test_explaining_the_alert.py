@@ -7,9 +7,9 @@ import pytest
 
 from incident_commander.core.telemetry import AlertSignal, LogRecord, Service
 from incident_commander.diagnosis.root_cause.alerts import read_alert
-from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
 from incident_commander.diagnosis.root_cause.ranking import Adjustments
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from ..series import EPOCH, level, series, step
 from .test_ranking import CALLS, N, at, deploy, observe
@@ -33,7 +33,7 @@ def alert(name, service, values=None, threshold=None, direction="above"):
 
 def diagnosis_of(seen, fired, **more):
     seen = replace(seen, alerts=(fired,), onset_hint=fired.fired_at, **more)
-    return diagnose(seen, {fired.service: fired.fired_at}).diagnosis
+    return diagnose_from_telemetry(seen, {fired.service: fired.fired_at}).diagnosis
 
 
 def first(diagnosis):
@@ -154,8 +154,8 @@ def test_learned_weights_cannot_confirm_a_cause():
     )
     incident = replace(observe([*calm("orders"), slow("orders"), busy]), logs=logs), {"orders": at(BROKE + 6)}
     doubtful, sure = {"no_cause": 20.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
-    assert analyse(*incident, adjustments=Adjustments(sure)).diagnosis.verdict == "confirmed"
-    assert analyse(*incident, adjustments=Adjustments(doubtful, learned=sure)).diagnosis.verdict != "confirmed"
+    assert analyse_incident(*incident, adjustments=Adjustments(sure)).diagnosis.verdict == "confirmed"
+    assert analyse_incident(*incident, adjustments=Adjustments(doubtful, learned=sure)).diagnosis.verdict != "confirmed"
 
 
 @pytest.mark.parametrize(
@@ -193,7 +193,7 @@ def overloaded():
 
 def diagnosis_during_overload(fired, calls, more=()):
     seen = replace(observe([*overloaded(), *more], calls=calls), alerts=(fired,), onset_hint=fired.fired_at)
-    return diagnose(seen, {fired.service: fired.fired_at} if fired.service else {}).diagnosis
+    return diagnose_from_telemetry(seen, {fired.service: fired.fired_at} if fired.service else {}).diagnosis
 
 
 @pytest.mark.parametrize("calls", [(), CALLS, (*CALLS, ("invoices", "printer"))])

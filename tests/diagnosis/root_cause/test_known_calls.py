@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 from incident_commander.core.telemetry import Service, Topology
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.topology.merging import merge_topologies
 
 from ..observations.test_walk import DISCOVERED, FAILING, POOL_FULL, STATED, found, logged, moved
 
@@ -11,29 +11,29 @@ MAIL = Topology(services=(Service(name="mail", kind="api"), Service(name="web", 
 
 
 def test_a_list_from_a_person_stays_complete_beside_discovery():
-    merged = merged_topology((MAIL, STATED.updated({"is_stated": True})))
+    merged = merge_topologies((MAIL, STATED.updated({"is_stated": True})))
     assert merged.services_with_known_calls() == {"proxy", "web", "mysql"}
 
 
 def test_discovery_doubts_only_the_services_that_it_found():
-    assert merged_topology((MAIL, STATED)).services_with_known_calls() == {"proxy", "mysql"}
+    assert merge_topologies((MAIL, STATED)).services_with_known_calls() == {"proxy", "mysql"}
 
 
 def test_a_source_without_calls_does_not_complete_a_list_beside_discovery():
     log_files = Topology(services=(Service(name="cron", kind="unknown"),))
-    assert "cron" not in merged_topology((DISCOVERED, log_files)).services_with_known_calls()
+    assert "cron" not in merge_topologies((DISCOVERED, log_files)).services_with_known_calls()
 
 
 def test_a_correction_neither_completes_nor_doubts_a_list():
     correction = MAIL.updated({"is_stated": True})
-    assert merged_topology((correction, STATED)).services_with_known_calls() == {"proxy", "web", "mysql"}
+    assert merge_topologies((correction, STATED)).services_with_known_calls() == {"proxy", "web", "mysql"}
 
 
 def test_a_full_pool_is_the_cause_only_if_the_calls_of_that_service_are_known():
     telemetry = replace(
         FAILING, logs=(*POOL_FULL, *(replace(each, level="INFO") for each in logged("mysql", "ok")[:1]))
     )
-    beside_discovery = merged_topology((MAIL, STATED.updated({"is_stated": True})))
+    beside_discovery = merge_topologies((MAIL, STATED.updated({"is_stated": True})))
     assert found(replace(telemetry, topology=beside_discovery)).cause.service == "web"
     assert found(replace(telemetry, topology=DISCOVERED)).cause is None
 

@@ -11,7 +11,7 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Change, FloatArray, LogRecord, MetricSeries, Observations
 from incident_commander.diagnosis.clues import Lead
 from incident_commander.diagnosis.root_cause import rank_causes
-from incident_commander.diagnosis.root_cause.leads import leads_in
+from incident_commander.diagnosis.root_cause.leads import find_shared_leads
 
 from ..series import level, series, step
 from .test_ranking import N, at, leading, observe
@@ -25,7 +25,7 @@ UNHARMED = Impact(
 
 def only(observations: Observations) -> Lead:
     """The one lead there is."""
-    (lead,) = leads_in(observations).leads
+    (lead,) = find_shared_leads(observations).leads
     return lead
 
 
@@ -81,7 +81,7 @@ def test_as_many_requests_from_sources_as_usual_are_an_overload() -> None:
 def test_strangers_who_buy_as_customers_do_are_customers() -> None:
     buying = series("edge", "conversion_ratio", "ratio", level(0.03, N, 8))
     browsing = series("edge", "conversion_ratio", "ratio", step(0.03, 0.019, BROKE, N, 8))
-    assert leads_in(observe([*pressed(), *sources(new=0.4), buying])).leads == ()
+    assert find_shared_leads(observe([*pressed(), *sources(new=0.4), buying])).leads == ()
     assert only(observe([*pressed(), *sources(new=0.4), browsing])).fault == "attack_traffic"
 
 
@@ -91,7 +91,7 @@ def test_a_count_of_new_sources_that_nothing_bears_out_is_no_attack() -> None:
         series("edge", "latency_p99_ms", "ms", level(100.0, N, 2)),
         *sources(new=0.5),
     ]
-    assert leads_in(observe(quiet)).leads == ()
+    assert find_shared_leads(observe(quiet)).leads == ()
     assert rank_causes(observe(quiet), UNHARMED).nothing > 0.5
 
 
@@ -102,7 +102,7 @@ def test_a_crowd_of_customers_that_came_within_two_minutes_leaves_again() -> Non
         values[BROKE - 8 : BROKE] *= np.linspace(1.0, factor, 8)
         values[BROKE:] *= factor
         sudden[number] = series(sudden[number].service, "request_rate", "per_second", values)
-    assert [passing.service for passing in leads_in(observe(sudden)).transients] == ["search"]
+    assert [passing.service for passing in find_shared_leads(observe(sudden)).transients] == ["search"]
     assert rank_causes(observe(sudden)).nothing > 0.5
 
 
@@ -121,7 +121,7 @@ def test_a_volume_that_fills_steadily_is_full_before_anybody_is_harmed() -> None
 def test_a_gauge_that_jumps_is_no_full_volume_though_the_log_repeats_it() -> None:
     said = lines("orders-db", "volume is 97% full, 6.0 GiB left")
     observations = observe([disk(step(44, 97, BROKE, N, 1))], logs=said)
-    assert leads_in(observations).leads == ()
+    assert find_shared_leads(observations).leads == ()
     assert rank_causes(observations, UNHARMED).nothing > 0.5
 
 
@@ -166,7 +166,7 @@ def test_calls_under_an_identity_from_outside_are_stolen_credentials_of_its_owne
 def test_the_same_calls_from_the_own_network_are_no_theft() -> None:
     inside = lines("orders-db", "audit: identity=svc-orders source=10.20.4.17 call=SELECT rows=14 allowed")
     quiet = [s for s in reading() if s.metric == "request_rate"]
-    assert leads_in(observe(quiet, logs=inside)).leads == ()
+    assert find_shared_leads(observe(quiet, logs=inside)).leads == ()
 
 
 def test_an_export_that_was_announced_is_no_theft() -> None:

@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.diagnosis.root_cause.origin.excess_errors import CallMetrics, Harm
-from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise
+from incident_commander.diagnosis.root_cause.origin.localisation import Localisation, localise_origin
 
 from ..series import noise
 
@@ -46,30 +46,30 @@ def named(found: Localisation) -> list[str]:
 
 def test_blames_the_deepest_service_whose_seconds_explain_its_callers() -> None:
     # 400 calls of the edge make 300 of api and these 900 of db: 0.04 s a call there are 0.12 s of api, 0.09 s of edge.
-    found = localise(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}))
+    found = localise_origin(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}))
     assert named(found)[0] == "db"
     assert found.suspects[0].probability > 0.9
     assert "of the increase at edge" in found.suspects[0].evidence[1]
 
 
 def test_blames_a_service_for_what_its_callees_do_not_explain() -> None:
-    found = localise(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.004}))
+    found = localise_origin(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.004}))
     assert named(found)[0] == "api"
 
 
 def test_blames_the_alerting_service_itself_where_all_below_is_well() -> None:
-    found = localise(CALLS, "edge", metrics({"edge": 0.2}))
+    found = localise_origin(CALLS, "edge", metrics({"edge": 0.2}))
     assert named(found)[0] == "edge"
     assert "None of the increase came from its measured dependencies" in " ".join(found.suspects[0].evidence)
 
 
 def test_follows_failures_as_it_follows_seconds() -> None:
-    found = localise(CALLS, "edge", metrics({"edge": 0.2, "search": 0.8}, "errors"))
+    found = localise_origin(CALLS, "edge", metrics({"edge": 0.2, "search": 0.8}, "errors"))
     assert named(found)[0] == "search"
 
 
 def test_a_service_whose_level_merely_moved_is_no_suspect() -> None:
-    found = localise(
+    found = localise_origin(
         CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}, moved={"search": 4.0, "cache": 9.0})
     )
     assert named(found)[0] == "db"
@@ -77,21 +77,21 @@ def test_a_service_whose_level_merely_moved_is_no_suspect() -> None:
 
 
 def test_a_window_that_is_bad_from_end_to_end_is_explained_too() -> None:
-    found = localise(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}, course=np.ones(5)))
+    found = localise_origin(CALLS, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}, course=np.ones(5)))
     assert named(found)[0] == "db"
 
 
 def test_nobody_is_named_in_normal_times() -> None:
-    found = localise(CALLS, "edge", metrics({}))
+    found = localise_origin(CALLS, "edge", metrics({}))
     assert found.suspects == ()
 
 
 def test_nobody_is_named_for_an_alert_that_got_better() -> None:
-    assert localise(CALLS, "edge", metrics({"edge": -0.05}, course=np.ones(5))).suspects == ()
+    assert localise_origin(CALLS, "edge", metrics({"edge": -0.05}, course=np.ones(5))).suspects == ()
 
 
 def test_trouble_elsewhere_is_not_blamed() -> None:
-    found = localise(CALLS, "search", metrics({"search": 0.1, "db": 0.5}))
+    found = localise_origin(CALLS, "search", metrics({"search": 0.1, "db": 0.5}))
     assert named(found) == ["search"]
 
 
@@ -102,7 +102,7 @@ def test_a_callee_that_was_never_called_before_comes_behind_its_caller() -> None
     reference[:, cache] = np.nan
     window[COURSE < 0.5, cache] = np.nan
     calls = {"edge": frozenset({"search"}), "search": frozenset({"cache"})}
-    found = localise(
+    found = localise_origin(
         calls, "edge", CallMetrics("errors", known.nodes, reference, window, known.reference_calls, known.window_calls)
     )
     assert named(found)[:2] == ["search", "cache"]
@@ -115,7 +115,7 @@ def test_cycles_islands_and_services_without_metrics_are_walked() -> None:
         "api": frozenset({"db", "edge"}),
         "island": frozenset({"reef"}),
     }
-    found = localise(calls, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}))
+    found = localise_origin(calls, "edge", metrics({"edge": 0.09, "api": 0.12, "db": 0.04}))
     assert named(found)[0] == "db"
 
 
@@ -125,19 +125,19 @@ def test_a_service_in_between_that_is_too_noisy_to_show_it_does_not_refute_it() 
     api = known.nodes.index("api")
     reference[:, api] = 0.3 + 0.25 * np.abs(noise(N, 77))
     window[:, api] = [0.5, 0.4, 0.55, 0.42, 0.48]
-    found = localise(
+    found = localise_origin(
         CALLS, "edge", CallMetrics("latency", known.nodes, reference, window, known.reference_calls, known.window_calls)
     )
     assert named(found)[0] == "db"
 
 
 def test_without_a_graph_only_the_alerting_service_can_be_blamed() -> None:
-    assert named(localise({}, "edge", metrics({"edge": 0.09, "db": 0.04}))) == ["edge"]
+    assert named(localise_origin({}, "edge", metrics({"edge": 0.09, "db": 0.04}))) == ["edge"]
 
 
 def test_an_alerting_service_without_metrics_is_an_error_that_names_it() -> None:
     with pytest.raises(ValueError, match="'payments' is not among the 5"):
-        localise(CALLS, "payments", metrics({}))
+        localise_origin(CALLS, "payments", metrics({}))
 
 
 def test_calls_that_are_not_known_are_taken_as_one_a_row() -> None:
@@ -146,7 +146,7 @@ def test_calls_that_are_not_known_are_taken_as_one_a_row() -> None:
         "latency", known.nodes, known.reference, known.window,
         np.full_like(known.reference, np.nan), np.full_like(known.window, np.nan),
     )  # fmt: skip
-    assert named(localise(CALLS, "edge", blank))[0] == "search"
+    assert named(localise_origin(CALLS, "edge", blank))[0] == "search"
 
 
 @settings(deadline=None, max_examples=40)
@@ -168,7 +168,7 @@ def test_any_table_and_graph_gives_a_ranking_of_probabilities(
         f"n{i}": frozenset(f"n{j}" for j in rng.integers(0, n_nodes + 3, 2)) for i in range(n_nodes)
     }  # fmt: skip
     tables[1][:, 0] *= 5
-    found = localise(calls, "n0", CallMetrics("latency", nodes, *tables))
+    found = localise_origin(calls, "n0", CallMetrics("latency", nodes, *tables))
     assert 0.0 <= found.chance <= 1.0
     assert sum(suspect.probability for suspect in found.suspects) <= 1.0 + 1e-9
     scores = [suspect.probability for suspect in found.suspects]

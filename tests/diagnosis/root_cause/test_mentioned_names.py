@@ -5,10 +5,10 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.core.telemetry import Observations, Service, Topology
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
 from incident_commander.llm.investigation.briefing.overview import _components
-from incident_commander.telemetry.topology.logged_calls import with_logged_calls
+from incident_commander.telemetry.topology.logged_calls import add_logged_calls
 from tests.fixes.agents.shop import CHECKOUT, DATABASE, Shop, errors
 
 from ..observations.test_walk import FAILING, found, logged, moved
@@ -27,7 +27,7 @@ def two_faults(topology: Topology, line: str) -> Observations:
     """Return telemetry in which quota and feed have unrelated faults, and quota also logs `line`."""
     logs = (*logged("quota", "Too many open files"), *logged("feed", "No space left on device"), *logged("quota", line))
     metrics = tuple(moved(name, "error_ratio", "ratio", 0, 0.5) for name in KINDS)
-    return replace(FAILING, metrics=metrics, logs=logs, topology=with_logged_calls(topology, logs))
+    return replace(FAILING, metrics=metrics, logs=logs, topology=add_logged_calls(topology, logs))
 
 
 @pytest.mark.parametrize("topology", [DESCRIBED, DISCOVERED], ids=["described", "discovered"])
@@ -39,7 +39,7 @@ def test_a_mention_adds_no_call_and_does_not_change_the_cause(topology: Topology
     assert (diagnosis.headline, diagnosis.verdict) == (unmentioned.headline, unmentioned.verdict)
     assert diagnosis.cause.service == "quota"
     assert diagnosis.hypotheses[0].probability == pytest.approx(unmentioned.hypotheses[0].probability, abs=0.02)
-    assert "quota" not in call_graph(seen).callees
+    assert "quota" not in build_call_graph(seen).callees
 
 
 @pytest.mark.parametrize("topology", [DESCRIBED, DISCOVERED, WITHOUT_CALLS], ids=["described", "discovered", "none"])
@@ -55,7 +55,7 @@ def test_a_mention_adds_no_call_and_does_not_change_the_cause(topology: Topology
 )
 def test_a_failed_connection_adds_a_call(topology: Topology, line: str) -> None:
     seen = two_faults(topology, line)
-    assert call_graph(seen).callees["quota"] == {"feed"}
+    assert build_call_graph(seen).callees["quota"] == {"feed"}
     assert found(seen, "quota").has_path
 
 
@@ -82,4 +82,4 @@ def test_without_known_calls_a_log_can_name_a_renamed_service_by_its_old_name():
     seen = Shop().case().observations
     topology = Topology(services=(Service(name=DATABASE, kind="database", aliases=("old-ledger",)),))
     renamed = replace(seen, topology=topology, traces=(), logs=errors(CHECKOUT, "could not connect to old-ledger"))
-    assert call_graph(renamed).callees == {CHECKOUT: {DATABASE}}
+    assert build_call_graph(renamed).callees == {CHECKOUT: {DATABASE}}

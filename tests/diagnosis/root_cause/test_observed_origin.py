@@ -4,7 +4,7 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
 from incident_commander.diagnosis.call_graph import CallGraph
-from incident_commander.diagnosis.root_cause.origin.observed_origin import observed_origin
+from incident_commander.diagnosis.root_cause.origin.observed_origin import find_observed_origin
 
 from ..series import EPOCH, STEP, level, series
 
@@ -34,7 +34,7 @@ def company(added_ms: dict[ServiceName, float]) -> list[MetricSeries]:
 
 
 def test_blames_the_deepest_service_that_explains_its_callers() -> None:
-    origin = observed_origin(company({EDGE: 200, API: 200, DB: 200}), GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(company({EDGE: 200, API: 200, DB: 200}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.symptom == "latency"
     assert origin.localisation.suspects[0].node == DB
@@ -44,13 +44,13 @@ def test_blames_the_deepest_service_that_explains_its_callers() -> None:
 
 
 def test_blames_the_middle_where_what_it_calls_is_well() -> None:
-    origin = observed_origin(company({EDGE: 200, API: 200}), GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(company({EDGE: 200, API: 200}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert next(suspect.node for suspect in origin.localisation.suspects) == API
 
 
 def test_has_no_clue_in_normal_times() -> None:
-    origin = observed_origin(company({}), GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(company({}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.clues == {}
     assert not origin.localisation.suspects
@@ -65,7 +65,7 @@ def test_reads_errors_and_availability_alike(unit: str, availability: bool) -> N
         failed = np.clip(raised(0.002, bad, 70 + i), 0, 1)
         values = whole * ((1 - failed) if availability else failed)
         metrics.append(series(name, "availability" if availability else "error_rate", unit, values))
-    origin = observed_origin(metrics, GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.symptom == "errors"
     assert origin.localisation.suspects[0].node == DB
@@ -76,16 +76,16 @@ def test_counted_errors_are_divided_by_the_traffic() -> None:
     for i, (name, bad) in enumerate({EDGE: 5.0, API: 5.0, DB: 0.0}.items()):
         metrics.append(series(name, "errors", "per_second", np.clip(raised(0.1, bad, 90 + i), 0, None)))
         metrics.append(series(name, "requests", "per_second", level(50, N, 95 + i)))
-    origin = observed_origin(metrics, GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.localisation.suspects[0].node == API
 
 
 def test_says_nothing_without_metrics_of_the_alerting_service_or_rows_before_the_onset() -> None:
     metrics = company({EDGE: 200})
-    assert observed_origin([s for s in metrics if s.service != EDGE], GRAPH, EDGE, ONSET, END) is None
-    assert observed_origin(metrics, GRAPH, EDGE, EPOCH.timestamp() + STEP, END) is None
-    assert observed_origin([], GRAPH, EDGE, ONSET, END) is None
+    assert find_observed_origin([s for s in metrics if s.service != EDGE], GRAPH, EDGE, ONSET, END) is None
+    assert find_observed_origin(metrics, GRAPH, EDGE, EPOCH.timestamp() + STEP, END) is None
+    assert find_observed_origin([], GRAPH, EDGE, ONSET, END) is None
 
 
 def test_stands_gaps_and_series_on_other_clocks() -> None:
@@ -95,7 +95,7 @@ def test_stands_gaps_and_series_on_other_clocks() -> None:
         MetricSeries(s.service, s.metric, s.unit, np.delete(s.timestamps, cut) + 3 * i, np.delete(s.values, cut))
         for i, s in enumerate(metrics)
     ]
-    origin = observed_origin(thinned, GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(thinned, GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.localisation.suspects[0].node == DB
 
@@ -115,6 +115,6 @@ def test_reports_the_same_error_rate_however_it_is_measured(metric: str, unit: s
     failed = np.where(np.arange(N) < BEGUN, 0.004, 0.25)
     metrics = [series(name, "requests", "per_second", np.full(N, 50.0)) for name in (EDGE, API)]
     metrics += [series(EDGE, metric, unit, scale * failed), series(API, metric, unit, np.full(N, scale * 0.004))]
-    origin = observed_origin(metrics, GRAPH, EDGE, ONSET, END)
+    origin = find_observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert "The error rate of edge rose from 0.4% to 25%." in origin.clues[EDGE].what

@@ -7,9 +7,9 @@ import pytest
 
 from incident_commander.core.telemetry import AlertSignal, Inference, LogRecord, Machine, Service, Topology
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.diagnosis.root_cause.pipeline import analyse
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
 from incident_commander.diagnosis.root_cause.requirements import has_evidence_for
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from ..observations.test_walk import ALERTED, DISCOVERED, FAILING, STATED, found, logged, moved
 
@@ -73,7 +73,7 @@ def test_a_reload_explains_nothing_that_began_clearly_before_it():
         errors = lines("web", "TypeError: price is not a function", range(-60, 110, 2))
         reload = LogRecord(ALERTED + timedelta(seconds=reloaded), "mysql", "INFO", "caught SIGHUP, reloading")
         logs = tuple(sorted((*errors, reload), key=lambda each: each.at))
-        analysis = analyse(replace(FAILING, logs=logs, topology=STATED), {"web": ALERTED})
+        analysis = analyse_incident(replace(FAILING, logs=logs, topology=STATED), {"web": ALERTED})
         return analysis.evidence.context.walk.states["web"].explained_share
 
     assert explained_share(reloaded=-65) > 0
@@ -205,7 +205,7 @@ def test_the_alert_of_a_machine_leads_to_the_programs_on_it(instance, service):
     alert = AlertSignal("HostUnhealthy", service, ALERTED, labels=(("instance", instance),))
     logs = (*logged("mysql", "No space left on device"), *logged("web", "Too many open files"))
     telemetry = replace(FAILING, metrics=(), logs=logs, alerts=(alert,), topology=topology)
-    diagnosis = diagnose(telemetry, {service: ALERTED} if service else {}).diagnosis
+    diagnosis = diagnose_from_telemetry(telemetry, {service: ALERTED} if service else {}).diagnosis
     assert (diagnosis.hypotheses[0].service, diagnosis.has_path) == ("mysql", True)
 
 
@@ -214,7 +214,7 @@ def test_a_machines_alert_about_the_metric_of_a_program_leads_to_what_that_progr
     topology = DISCOVERED.updated({"machines": (Machine(name="web1"), Machine(name="db1"))})
     alert = AlertSignal("Late", None, ALERTED, labels=(("instance", "web1:9100"),), metrics=(metric,))
     telemetry = replace(FAILING, metrics=(), logs=logged("mysql", READ_ONLY), alerts=(alert,), topology=topology)
-    diagnosis = diagnose(telemetry, {}).diagnosis
+    diagnosis = diagnose_from_telemetry(telemetry, {}).diagnosis
     assert (diagnosis.hypotheses[0].service, diagnosis.has_path) == ("mysql", has_path)
 
 

@@ -7,7 +7,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Evidence, FaultKind, Hypothesis, Remediation
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Change, ChangeKind
-from incident_commander.diagnosis.root_cause.report.remedies import remedy_for
+from incident_commander.diagnosis.root_cause.report.remedies import choose_remediation
 from incident_commander.fixes.catalogue import load_catalogue
 
 
@@ -37,7 +37,7 @@ def change(*files: str, kind: ChangeKind = "commit", detail: str = "") -> Change
     ],
 )
 def test_a_guilty_change_is_taken_back_the_way_it_came(given: Change, word: Remediation) -> None:
-    assert remedy_for(cause("bad_deploy"), given) == word
+    assert choose_remediation(cause("bad_deploy"), given) == word
 
 
 @pytest.mark.parametrize(
@@ -54,7 +54,7 @@ def test_a_guilty_change_is_taken_back_the_way_it_came(given: Change, word: Reme
     ],
 )
 def test_a_change_that_deletes_data_is_rolled_forward(line: str) -> None:
-    assert remedy_for(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "roll-forward"
+    assert choose_remediation(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "roll-forward"
 
 
 @pytest.mark.parametrize(
@@ -71,20 +71,20 @@ def test_a_change_that_deletes_data_is_rolled_forward(line: str) -> None:
     ],
 )
 def test_words_of_sql_outside_a_statement_do_not_prevent_a_rollback(line: str) -> None:
-    assert remedy_for(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "rollback"
+    assert choose_remediation(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "rollback"
 
 
 def test_code_that_a_flag_switched_on_is_switched_off() -> None:
-    assert remedy_for(cause("bad_deploy"), change("orders.go"), behind_flag=True) == "feature-flag-disable"
+    assert choose_remediation(cause("bad_deploy"), change("orders.go"), behind_flag=True) == "feature-flag-disable"
 
 
 def test_without_a_change_the_kind_of_fault_decides() -> None:
-    assert remedy_for(cause("overload")) == "scale"
-    assert remedy_for(cause("noisy_neighbour")) == "reschedule"
-    assert remedy_for(cause("certificate_expiry")) == "rotate-cert"
-    assert remedy_for(cause("node_failure"), kind="api") == "reschedule"
-    assert remedy_for(cause("node_failure"), kind="database") == "failover"
-    assert remedy_for(cause("unknown")) is None
+    assert choose_remediation(cause("overload")) == "scale"
+    assert choose_remediation(cause("noisy_neighbour")) == "reschedule"
+    assert choose_remediation(cause("certificate_expiry")) == "rotate-cert"
+    assert choose_remediation(cause("node_failure"), kind="api") == "reschedule"
+    assert choose_remediation(cause("node_failure"), kind="database") == "failover"
+    assert choose_remediation(cause("unknown")) is None
 
 
 def test_what_a_whole_zone_lost_is_moved_elsewhere() -> None:
@@ -93,9 +93,9 @@ def test_what_a_whole_zone_lost_is_moved_elsewhere() -> None:
         when=datetime(2026, 3, 2, tzinfo=UTC), provenance=Provenance(kind="recorded", source="local"),
     )  # fmt: skip
     lost = cause("node_failure")
-    assert remedy_for(lost.model_copy(update={"evidence": (seen,)}), kind="api") == "failover"
+    assert choose_remediation(lost.model_copy(update={"evidence": (seen,)}), kind="api") == "failover"
     other = seen.model_copy(update={"what": "kubelet logs 'node 7 not ready'"})
-    assert remedy_for(lost.model_copy(update={"evidence": (other,)}), kind="api") == "reschedule"
+    assert choose_remediation(lost.model_copy(update={"evidence": (other,)}), kind="api") == "reschedule"
 
 
 def test_the_catalogues_actions_speak_the_same_words() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Span
-from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
+from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
 
 START = datetime(2026, 5, 4, 12, tzinfo=UTC)
 CHANGED = START + timedelta(minutes=10)
@@ -47,19 +47,19 @@ def requests(
 
 @pytest.mark.parametrize("service", ["prices", "cart", "stock"])
 def test_the_service_that_takes_longer_explains_the_added_time(service: str) -> None:
-    found = request_changes(requests(inside={service: 40.0}), CHANGED.timestamp())
+    found = find_request_changes(requests(inside={service: 40.0}), CHANGED.timestamp())
     assert found.growth > 0.5
     assert found.added[ServiceName(service)] > 0.9
     assert found.suspects() == (service,)
 
 
 def test_a_slow_network_is_that_of_the_service_all_of_whose_calls_are_slower() -> None:
-    found = request_changes(requests(on_the_way_to={"stock": 40.0}), CHANGED.timestamp())
+    found = find_request_changes(requests(on_the_way_to={"stock": 40.0}), CHANGED.timestamp())
     assert max(found.added, key=lambda service: found.added[service]) == "stock"
 
 
 def test_requests_that_end_early_are_found_where_the_calls_are_missing() -> None:
-    found = request_changes(requests(ends_early=0.7), CHANGED.timestamp())
+    found = find_request_changes(requests(ends_early=0.7), CHANGED.timestamp())
     assert found.diverted.keys() == {"shop"}
     assert found.diverted[ServiceName("shop")].strength > 0.9
     assert found.suspects() == ("shop",)
@@ -67,17 +67,17 @@ def test_requests_that_end_early_are_found_where_the_calls_are_missing() -> None
 
 def test_the_moment_of_the_change_is_read_from_the_requests_themselves() -> None:
     too_early = (START + timedelta(minutes=2)).timestamp()
-    assert request_changes(requests(inside={"cart": 40.0}), too_early).suspects() == ("cart",)
+    assert find_request_changes(requests(inside={"cart": 40.0}), too_early).suspects() == ("cart",)
 
 
 def test_ordinary_requests_and_none_at_all_accuse_nobody() -> None:
-    assert request_changes(requests(), CHANGED.timestamp()).suspects() == ()
-    assert request_changes((), CHANGED.timestamp()).suspects() == ()
+    assert find_request_changes(requests(), CHANGED.timestamp()).suspects() == ()
+    assert find_request_changes((), CHANGED.timestamp()).suspects() == ()
 
 
 def test_three_stalled_calls_are_enough_and_name_the_way_to_the_callee():
     spans = [span for span in requests(on_the_way_to={"cart": 600.0}) if span.start < CHANGED + timedelta(seconds=9)]
-    found = request_changes(spans, CHANGED.timestamp())
+    found = find_request_changes(spans, CHANGED.timestamp())
     assert found.suspects() == ("cart",)
     assert found.on_the_way == {"cart"}
 
@@ -88,17 +88,17 @@ def test_calls_that_fail_without_an_answer_count_for_the_callee():
         for span in requests()
         if span.start < CHANGED or span.name != "cart"
     ]
-    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+    assert find_request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
 
 
 def test_failures_that_were_always_there_accuse_nobody():
     spans = [replace(span, error=span.name == "prices" and span.trace_id.endswith("7")) for span in requests()]
-    assert request_changes(spans, CHANGED.timestamp()).suspects() == ()
+    assert find_request_changes(spans, CHANGED.timestamp()).suspects() == ()
 
 
 def test_identifiers_in_the_names_of_spans_change_nothing():
     spans = [replace(span, name=f"{span.name}/{span.trace_id}") for span in requests(inside={"cart": 40.0})]
-    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+    assert find_request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
 
 
 def test_a_slow_call_is_found_among_calls_of_the_same_name_to_other_services():
@@ -106,7 +106,7 @@ def test_a_slow_call_is_found_among_calls_of_the_same_name_to_other_services():
         replace(span, name="HTTP GET") if span.name.startswith("ask") else span
         for span in requests(on_the_way_to={"cart": 600.0})
     ]
-    assert request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
+    assert find_request_changes(spans, CHANGED.timestamp()).suspects() == ("cart",)
 
 
 def test_a_handler_that_only_waits_for_its_sibling_adds_no_time():
@@ -116,4 +116,4 @@ def test_a_handler_that_only_waits_for_its_sibling_adds_no_time():
         for span in spans
         if span.name == "ask stock"
     ]
-    assert request_changes((*handlers, *spans), CHANGED.timestamp()).suspects() == ("prices",)
+    assert find_request_changes((*handlers, *spans), CHANGED.timestamp()).suspects() == ("prices",)

@@ -9,8 +9,8 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import LogRecord, Observations, Window
-from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 START = datetime(2026, 5, 4, 12, tzinfo=UTC)
 CHANGED = START + timedelta(minutes=3)
@@ -36,7 +36,7 @@ def requests_logged(later: Callable[[int], Sequence[str]], field: str = "trace_i
 
 
 def diverted(later: Callable[[int], Sequence[str]], onset: datetime = CHANGED, field: str = "trace_id"):
-    return request_changes((), onset.timestamp(), requests_logged(later, field)).diverted
+    return find_request_changes((), onset.timestamp(), requests_logged(later, field)).diverted
 
 
 @pytest.mark.parametrize("seconds_off", [-60, 0, 60])
@@ -88,6 +88,6 @@ def test_the_diagnosis_names_the_service_where_requests_leave_their_path():
         logs=logs,
         provenance=Provenance(kind="recorded", source="local"),
     )
-    first = diagnose(observations, {ServiceName("shop"): alerted}).diagnosis.hypotheses[0]
+    first = diagnose_from_telemetry(observations, {ServiceName("shop"): alerted}).diagnosis.hypotheses[0]
     assert first.service == "prices"
     assert 'skipped a log line like "reading the price of an item" in prices' in first.evidence[0].what

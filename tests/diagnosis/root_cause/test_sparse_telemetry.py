@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from incident_commander.core.telemetry import Gap, LogRecord, MetricSeries, Observations, Topology, Window
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 
 from ..series import EPOCH, level, step
 
@@ -16,7 +16,7 @@ CALLS = Topology(calls=(("web", "cart"), ("web", "stock")))
 
 def found(alerting="web", **seen):
     window = Window(start=EPOCH, end=NOW + timedelta(seconds=1))
-    return diagnose(Observations(window, NOW, topology=CALLS, **seen), {alerting: NOW}).diagnosis
+    return diagnose_from_telemetry(Observations(window, NOW, topology=CALLS, **seen), {alerting: NOW}).diagnosis
 
 
 def first(diagnosis):

@@ -10,17 +10,20 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations, Service, Topology
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.diagnosis.clues import Transient
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.diagnosis.root_cause.lead_rules.entry_points import edge_services, services_behind
-from incident_commander.diagnosis.root_cause.lead_rules.rises import rise_of
+from incident_commander.diagnosis.root_cause.lead_rules.entry_points import (
+    find_edge_services,
+    find_services_behind_edge,
+)
+from incident_commander.diagnosis.root_cause.lead_rules.rises import measure_rise
 from incident_commander.diagnosis.root_cause.lead_rules.traffic_surges import (
     passing_crowd,
     passing_job,
     suddenness,
 )
-from incident_commander.diagnosis.root_cause.leads import leads_in
+from incident_commander.diagnosis.root_cause.leads import find_shared_leads
 
 from ..series import STEP, level, series, step
 from .test_ranking import N, observe
@@ -85,7 +88,7 @@ def test_an_attack_is_no_crowd() -> None:
 
 def test_nothing_is_said_of_series_that_are_too_short_empty_or_constant() -> None:
     for values in (np.zeros(0), np.ones(5), np.full(200, 7.0)):
-        assert rise_of(series("search", TRAFFIC, "per_second", values)) is None
+        assert measure_rise(series("search", TRAFFIC, "per_second", values)) is None
 
 
 @given(st.floats(1.0, 1e5), st.floats(1.0, 1e5))
@@ -133,15 +136,15 @@ def test_connections_that_are_held_longer_or_by_a_caller_are_no_jobs() -> None:
 def test_where_requests_come_in_is_seen_without_a_topology() -> None:
     counted = series("edge", "new_source_ratio", "ratio", level(0.07, N, 4))
     blind = replace(observe([*crowd(2.0), counted]), topology=Topology())
-    graph = call_graph(blind)
-    assert edge_services(blind, graph) == ("edge",)
-    assert services_behind(ServiceName("edge"), blind, graph) == ("orders", "search")
-    assert [each.service for each in leads_in(blind).transients] == ["search"]
+    graph = build_call_graph(blind)
+    assert find_edge_services(blind, graph) == ("edge",)
+    assert find_services_behind_edge(ServiceName("edge"), blind, graph) == ("orders", "search")
+    assert [each.service for each in find_shared_leads(blind).transients] == ["search"]
 
 
 def test_without_anything_that_tells_who_calls_whom_nothing_is_an_edge() -> None:
     blind = replace(observe(crowd(2.0)), topology=Topology())
-    assert edge_services(blind, call_graph(blind)) == ()
+    assert find_edge_services(blind, build_call_graph(blind)) == ()
 
 
 @pytest.mark.parametrize(("since", "stayed"), [(300, True), (385, False)])

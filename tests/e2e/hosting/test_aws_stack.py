@@ -14,11 +14,11 @@ from sqlalchemy import make_url
 from incident_commander.core.settings import Settings
 from incident_commander.server.cli import deploy as command
 from incident_commander.server.deploy import frontend, steps
-from incident_commander.server.deploy.frontend import export
-from incident_commander.server.deploy.smoke import smoke_tests
-from incident_commander.server.deploy.synthesis import synthesise
-from incident_commander.web.ui.hosting.build import built_pages
-from incident_commander.web.ui.hosting.cache import cache_folder
+from incident_commander.server.deploy.frontend import export_frontend
+from incident_commander.server.deploy.smoke import run_smoke_tests
+from incident_commander.server.deploy.synthesis import synthesise_templates
+from incident_commander.web.ui.hosting.build import ensure_pages_built
+from incident_commander.web.ui.hosting.cache import get_cache_folder
 from tests import http_client
 from tests.e2e.hosting.conftest import TOOLS, run, visit_all_pages
 from tests.e2e.operators import sign_in
@@ -99,20 +99,20 @@ def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
     local = {
         "IC_PUBLIC_URL": pages, "IC_PORT": port, "IC_DATABASE_URL": database, "PGPASSWORD": PASSWORD,
         "PGSSLMODE": "disable", "HOME": tmp_path, "TMPDIR": tmp_path,
-        "IC_CACHE_DIR": cache_folder(Settings()), "PYTHONPATH": REPOSITORY, "IC_BACKEND_URL": api,
+        "IC_CACHE_DIR": get_cache_folder(Settings()), "PYTHONPATH": REPOSITORY, "IC_BACKEND_URL": api,
     }  # fmt: skip
-    built_pages(local["IC_CACHE_DIR"])  # as the image has them
+    ensure_pages_built(local["IC_CACHE_DIR"])  # as the image has them
 
     def start_and_test(_pages: str, _api: str, token: str):
         variables.update(task_variables() | local)
         start(tmp_path / "task", TOOLS / "incident-commander", "up", ready=f"{api}/health/ready", **variables)
         monkeypatch.setattr("tests.e2e.operators.TOKEN", token)
         monkeypatch.setattr("tests.e2e.hosting.conftest.sign_in", lambda page: sign_in(page, token=token))
-        return smoke_tests(pages, api, token)
+        return run_smoke_tests(pages, api, token)
 
-    monkeypatch.setattr(command, "synthesise", lambda *given: supported(synthesise(*given)))
-    monkeypatch.setattr(frontend, "export", lambda folder, _url: export(folder, api))
-    monkeypatch.setattr(steps, "smoke_tests", start_and_test)
+    monkeypatch.setattr(command, "synthesise_templates", lambda *given: supported(synthesise_templates(*given)))
+    monkeypatch.setattr(frontend, "export_frontend", lambda folder, _url: export_frontend(folder, api))
+    monkeypatch.setattr(steps, "run_smoke_tests", start_and_test)
     monkeypatch.setattr("tests.e2e.hosting.conftest.send_alert", raise_alarm)
     with ThreadPoolExecutor(1) as thread:  # Playwright has this thread's event loop
         thread.submit(command.deploy, "staging", stages).result()
@@ -120,7 +120,7 @@ def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
     visit_all_pages(browser, pages, api, open_to_read=False)
     assert http_client.get(f"{api}/api/incidents").status_code == 401
     assert http_client.post(f"{api}/api/alerts/alertmanager", json={}).status_code == 401
-    foreign = smoke_tests(pages.replace("127.0.0.1", "localhost"), api, variables["IC_OPERATOR_TOKEN"])
+    foreign = run_smoke_tests(pages.replace("127.0.0.1", "localhost"), api, variables["IC_OPERATOR_TOKEN"])
     assert [each.name for each in foreign if each.passed] == ["pages"]
 
     def published() -> set[str]:

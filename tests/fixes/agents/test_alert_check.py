@@ -10,7 +10,7 @@ from incident_commander.core.fixes.plan import Check
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, Observations, Service, Topology, Window
 from incident_commander.core.texts.wording import check_text
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.verification import at_action, checks_for, judge_checks
+from incident_commander.fixes.verification import build_action_checks, judge_checks, record_check_baselines
 
 NOW = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 BEFORE = [0.0] * 30 + [0.4] * 10
@@ -39,13 +39,13 @@ def checks(*alerts: AlertSignal, action: str = "restart") -> tuple[Check, ...]:
     topology = Topology(services=(Service(name="edge", kind="edge"),), calls=(("edge", "db"),))
     window = Window(start=NOW - timedelta(hours=1), end=NOW)
     seen = Observations(window, NOW, metrics=(EDGE,), topology=topology, alerts=alerts)
-    return checks_for("db", load_catalogue()[action], (), seen)
+    return build_action_checks("db", load_catalogue()[action], (), seen)
 
 
 def judged(alert: AlertSignal, after: list[float], seconds: float, read_error: str = "") -> bool | None:
     read = [series([*alert.series.values, *after]), EDGE]
     outcome = judge_checks(
-        at_action(checks(alert), read, NOW), read, NOW, NOW + timedelta(seconds=seconds), read_error
+        record_check_baselines(checks(alert), read, NOW), read, NOW, NOW + timedelta(seconds=seconds), read_error
     )[0]
     return outcome and outcome.met
 

@@ -12,7 +12,7 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.telemetry import LogRecord, Observations
 from incident_commander.fixes.agents import communication, diagnosis, panel, prediction, resolution
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.leads import leads_to_act_on
+from incident_commander.fixes.agents.leads import find_actionable_leads
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.diagnosis.root_cause.test_leads import (
     BROKE,
@@ -40,8 +40,8 @@ def case(observations: Observations, impact: Impact = UNHARMED) -> Case:
 
 def agreed(case: Case) -> Plan | None:
     """The plan that four voters or more choose; None where none has as many."""
-    plans = resolution.propose(case, diagnosis.examine(case).diagnosis, CATALOGUE).plans
-    votes = Counter(vote.judgement.choice for vote in panel.votes(case, plans) if vote.judgement is not None)
+    plans = resolution.propose_plans(case, diagnosis.examine(case).diagnosis, CATALOGUE).plans
+    votes = Counter(vote.judgement.choice for vote in panel.collect_votes(case, plans) if vote.judgement is not None)
     choice, count = votes.most_common(1)[0]
     return next((plan for plan in plans if plan.digest == choice), None) if count >= 4 else None
 
@@ -128,6 +128,6 @@ def test_denials_in_any_wording_are_one_sign_of_stolen_credentials() -> None:
         *lines("orders", "SELECT command denied to user 'orders'"),
         *lines("orders", "InsufficientPrivilege: orders may not read this table"),
     )
-    leads = leads_to_act_on(observe(reading(), logs=(*OUTSIDE, *denials))).leads
+    leads = find_actionable_leads(observe(reading(), logs=(*OUTSIDE, *denials))).leads
     clues = [clue.what for lead in leads if lead.fault == "credential_compromise" for clue in lead.clues]
     assert sum("command denied" in what or "InsufficientPrivilege" in what for what in clues) == 1

@@ -8,13 +8,13 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.fixes.policy import Notice
 from incident_commander.fixes.agents import communication
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.resolution import tell_a_person
+from incident_commander.fixes.agents.resolution import build_escalation_plan
 from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import CALM, CHECKOUT, DATABASE, NOW, OVERLOADED, SEARCH, Shop, without_impact
 
 CATALOGUE = load_catalogue()
-NOTHING = tell_a_person()
+NOTHING = build_escalation_plan()
 
 
 def plan(name: str, target: ServiceName) -> Plan:

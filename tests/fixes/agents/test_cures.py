@@ -11,7 +11,7 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.telemetry import AlertSignal, Change, Service, Topology
 from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.resolution import Proposal, doable, propose
+from incident_commander.fixes.agents.resolution import RankedPlans, propose_plans, select_runnable_plans
 from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import BROKE, CALM, CHECKOUT, DATABASE, GATEWAY, OVERLOADED, SEARCH, TOPOLOGY, Shop, causes
@@ -30,8 +30,8 @@ MISCONFIGURED = replace(
 )
 
 
-def proposed(case: Case, diagnosis: Diagnosis) -> Proposal:
-    return propose(case, diagnosis, load_catalogue())
+def proposed(case: Case, diagnosis: Diagnosis) -> RankedPlans:
+    return propose_plans(case, diagnosis, load_catalogue())
 
 
 def names(plans: tuple[Plan, ...]) -> list[str]:
@@ -40,9 +40,11 @@ def names(plans: tuple[Plan, ...]) -> list[str]:
 
 def agreed(case: Case, diagnosis: Diagnosis) -> set[str]:
     """What the four agents other than Diagnosis choose."""
-    plans = doable(proposed(case, diagnosis).plans, lambda action: action.name in ("restart", "rollback"))
+    plans = select_runnable_plans(
+        proposed(case, diagnosis).plans, lambda action: action.name in ("restart", "rollback")
+    )
     by_digest = {plan.digest: f"{plan.action.name} {plan.action.target}" for plan in plans if plan.action}
-    judgements = [vote.judgement for vote in panel.votes(case, plans) if vote.voter != "diagnosis"]
+    judgements = [vote.judgement for vote in panel.collect_votes(case, plans) if vote.voter != "diagnosis"]
     return {by_digest.get(each.choice, "nothing") if each and each.choice else "no vote" for each in judgements}
 
 

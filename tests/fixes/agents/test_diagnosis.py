@@ -62,7 +62,7 @@ def test_a_known_place_with_an_unknown_kind_is_said_apart() -> None:
     assert (found.location.service, found.location.fault) == ("payments", "unknown")
     assert found.location.verdict != "inconclusive"
     assert found.location.since is not None
-    assert not diagnosis.justifies(found, plan("restart", "payments", "node_failure"))
+    assert not diagnosis.justifies_plan(found, plan("restart", "payments", "node_failure"))
 
 
 def failing(service: str = "orders") -> list[MetricSeries]:
@@ -102,10 +102,10 @@ def test_a_plan_that_mends_every_kind_in_question_may_act_though_none_is_likely(
             service=orders, verdict="likely", probability=0.85, fault="bad_deploy", fault_probability=0.53
         ),
     )
-    assert diagnosis.justifies(torn, plan("rollback", "orders", "bad_deploy", reference="v2"))
-    assert not diagnosis.justifies(torn, plan("rollback", "orders", "bad_deploy", reference="v1"))
-    assert not diagnosis.justifies(torn, plan("restart", "orders", "memory_leak"))
-    assert not diagnosis.justifies(torn, NOTHING)
+    assert diagnosis.justifies_plan(torn, plan("rollback", "orders", "bad_deploy", reference="v2"))
+    assert not diagnosis.justifies_plan(torn, plan("rollback", "orders", "bad_deploy", reference="v1"))
+    assert not diagnosis.justifies_plan(torn, plan("restart", "orders", "memory_leak"))
+    assert not diagnosis.justifies_plan(torn, NOTHING)
 
 
 @pytest.mark.parametrize("probability", [0.55, 0.72, 0.87, 1.0])

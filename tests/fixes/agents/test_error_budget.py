@@ -3,7 +3,7 @@ import pytest
 
 from incident_commander.core.telemetry import FloatArray
 from incident_commander.fixes.agents import prediction
-from incident_commander.fixes.agents.error_budget import budget_outlook
+from incident_commander.fixes.agents.error_budget import describe_budget_outlook
 from tests.diagnosis.root_cause.test_ranking import N, observe
 from tests.diagnosis.series import level, series, step
 
@@ -25,13 +25,13 @@ def test_a_lasting_error_ratio_says_when_the_assumed_budget_is_used_up_and_stays
 def test_percent_and_ratio_say_the_same() -> None:
     case = case_of(observe([FAILING]))
     percent = series("orders", "error_percent", "percent", 100 * FAILING.values)
-    assert budget_outlook(percent, case.now) == budget_outlook(FAILING, case.now) != ""
+    assert describe_budget_outlook(percent, case.now) == describe_budget_outlook(FAILING, case.now) != ""
 
 
 def test_after_an_outage_is_mended_the_budget_is_not_going_to_be_used_up() -> None:
     case = case_of(observe([FAILING]))
     mended = np.concatenate((step(0.0005, 0.2, 200, N - 60, 3), np.zeros(60)))
-    assert budget_outlook(series("orders", "error_ratio", "ratio", mended), case.now).endswith(
+    assert describe_budget_outlook(series("orders", "error_ratio", "ratio", mended), case.now).endswith(
         "not expected to run out."
     )
 
@@ -49,4 +49,4 @@ def test_after_an_outage_is_mended_the_budget_is_not_going_to_be_used_up() -> No
 )
 def test_what_does_not_burn_now_or_is_no_error_ratio_says_nothing(metric: str, unit: str, values: FloatArray) -> None:
     case = case_of(observe([FAILING]))
-    assert budget_outlook(series("orders", metric, unit, values), case.now) == ""
+    assert describe_budget_outlook(series("orders", metric, unit, values), case.now) == ""

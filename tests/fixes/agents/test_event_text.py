@@ -3,7 +3,7 @@
 from typing import get_args
 
 from incident_commander.core.event import EventKind
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 
 from .test_reports import Ledger
 
@@ -11,7 +11,7 @@ from .test_reports import Ledger
 def test_every_kind_of_event_has_a_description():
     def is_described(event):
         try:
-            return bool(event_text(event).title)
+            return bool(describe_ledger_event(event).title)
         except (KeyError, ValueError):  # its description needs a payload
             return True
         except NotImplementedError:

@@ -9,9 +9,9 @@ import pytest
 from incident_commander.core.telemetry import AlertSignal, Change, MetricSeries, Observations, Window
 from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.telemetry.rollouts import rollouts
+from incident_commander.platforms.kubernetes.telemetry.rollouts import list_rollouts
 from tests.platforms.kubernetes.actions.test_cures import TOPOLOGY, case, cordons, oom_kills, proposal, steps
 from tests.platforms.kubernetes.defects.shop import NOW, Shop, condition
 
@@ -25,7 +25,7 @@ def ago(minutes):
 def alerted(shop, minutes):
     found = case(shop, alert=("cart", "KubePodCrashLooping"))
     alerts = (AlertSignal("KubePodCrashLooping", "cart", ago(minutes)),)
-    changes = tuple(rollouts(shop.state(), found.observations.window))
+    changes = tuple(list_rollouts(shop.state(), found.observations.window))
     seen = replace(found.observations, onset_hint=ago(minutes), alerts=alerts, changes=changes)
     return replace(found, observations=seen)
 
@@ -65,7 +65,7 @@ def test_a_rollback_returns_to_the_revision_before_the_problem_and_says_what_els
     assert "revision 2 caused the problem" in defect.fix
     assert [each[:4] for each in plans[0].action.arguments["reference"].split("..")] == ["rev2", "rev3"]
     assert plans[0].warnings == ("This also undoes the later deployment by kubectl-set at 11:56 UTC.",)
-    assert {vote.judgement.choice for vote in panel.votes(seen, plans)} == {plans[0].digest}
+    assert {vote.judgement.choice for vote in panel.collect_votes(seen, plans)} == {plans[0].digest}
 
 
 def test_a_rollout_after_the_first_symptoms_is_not_rolled_back():
@@ -190,8 +190,8 @@ def reported(*deployments):
     metrics = web, failing("cart", 5, 0.9)
     window = Window(start=ago(60), end=NOW)
     seen = Observations(window, ago(2), metrics=metrics, changes=changes, alerts=(alert,), topology=TOPOLOGY)
-    found = diagnosis.diagnose(seen, {"web": ago(2)})
-    plans = propose(case_of(seen), found.diagnosis, load_catalogue()).plans
+    found = diagnosis.diagnose_from_telemetry(seen, {"web": ago(2)})
+    plans = propose_plans(case_of(seen), found.diagnosis, load_catalogue()).plans
     return found, [each for each in plans if each.action and each.action.name == "rollback"]
 
 

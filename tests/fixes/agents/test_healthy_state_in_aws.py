@@ -6,8 +6,8 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Edit, Link, ManagedBy, Measure, Resource
-from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.account import AccountSnapshot, Edit, Link, ManagedBy, Resource, ResourceMetric
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record
 from incident_commander.core.telemetry import (
     AlertSignal,
     LogRecord,
@@ -17,12 +17,12 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.collecting.account_state import with_content
-from incident_commander.platforms.aws.telemetry.history import with_history
-from incident_commander.platforms.aws.telemetry.managers import StackResource, managers_in
+from incident_commander.incidents.collecting.account_state import add_change_content
+from incident_commander.platforms.aws.telemetry.history import add_change_history
+from incident_commander.platforms.aws.telemetry.managers import StackResource, find_resource_managers
 from tests.platforms.kubernetes.defects.shop import NOW
 
 from .cases import case_of
@@ -42,11 +42,11 @@ def call(seconds, who, name="UpdateFunctionConfiguration", agent="aws-cli/2", **
     record = {"eventID": f"{who}{seconds}", "eventSource": "lambda.amazonaws.com", "eventName": name}
     record |= {"userIdentity": {"userName": who}, "userAgent": agent}
     record["requestParameters"] = parameters if "uUID" in parameters else {"functionName": "cart", **parameters}
-    return change_of(record, at(seconds))
+    return convert_cloudtrail_record(record, at(seconds))
 
 
 def step(name, before, after, seconds=0):
-    return Measure(name=name, points=tuple((t, before if t < at(seconds).timestamp() else after) for t in TIMES))
+    return ResourceMetric(name=name, points=tuple((t, before if t < at(seconds).timestamp() else after) for t in TIMES))
 
 
 def function(*measures, earlier=(), **settings):
@@ -58,15 +58,15 @@ def function(*measures, earlier=(), **settings):
 
 def observed(*resources, trail=(), received=(), logged=TIMED_OUT):
     """The errors of cart begin at `BEGAN`, and its alarm fires eight minutes later."""
-    state = AccountState("111122223333", "eu-west-1", NOW, resources)
+    state = AccountSnapshot("111122223333", "eu-west-1", NOW, resources)
     first = resources[0]
     for index, change in enumerate(trail):
-        first = with_history(first, change, trail[:index][::-1], state)
+        first = add_change_history(first, change, trail[:index][::-1], state)
     state = replace(state, resources=(first, *resources[1:]))
     errors = MetricSeries("cart", "error_ratio", "ratio", TIMES, np.where(BEGAN.timestamp() > TIMES, 0.001, 0.6))
     changes = [each for each in (*trail, *received) if each.at >= WINDOW.start]
     return Observations(
-        WINDOW, at(480), metrics=(errors,), accounts=(state,), changes=with_content(changes, [state], WINDOW),
+        WINDOW, at(480), metrics=(errors,), accounts=(state,), changes=add_change_content(changes, [state], WINDOW),
         logs=tuple(LogRecord(at(seconds), "cart", "ERROR", logged) for seconds in range(0, 700, 20)),
         alerts=(AlertSignal("Errors", "cart", at(480), series=errors, threshold=0.05, direction="above"),),
         topology=Topology(services=(Service(name="cart", kind="api", tier=1),)),
@@ -74,8 +74,8 @@ def observed(*resources, trail=(), received=(), logged=TIMED_OUT):
 
 
 def answer(seen):
-    found = diagnose(seen, {"cart": seen.onset_hint}).diagnosis
-    return found, [each for each in propose(case_of(seen), found, load_catalogue()).plans if each.action]
+    found = diagnose_from_telemetry(seen, {"cart": seen.onset_hint}).diagnosis
+    return found, [each for each in propose_plans(case_of(seen), found, load_catalogue()).plans if each.action]
 
 
 def reading(before, after, read, seen):
@@ -194,6 +194,6 @@ def test_a_plan_names_the_tool_that_may_undo_it(agent, manager, warning):
 )
 def test_stacks_and_tags_show_who_manages_a_resource(tags, resource_type, expected):
     stacked = {"LogicalResourceId": "A", "PhysicalResourceId": "cart", "ResourceType": resource_type}
-    state = AccountState("111122223333", "eu-west-1", NOW, (function(),))
-    found = managers_in(state, {ARN: tags}, [StackResource.model_validate(stacked | {"StackName": "shop"})])
+    state = AccountSnapshot("111122223333", "eu-west-1", NOW, (function(),))
+    found = find_resource_managers(state, {ARN: tags}, [StackResource.model_validate(stacked | {"StackName": "shop"})])
     assert found.get(ARN) == expected

@@ -12,11 +12,15 @@ from incident_commander.core.diagnosis.memory import Cause, Memory, Recalled, Tr
 from incident_commander.core.fixes.ballot import VOTERS, Judgement
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.provenance import Provenance
-from incident_commander.diagnosis.learning.similar_incidents import CAP, recall, similar
+from incident_commander.diagnosis.learning.similar_incidents import (
+    MAX_LOG_ODDS,
+    find_similar_incidents,
+    recall_past_evidence,
+)
 from incident_commander.diagnosis.root_cause.confidence import CONFIRMED, MIN_UNAIDED_PROBABILITY
 from incident_commander.fixes.agents import diagnosis, panel, resolution
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.diagnosis.memories import LOOKS, NOON, remembered, told
 
@@ -54,7 +58,7 @@ def test_it_weighs_on_a_cause_that_is_seen_and_its_evidence_is_shown_with_its_so
     case = OVERLOADED.case()
     before = diagnosis.examine(case).diagnosis.hypotheses[0]
     cause = Cause(service=before.service, fault=before.fault)
-    after = diagnosis.examine(remembering(case, word(cause, -CAP))).diagnosis.hypotheses[0]
+    after = diagnosis.examine(remembering(case, word(cause, -MAX_LOG_ODDS))).diagnosis.hypotheses[0]
     assert after.probability < before.probability
     assert [each.what for each in after.against if each.signal == "memory"] == ["as told"]
 
@@ -62,17 +66,20 @@ def test_it_weighs_on_a_cause_that_is_seen_and_its_evidence_is_shown_with_its_so
 def test_it_never_adds_a_cause_that_is_not_seen() -> None:
     case = OVERLOADED.case()
     plain = {(h.service, h.fault) for h in diagnosis.examine(case).diagnosis.hypotheses}
-    said = [word(cause, CAP) for cause in CAUSES]
+    said = [word(cause, MAX_LOG_ODDS) for cause in CAUSES]
     assert {(h.service, h.fault) for h in diagnosis.examine(remembering(case, *said)).diagnosis.hypotheses} == plain
 
 
 def test_where_nothing_is_seen_it_convicts_nobody() -> None:
-    said = [word(cause, CAP) for cause in CAUSES if cause is not None]
+    said = [word(cause, MAX_LOG_ODDS) for cause in CAUSES if cause is not None]
     assert diagnosis.examine(remembering(CALM.case(), *said)).diagnosis.verdict == "inconclusive"
 
 
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
-@given(st.dictionaries(st.sampled_from(CAUSES), st.floats(-CAP, CAP)), st.sampled_from([OVERLOADED, LEAKING, CALM]))
+@given(
+    st.dictionaries(st.sampled_from(CAUSES), st.floats(-MAX_LOG_ODDS, MAX_LOG_ODDS)),
+    st.sampled_from([OVERLOADED, LEAKING, CALM]),
+)
 def test_whatever_it_says_nothing_is_confirmed_or_named_on_its_word_alone(
     said: dict[Cause | None, float], shop: Shop
 ) -> None:
@@ -92,11 +99,13 @@ def failing(plan: Plan) -> Recalled:
     assert plan.action is not None
     tried = Tried(action=plan.action.name, target=plan.action.target)
     incidents = [remembered(f"inc-{n}", proof="refuted").model_copy(update={"tried": tried}) for n in range(3)]
-    return recall(similar(LOOKS, [Memory(remembered=each) for each in incidents]), "simulated")
+    return recall_past_evidence(
+        find_similar_incidents(LOOKS, [Memory(remembered=each) for each in incidents]), "simulated"
+    )
 
 
 def test_an_action_that_did_not_hold_before_is_scored_lower_with_the_incidents_named() -> None:
-    plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     case = OVERLOADED.case()
     before = resolution.judge(plans, resolution.examine(case))
     after = resolution.judge(plans, resolution.examine(replace(case, recalled=failing(plans[0]))))
@@ -105,11 +114,13 @@ def test_an_action_that_did_not_hold_before_is_scored_lower_with_the_incidents_n
 
 
 def test_success_before_makes_no_action_better_than_its_target_shows_it() -> None:
-    plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     assert plans[0].action is not None
     tried = Tried(action=plans[0].action.name, target=plans[0].action.target)
     good = told(remembered("inc-1", proof="proven").model_copy(update={"tried": tried}), CAUSES[1])
-    case = replace(OVERLOADED.case(), recalled=recall(similar(LOOKS, (good,)), "simulated"))
+    case = replace(
+        OVERLOADED.case(), recalled=recall_past_evidence(find_similar_incidents(LOOKS, (good,)), "simulated")
+    )
     assert (
         resolution.judge(plans, resolution.examine(case)).scores
         == resolution.judge(plans, resolution.examine(OVERLOADED.case())).scores
@@ -118,18 +129,21 @@ def test_success_before_makes_no_action_better_than_its_target_shows_it() -> Non
 
 @pytest.mark.parametrize("round", [1, 2])
 def test_it_speaks_to_too_few_voters_for_a_quorum(round: int) -> None:
-    case, plans = OVERLOADED.case(), propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
-    said = Recalled(testimony=(word(CAUSES[1], -CAP),), experience=failing(plans[0]).experience)
+    case, plans = (
+        OVERLOADED.case(),
+        propose_plans(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans,
+    )
+    said = Recalled(testimony=(word(CAUSES[1], -MAX_LOG_ODDS),), experience=failing(plans[0]).experience)
     told_of = replace(case, recalled=said)
     shared = () if round == 2 else None
 
     def judged(seen: Case) -> dict[str, Judgement | None]:
-        return {vote.voter: vote.judgement for vote in panel.votes(seen, plans, shared)}
+        return {vote.voter: vote.judgement for vote in panel.collect_votes(seen, plans, shared)}
 
     plain, aided = judged(case), judged(told_of)
     assert {voter for voter in plain if plain[voter] != aided[voter]} <= panel.REMEMBERING
     assert len(panel.REMEMBERING) == 2
-    alone = {voter: panel.vote(voter, told_of, plans, shared).judgement for voter in VOTERS}
+    alone = {voter: panel.cast_vote(voter, told_of, plans, shared).judgement for voter in VOTERS}
     assert alone == aided
 
 

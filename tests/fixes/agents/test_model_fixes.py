@@ -6,21 +6,21 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Resource
 from incident_commander.core.aws.lookups.results import (
     READ_METRICS,
     AwsLookup,
     CloudWatchMetric,
-    Findings,
+    LookupFindings,
     LookupRequest,
 )
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.telemetry import AlertSignal, MetricSeries, ReleaseStep
-from incident_commander.diagnosis.changes.releases.cohorts import unreported_releases
-from incident_commander.fixes.agents.cures import defects_seen
+from incident_commander.diagnosis.changes.releases.cohorts import find_unreported_releases
+from incident_commander.fixes.agents.cures import list_defects_with_impact
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.from_model import possible_fixes
-from incident_commander.fixes.from_model.first_hand import first_hand
+from incident_commander.fixes.from_model import list_possible_fixes
+from incident_commander.fixes.from_model.first_hand import select_first_hand_telemetry
 from tests.platforms.kubernetes.actions import test_cures as cluster
 
 from .shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
@@ -43,7 +43,7 @@ def case_of(broken=FAILING, **telemetry):
 
 def listed(case, service, fault, has_executor=False, **fields):
     cause = SuggestedCause(service=service, role="cause", fault=fault, explanation="Call 555 now.", **fields)
-    return possible_fixes(case, {0: cause}, load_catalogue(), has_executor=has_executor).fixes
+    return list_possible_fixes(case, {0: cause}, load_catalogue(), has_executor=has_executor).fixes
 
 
 def supported(case, fault, service=CHECKOUT):
@@ -171,9 +171,9 @@ def test_a_release_that_is_known_only_from_a_version_label_is_no_evidence():
     is_new = BROKE.timestamp() <= TIMES
     new = replace(old, instance="new", version="2.0", timestamps=TIMES[is_new], values=old.values[is_new])
     seen = case_of(instances=(old, new)).observations
-    (release,) = unreported_releases(seen)
+    (release,) = find_unreported_releases(seen)
     assert release.source
-    assert first_hand(replace(seen, changes=(release,))).changes == ()
+    assert select_first_hand_telemetry(replace(seen, changes=(release,))).changes == ()
 
 
 def test_instances_that_are_replaced_during_the_problem_do_not_make_an_old_release_recent():
@@ -197,7 +197,7 @@ def test_errors_that_a_dead_dependency_explains_are_no_evidence_against_a_releas
 )
 def test_the_state_of_a_cluster_is_evidence_for_the_cure_of_its_defect(broken, fault, cure):
     case = cluster.case(broken(cluster.Shop()))
-    (defect,) = defects_seen(case.observations)
+    (defect,) = list_defects_with_impact(case.observations)
     assert supported(case, fault, defect.service) == [cure]
 
 
@@ -211,7 +211,7 @@ def test_a_metric_that_a_model_looked_up_is_evidence_about_its_own_resource(meas
         points=tuple(zip(series.timestamps, series.values, strict=True)),
     )
     place = {"account": "111122223333", "region": "eu-west-1", "at": NOW}
-    lookup = AwsLookup(request=LookupRequest(call=READ_METRICS), findings=Findings(metrics=(metric,)), **place)
+    lookup = AwsLookup(request=LookupRequest(call=READ_METRICS), findings=LookupFindings(metrics=(metric,)), **place)
     resource = Resource(kind="ecs_service", id="arn:checkout", name="prod-checkout", service=CHECKOUT)
-    case = case_of(accounts=(AccountState(**place, resources=(resource,)),), aws_lookups=(lookup,))
+    case = case_of(accounts=(AccountSnapshot(**place, resources=(resource,)),), aws_lookups=(lookup,))
     assert supported(case, "memory_leak") == expected

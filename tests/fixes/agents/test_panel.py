@@ -12,9 +12,9 @@ from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.panel import vote, votes
-from incident_commander.fixes.agents.resolution import propose, tell_a_person
-from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.agents.panel import cast_vote, collect_votes
+from incident_commander.fixes.agents.resolution import build_escalation_plan, propose_plans
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider_plans
 from incident_commander.fixes.catalogue import load_catalogue
 
 from .cases import blinded, plan
@@ -26,7 +26,7 @@ LEAK = causes((CHECKOUT, "memory_leak", 0.9), change="4f2a9c")
 
 
 def judged(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> Judgement:
-    cast = vote(voter, case, plans, shared)
+    cast = cast_vote(voter, case, plans, shared)
     assert cast.judgement is not None, cast.error
     return cast.judgement
 
@@ -36,7 +36,7 @@ def judged(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection
 )
 def test_at_least_four_voters_agree_when_the_cause_is_clear(shop: Shop, diagnosis: object, action: str) -> None:
     assert isinstance(diagnosis, type(OVERLOAD))
-    plans = propose(shop.case(), diagnosis, CATALOGUE).plans
+    plans = propose_plans(shop.case(), diagnosis, CATALOGUE).plans
     digest, number = Counter(judged(voter, shop.case(), plans).choice for voter in VOTERS).most_common(1)[0]
     chosen = next(plan for plan in plans if plan.digest == digest)
     assert number >= 4
@@ -45,12 +45,12 @@ def test_at_least_four_voters_agree_when_the_cause_is_clear(shop: Shop, diagnosi
 
 
 def test_all_voters_choose_to_notify_a_person_when_nothing_is_wrong() -> None:
-    plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
     assert {judged(voter, CALM.case(), plans).choice for voter in VOTERS} == {plans[-1].digest}
 
 
 def test_every_judgement_scores_every_plan() -> None:
-    plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
     for voter in VOTERS:
         judgement = judged(voter, OVERLOADED.case(), plans)
         assert set(judgement.scores) == {plan.digest for plan in plans}
@@ -58,8 +58,8 @@ def test_every_judgement_scores_every_plan() -> None:
 
 
 def test_a_vote_carries_every_observation_that_its_judgement_names() -> None:
-    plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
-    ballots = votes(OVERLOADED.case(), plans)
+    plans = propose_plans(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
+    ballots = collect_votes(OVERLOADED.case(), plans)
     assert len(ballots) == 5
     for cast in ballots:
         assert cast.judgement is not None
@@ -68,11 +68,11 @@ def test_a_vote_carries_every_observation_that_its_judgement_names() -> None:
 
 
 def judgements(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence]) -> list[Judgement | None]:
-    return [cast.judgement for cast in votes(case, plans, shared)]
+    return [cast.judgement for cast in collect_votes(case, plans, shared)]
 
 
 def cited_by_all(case: Case, plans: tuple[Plan, ...]) -> tuple[Evidence, ...]:
-    return tuple({each.reference(): each for cast in votes(case, plans) for each in cast.cited}.values())
+    return tuple({each.reference(): each for cast in collect_votes(case, plans) for each in cast.cited}.values())
 
 
 def what(each: Evidence) -> tuple[str, str]:
@@ -82,9 +82,9 @@ def what(each: Evidence) -> tuple[str, str]:
 
 def test_in_a_second_round_each_voter_cites_the_shared_evidence_that_it_confirmed() -> None:
     case = OVERLOADED.case()
-    plans = propose(case, OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(case, OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(case, plans)
-    ballots = votes(case, plans, shared)
+    ballots = collect_votes(case, plans, shared)
     assert len(ballots) == 5
     for cast in ballots:
         assert cast.judgement is not None
@@ -110,13 +110,17 @@ INVENTED = st.builds(
 @settings(max_examples=25, deadline=None)
 def test_invented_evidence_changes_no_vote(invented: list[Evidence], liar: Voter) -> None:
     case = OVERLOADED.case()
-    plans = propose(case, OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(case, OVERLOAD, CATALOGUE).plans
     honest = tuple(
-        {each.reference(): each for cast in votes(case, plans) for each in cast.cited if cast.voter != liar}.values()
+        {
+            each.reference(): each for cast in collect_votes(case, plans) for each in cast.cited if cast.voter != liar
+        }.values()
     )
     assert honest
     altered = tuple(each.model_copy(update={"weight": each.weight + 100.0}) for each in honest)
-    for plain, told in zip(votes(case, plans, honest), votes(case, plans, (*honest, *altered, *invented)), strict=True):
+    for plain, told in zip(
+        collect_votes(case, plans, honest), collect_votes(case, plans, (*honest, *altered, *invented)), strict=True
+    ):
         assert plain.judgement is not None
         assert told.judgement is not None
         assert (told.judgement.choice, told.judgement.scores) == (plain.judgement.choice, plain.judgement.scores)
@@ -125,7 +129,7 @@ def test_invented_evidence_changes_no_vote(invented: list[Evidence], liar: Voter
 
 def test_an_observation_counts_even_if_its_values_have_changed_since() -> None:
     case = OVERLOADED.case()
-    plans = propose(case, OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(case, OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(case, plans)
     later = [each.model_copy(update={"what": re.sub(r"(?<!\w)\d+", "7", each.what), "weight": 0.1}) for each in shared]
     assert judgements(case, plans, later) == judgements(case, plans, shared)
@@ -137,27 +141,27 @@ def test_a_voter_follows_its_own_evidence_when_only_one_other_disagrees() -> Non
         "diagnosis": reading("diagnosis", 0.2),
     }
     shared = [each for read in readings.values() for each in read.cited]
-    assert reconsider("detection", TWO, readings, shared)[0].choice == TWO[0].digest
-    assert reconsider("diagnosis", TWO, readings, shared)[0].choice == TWO[1].digest
+    assert reconsider_plans("detection", TWO, readings, shared)[0].choice == TWO[0].digest
+    assert reconsider_plans("diagnosis", TWO, readings, shared)[0].choice == TWO[1].digest
 
 
 def test_confirmed_evidence_from_three_other_voters_outweighs_a_voters_own() -> None:
     readings = {voter: reading(voter, 0.8 if voter == "detection" else 0.2) for voter in VOTERS}
     shared = [each for read in readings.values() for each in read.cited]
-    changed, cited = reconsider("detection", TWO, readings, shared)
+    changed, cited = reconsider_plans("detection", TWO, readings, shared)
     assert changed.choice == TWO[1].digest
     assert "changed this vote" in changed.reason
     assert cited == tuple(shared)
-    assert reconsider("detection", TWO, readings, [])[0].choice == TWO[0].digest
+    assert reconsider_plans("detection", TWO, readings, [])[0].choice == TWO[0].digest
 
 
 def test_a_voter_without_evidence_of_its_own_also_abstains_in_the_second_round() -> None:
-    plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(OVERLOADED.case(), plans)
     assert judged("detection", blinded(OVERLOADED.case()), plans, shared).choice is None
 
 
-TWO = (plan("rollback", "checkout", "bad_deploy", reference="4f2a9c"), tell_a_person())
+TWO = (plan("rollback", "checkout", "bad_deploy", reference="4f2a9c"), build_escalation_plan())
 
 
 def reading(voter: Voter, first: float) -> MethodJudgement:

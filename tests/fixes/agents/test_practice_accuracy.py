@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.bench.quality.diagnoses import DiagnosisScores, diagnose_world, summarise
+from incident_commander.bench.quality.diagnoses import DiagnosisScores, diagnose_world, summarise_diagnoses
 from incident_commander.demo.simulator.scenarios import load_scenarios
 
 pytestmark = pytest.mark.usefixtures("long_computation")
@@ -11,7 +11,7 @@ SCENARIOS = sorted(scenario.name for scenario in load_scenarios())
 
 
 def scores(scenario: str, seeds: range) -> DiagnosisScores:
-    return summarise([diagnose_world(scenario, seed) for seed in seeds], len(seeds), seeds.start, ())
+    return summarise_diagnoses([diagnose_world(scenario, seed) for seed in seeds], len(seeds), seeds.start, ())
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS)

@@ -7,10 +7,10 @@ from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
-from incident_commander.fixes.agents.communication import draft_update, postmortem
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.communication import draft_update, write_postmortem
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.people.action_items import _short_hash, action_items
+from incident_commander.incidents.people.action_items import _short_hash, list_action_items
 
 from ..consensus.ballot_box import KEYS
 from .shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident
@@ -39,7 +39,7 @@ class Ledger:
 def resolved() -> Ledger:
     """An overload that was scaled out and came well."""
     ledger = Ledger()
-    plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
+    plans = propose_plans(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     plan = plans[0]
     assert plan.action is not None
     action: JsonObject = plan.action.model_dump(mode="json")
@@ -113,7 +113,7 @@ def test_an_escalation_without_an_action_says_that_nothing_was_done() -> None:
 
 
 def test_the_postmortem_tells_the_story_from_the_ledger() -> None:
-    told = postmortem(incident(status="resolved"), resolved().events)
+    told = write_postmortem(incident(status="resolved"), resolved().events)
     headings = [line.removeprefix("## ") for line in told.splitlines() if line.startswith("## ")]
     assert headings == ["Summary", "Impact", "Root cause", "What fixed it", "Key events", "Action items"]
     assert "Time to resolve: 17 min" in told
@@ -136,11 +136,11 @@ def test_the_postmortem_shows_a_plan_that_a_person_changed() -> None:
         assert isinstance(plans, list)
         ledger.write(event.kind, {"plans": plans[1:]}, event.actor)
         ledger.write("plan.edited", {"plan": plans[0], "by": "Ana", "reason": "twice as many"}, "operator")
-    assert "| Ana changed the plan: Scale out search (by a factor of 2" in postmortem(incident(), ledger.events)
+    assert "| Ana changed the plan: Scale out search (by a factor of 2" in write_postmortem(incident(), ledger.events)
 
 
 def test_of_what_the_ledger_does_not_tell_the_postmortem_says_so() -> None:
-    told = postmortem(incident(), [])
+    told = write_postmortem(incident(), [])
     for sentence in ("is still open.", "Impact was not measured.", "No diagnosis was made."):
         assert sentence in told
 
@@ -148,14 +148,14 @@ def test_of_what_the_ledger_does_not_tell_the_postmortem_says_so() -> None:
 def test_an_action_item_with_an_issue_keeps_its_text_when_the_postmortem_is_written_again() -> None:
     ledger, item = resolved(), "Fix the overload of search_api <now>"
     ledger.write("action_item.created", {"id": _short_hash(item), "text": item, "url": "https://example.com/1"})
-    ledger.write("postmortem.written", {"markdown": postmortem(incident(status="resolved"), ledger.events)})
-    first, *_ = action_items(IncidentRecord(incident(), tuple(ledger.events)))
+    ledger.write("postmortem.written", {"markdown": write_postmortem(incident(status="resolved"), ledger.events)})
+    first, *_ = list_action_items(IncidentRecord(incident(), tuple(ledger.events)))
     assert (first.text, first.url) == (item, "https://example.com/1")
 
 
 def test_text_from_outside_is_shown_as_text() -> None:
     title = "<script>alert(1)</script> [click](javascript:x) `rm` | **bold**\n# heading\x1b[31m"
-    told = postmortem(incident().model_copy(update={"title": title}), [])
+    told = write_postmortem(incident().model_copy(update={"title": title}), [])
     first = told.splitlines()[0]
     assert "<script>" not in told
     assert "&lt;script&gt;" in first
@@ -193,7 +193,7 @@ def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address(
 
 
 def test_the_postmortem_of_a_break_in_is_marked_confidential_and_asks_what_was_read() -> None:
-    told = postmortem(incident(status="resolved"), stolen().events)
+    told = write_postmortem(incident(status="resolved"), stolen().events)
     assert told.splitlines()[2].startswith("> This incident is confidential.")
     assert "List what was read or changed with them" in told
-    assert "confidential" not in postmortem(incident(status="resolved"), resolved().events)
+    assert "confidential" not in write_postmortem(incident(status="resolved"), resolved().events)

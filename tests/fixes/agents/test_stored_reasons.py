@@ -4,9 +4,9 @@ import pytest
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.event import EventKind
-from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.demo.replay.recording import load_recording
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 from tests.running import REPOSITORY
 
 from .test_reports import Ledger
@@ -34,7 +34,7 @@ def test_only_the_products_own_old_words_are_translated(
     ledger = Ledger()
     ledger.write(kind, payload, actor)
     event = ledger.events[0].updated({"clock": "wall"})
-    assert event_text(event, ()).detail == shown
+    assert describe_ledger_event(event, ()).detail == shown
     assert event.payload["reason" if "reason" in payload else "summary"] == OLD
 
 
@@ -42,4 +42,4 @@ def test_no_reason_that_the_current_code_writes_needs_a_translation() -> None:
     recordings = map(load_recording, (REPOSITORY / "assets" / "scenarios").glob("*.json"))
     reasons = {str(event.payload.get("reason", "")) for each in recordings for event in each.events}
     assert len(reasons) > 10
-    assert [reason for reason in reasons if current_wording(reason) != reason] == []
+    assert [reason for reason in reasons if update_stored_wording(reason) != reason] == []

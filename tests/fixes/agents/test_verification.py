@@ -10,9 +10,14 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
 from incident_commander.core.telemetry import MetricSeries, Observations, Service, Topology, Window
 from incident_commander.core.texts.wording import check_text
-from incident_commander.diagnosis.anomalies.deviations import deviations_in
+from incident_commander.diagnosis.anomalies.deviations import find_deviations
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.verification import RECOVERY_SECONDS, at_action, checks_for, judge_checks
+from incident_commander.fixes.verification import (
+    RECOVERY_SECONDS,
+    build_action_checks,
+    judge_checks,
+    record_check_baselines,
+)
 
 DONE = datetime(2026, 11, 23, 10, 0, tzinfo=UTC)
 CHECK = Check(
@@ -166,17 +171,17 @@ def before(values: list[float], service: str, metric: str, age: float = 0.0) -> 
 
 def test_a_guard_is_set_anew_by_the_value_right_before_the_action() -> None:
     grown = before([0.01] * 20 + [0.4] * 20, "gateway", "error_ratio")
-    registered = at_action((CHECK, GUARD), [grown, before([0.5] * 9, "search", "latency_p99_ms")], DONE)
+    registered = record_check_baselines((CHECK, GUARD), [grown, before([0.5] * 9, "search", "latency_p99_ms")], DONE)
     assert [(each.check.threshold, each.before) for each in registered] == [(100.0, 0.5), (0.6, 0.4)]
-    fewer = at_action((GUARD,), [before([0.2] * 20 + [0.01] * 20, "gateway", "error_ratio")], DONE)
+    fewer = record_check_baselines((GUARD,), [before([0.2] * 20 + [0.01] * 20, "gateway", "error_ratio")], DONE)
     assert (fewer[0].check.threshold, fewer[0].before) == (0.03, 0.01)
-    everything = at_action((GUARD,), [before([1.0] * 20, "gateway", "error_ratio")], DONE)
+    everything = record_check_baselines((GUARD,), [before([1.0] * 20, "gateway", "error_ratio")], DONE)
     assert everything[0].check.threshold == 1.0
 
 
 def test_what_was_not_seen_lately_has_no_value_before_the_action() -> None:
     old = before([0.01] * 20, "gateway", "error_ratio", age=400)
-    assert [(each.check, each.before) for each in at_action((GUARD, CHECK), [old], DONE)] == [
+    assert [(each.check, each.before) for each in record_check_baselines((GUARD, CHECK), [old], DONE)] == [
         (GUARD, None),
         (CHECK, None),
     ]
@@ -184,7 +189,7 @@ def test_what_was_not_seen_lately_has_no_value_before_the_action() -> None:
 
 @pytest.mark.parametrize("rise", [0.0, 0.01])
 def test_trouble_that_only_stays_as_it_was_violates_no_guard(rise: float) -> None:
-    (registered,) = at_action((GUARD,), [before([0.3] * 20, "gateway", "error_ratio")], DONE)
+    (registered,) = record_check_baselines((GUARD,), [before([0.3] * 20, "gateway", "error_ratio")], DONE)
     after = samples([0.3 + rise] * 13, "gateway", "error_ratio")
     (outcome,) = judge_checks((registered,), [after], DONE, DONE + timedelta(seconds=180))
     assert outcome is not None
@@ -220,8 +225,8 @@ def observed() -> Observations:
 def test_checks_lie_between_the_baseline_and_now_and_guard_the_edge() -> None:
     observations = observed()
     spec = load_catalogue()["scale_out"]
-    found = deviations_in(observations.metrics, DONE.timestamp())
-    checks = checks_for(ServiceName("search"), spec, found, observations)
+    found = find_deviations(observations.metrics, DONE.timestamp())
+    checks = build_action_checks(ServiceName("search"), spec, found, observations)
     by_metric = {check.metric: check for check in checks}
     assert set(by_metric) == {"latency_p99_ms", "cpu_utilization", "error_ratio"}
     assert 40 < by_metric["latency_p99_ms"].threshold < 200
@@ -238,16 +243,18 @@ def test_the_threshold_of_a_utilization_that_is_reported_as_a_ratio_is_shown_in_
         replace(each, unit="ratio", values=each.values / 100) if each.metric == "cpu_utilization" else each
         for each in seen.metrics
     )
-    found = deviations_in(metrics, DONE.timestamp())
-    checks = checks_for(ServiceName("search"), load_catalogue()["scale_out"], found, replace(seen, metrics=metrics))
+    found = find_deviations(metrics, DONE.timestamp())
+    checks = build_action_checks(
+        ServiceName("search"), load_catalogue()["scale_out"], found, replace(seen, metrics=metrics)
+    )
     (check,) = (each for each in checks if each.metric == "cpu_utilization")
     assert f"below {check.threshold * 100:.3g}%" in check_text(check)
 
 
 def test_nothing_proves_an_action_on_a_service_that_is_well() -> None:
     observations = observed()
-    found = deviations_in(observations.metrics, DONE.timestamp())
-    assert checks_for(ServiceName("elsewhere"), load_catalogue()["scale_out"], found, observations) == ()
+    found = find_deviations(observations.metrics, DONE.timestamp())
+    assert build_action_checks(ServiceName("elsewhere"), load_catalogue()["scale_out"], found, observations) == ()
 
 
 def without(observations: Observations, *metrics: str) -> Observations:
@@ -256,8 +263,8 @@ def without(observations: Observations, *metrics: str) -> Observations:
 
 def test_where_no_share_of_errors_is_known_latency_is_guarded() -> None:
     observations = without(observed(), "error_ratio")
-    found = deviations_in(observations.metrics, DONE.timestamp())
-    checks = checks_for(ServiceName("search"), load_catalogue()["scale_out"], found, observations)
+    found = find_deviations(observations.metrics, DONE.timestamp())
+    checks = build_action_checks(ServiceName("search"), load_catalogue()["scale_out"], found, observations)
     (guard,) = [check for check in checks if check.guard]
     assert (guard.service, guard.metric) == ("search", "latency_p99_ms")
     assert 1700 < guard.threshold < 1900
@@ -265,5 +272,5 @@ def test_where_no_share_of_errors_is_known_latency_is_guarded() -> None:
 
 def test_what_nothing_would_guard_is_not_proposed() -> None:
     observations = without(observed(), "error_ratio", "latency_p99_ms")
-    found = deviations_in(observations.metrics, DONE.timestamp())
-    assert checks_for(ServiceName("search"), load_catalogue()["scale_out"], found, observations) == ()
+    found = find_deviations(observations.metrics, DONE.timestamp())
+    assert build_action_checks(ServiceName("search"), load_catalogue()["scale_out"], found, observations) == ()

@@ -5,18 +5,18 @@ from typing import get_args
 import pytest
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.texts.fault_texts import cause_phrase, fault_text
+from incident_commander.core.texts.fault_texts import format_fault_phrase, get_fault_text
 from incident_commander.core.texts.wording import mentions_metric
-from incident_commander.fixes.agents.panel import votes
+from incident_commander.fixes.agents.panel import collect_votes
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import propose
-from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider
+from incident_commander.fixes.agents.resolution import propose_plans
+from incident_commander.fixes.agents.sharing import MethodJudgement, reconsider_plans
 from incident_commander.fixes.catalogue import load_catalogue
 
 from .shop import CALM, OVERLOADED, SEARCH, Shop, causes
 
 OVERLOAD = causes((SEARCH, "overload", 0.9))
-PLANS = propose(OVERLOADED.case(), OVERLOAD, load_catalogue()).plans
+PLANS = propose_plans(OVERLOADED.case(), OVERLOAD, load_catalogue()).plans
 
 
 def test_plans_have_the_digests_that_released_versions_gave_them() -> None:
@@ -35,7 +35,7 @@ def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
 
 @pytest.mark.parametrize("shop", [OVERLOADED, CALM], ids=["overloaded", "calm"])
 def test_every_vote_begins_with_a_sentence_that_fits_on_a_card(shop: Shop) -> None:
-    ballots = votes(shop.case(), PLANS)
+    ballots = collect_votes(shop.case(), PLANS)
     assert len(ballots) == 5
     for vote in ballots:
         assert vote.judgement is not None
@@ -48,7 +48,7 @@ def test_every_vote_begins_with_a_sentence_that_fits_on_a_card(shop: Shop) -> No
 
 
 def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
-    detection, diagnosis, *_ = votes(OVERLOADED.case(), PLANS)
+    detection, diagnosis, *_ = collect_votes(OVERLOADED.case(), PLANS)
     assert detection.judgement is not None
     assert diagnosis.judgement is not None
     seen, cited, other = (
@@ -59,13 +59,13 @@ def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
         "detection": MethodJudgement(detection.judgement, ()),
         "diagnosis": MethodJudgement(diagnosis.judgement, (seen,)),
     }
-    assert reconsider("detection", PLANS, readings, [cited])[1] == (seen,)
-    assert reconsider("detection", PLANS, readings, [other])[1] == ()
+    assert reconsider_plans("detection", PLANS, readings, [cited])[1] == (seen,)
+    assert reconsider_plans("detection", PLANS, readings, [other])[1] == ()
 
 
 def test_every_kind_of_fault_has_a_description_and_a_next_step() -> None:
-    assert all(cause_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
-    assert all("SERVICE" in fault_text(fault).next_step for fault in get_args(FaultKind))
+    assert all(format_fault_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
+    assert all("SERVICE" in get_fault_text(fault).next_step for fault in get_args(FaultKind))
 
 
 @pytest.mark.parametrize(

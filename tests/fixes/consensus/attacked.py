@@ -28,13 +28,13 @@ from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.incident import Incident
 from incident_commander.fixes.consensus.certificate import InvalidCertificate, verify_certificate
 from incident_commander.fixes.consensus.certificate_file import CertificateFile
-from incident_commander.fixes.consensus.deliberation import following
-from incident_commander.fixes.consensus.examination import examine
-from incident_commander.fixes.consensus.faults import honest_submission
+from incident_commander.fixes.consensus.deliberation import decide_step_after_round
+from incident_commander.fixes.consensus.examination import examine_certificate
+from incident_commander.fixes.consensus.faults import build_honest_submission
 from incident_commander.fixes.consensus.poll import Poll, Submission
-from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
-from incident_commander.fixes.consensus.tally import tally
-from incident_commander.fixes.policy.gate import Gate, Refused
+from incident_commander.fixes.consensus.quarantine import decide_quarantines, load_rules
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.fixes.policy.gate import Gate, GateRefused
 
 from ..sites import Place, approval, plan_to
 from ..sites import incident as incident_named
@@ -286,7 +286,7 @@ class UnderAttack(RuleBasedStateMachine):
         for voter in self.honest:
             if voter not in absent:
                 signer = KEYS.signer(voter)
-                self._receive(case, [honest_submission(voter, case.judgement(voter), case.poll, signer)])
+                self._receive(case, [build_honest_submission(voter, case.judgement(voter), case.poll, signer)])
 
     def _attack(self, case: Case, voter: Voter, data: st.DataObject) -> None:
         elsewhere = data.draw(st.sampled_from(list(self.all.values()))).poll
@@ -308,12 +308,12 @@ class UnderAttack(RuleBasedStateMachine):
     def _count(self, case: Case) -> None:
         """Count the round as the response does, and hold the outcome against what it must be."""
         uncounted, sent = self.wait(self.memory.uncounted(case.held)), case.sent
-        outcome = tally(case.poll, sent, RULE, KEYS.public_keys, NOW, uncounted)
+        outcome = tally_ballots(case.poll, sent, RULE, KEYS.public_keys, NOW, uncounted)
         turned = sorted(sent, key=lambda each: (each.ballot.signature, each.received_at))
-        assert tally(case.poll, turned, RULE, KEYS.public_keys, NOW, uncounted) == outcome
+        assert tally_ballots(case.poll, turned, RULE, KEYS.public_keys, NOW, uncounted) == outcome
         must = expected(case.poll, sent, uncounted)
         assert set(outcome.missing) == set(VOTERS) - set(must.counted)
-        put = {each.voter: each for each in quarantines(outcome, RULES, NOW)}
+        put = {each.voter: each for each in decide_quarantines(outcome, RULES, NOW)}
         assert {voter: each.until == "release" for voter, each in put.items()} == must.quarantined
         assert set(put) | set(uncounted) <= set(self.faulty), "an honest voter was quarantined"
         certificate = outcome.certificate
@@ -323,7 +323,7 @@ class UnderAttack(RuleBasedStateMachine):
         for each in put.values():
             self.wait(self.memory.quarantine(each))
         case.sent = []
-        match following(outcome, case.opened):
+        match decide_step_after_round(outcome, case.opened):
             case "certified":
                 assert certificate is not None
                 case.state = "certified"
@@ -362,7 +362,7 @@ class UnderAttack(RuleBasedStateMachine):
         permitted = plan == case.decided and plan.action is not None and certificate == case.certificates[-1]
         try:
             self.wait(self.gate.execute(plan, certificate, case.held, self.site, key, approval=approval(plan)))
-        except Refused:
+        except GateRefused:
             assert not permitted
             assert self.site.executor.done == before
         else:
@@ -374,4 +374,4 @@ class UnderAttack(RuleBasedStateMachine):
             plan = next(plan for plan in case.plans if plan.digest == certificate.plan_digest)
             written = CertificateFile(certificate=certificate, plan=plan).as_json()
             held = CertificateFile.model_validate_json(written)
-            assert all(finding.holds for finding in examine(held.certificate, held.plan, KEYS.public_keys))
+            assert all(finding.holds for finding in examine_certificate(held.certificate, held.plan, KEYS.public_keys))

@@ -10,13 +10,13 @@ from incident_commander.core.base import Digest
 from incident_commander.core.fixes.ballot import VOTERS, Ballot, Certificate, Judgement, SignedBallot, Voter
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.fixes.consensus.faults import Knowledge, faulty_submissions
+from incident_commander.fixes.consensus.faults import FaultyVoterKnowledge, faulty_submissions
 from incident_commander.fixes.consensus.poll import Poll, Submission
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 
 from .ballot_box import KEYS, NOW, keyring
 
-RULE = rule()
+RULE = load_quorum_rule()
 STRANGE = keyring(seed=2)
 """Keys in the voters' names that are not the voters'."""
 LASTS, LIVES = timedelta(seconds=30), timedelta(minutes=10)
@@ -40,7 +40,7 @@ def faults_acted_out(
         known: What every voter would judge, in order: arbitrary ones tell each other, and guess the rest.
     """
     own = known[VOTERS.index(voter)]
-    knows = Knowledge(known=tuple(known), seen=tuple(seen))
+    knows = FaultyVoterKnowledge(known=tuple(known), seen=tuple(seen))
     return faulty_submissions(draw(FAULTS), voter, own, plans, poll, KEYS.signer(voter), draw(st.integers(0, 3)), knows)
 
 

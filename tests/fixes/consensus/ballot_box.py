@@ -8,7 +8,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from incident_commander.core.base import Digest, IncidentId, ServiceName
 from incident_commander.core.fixes.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
 from incident_commander.core.fixes.plan import Action, Check, Plan
-from incident_commander.fixes.consensus.keys import Keyring, local_key
+from incident_commander.fixes.consensus.keys import Keyring, create_local_voter_key
 from incident_commander.fixes.consensus.poll import Poll, Submission
 
 NOW = datetime(2026, 11, 23, 9, 30, tzinfo=UTC)
@@ -19,7 +19,9 @@ def keyring(seed: int = 1) -> Keyring:
     """Five keys that are the same every time."""
     return Keyring(
         {
-            voter: local_key(voter, Ed25519PrivateKey.from_private_bytes(bytes([seed, number]) + bytes(30)))
+            voter: create_local_voter_key(
+                voter, Ed25519PrivateKey.from_private_bytes(bytes([seed, number]) + bytes(30))
+            )
             for number, voter in enumerate(VOTERS)
         }
     )

@@ -8,17 +8,21 @@ from hypothesis import strategies as st
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import VOTERS, Certificate, QuorumRule, SignedBallot
-from incident_commander.fixes.consensus.ballots import ForeignBallot, signature_is_valid
-from incident_commander.fixes.consensus.certificate import InvalidCertificate, supporters, verify_certificate
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.ballots import ForeignBallot, has_valid_ballot_signature
+from incident_commander.fixes.consensus.certificate import (
+    InvalidCertificate,
+    list_certificate_supporters,
+    verify_certificate,
+)
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 
 from .ballot_box import INCIDENT, KEYS, NOW, RIGHT, WRONG, ballot, keyring, plan, poll, sent, signed, votes
 
 
 def certified() -> Certificate:
     ballots = votes({v: WRONG.digest if v == "prediction" else RIGHT.digest for v in VOTERS})
-    certificate = tally(poll(), sent(ballots), rule(), KEYS.public_keys, NOW).certificate
+    certificate = tally_ballots(poll(), sent(ballots), load_quorum_rule(), KEYS.public_keys, NOW).certificate
     assert certificate is not None
     return certificate
 
@@ -27,7 +31,7 @@ def test_a_certificate_names_who_chose_its_plan() -> None:
     certificate = certified()
     chose = ("detection", "diagnosis", "resolution", "communication")
     assert verify_certificate(certificate, RIGHT.digest, INCIDENT, KEYS.public_keys) == chose
-    assert supporters(certificate) == chose
+    assert list_certificate_supporters(certificate) == chose
 
 
 def test_it_verifies_after_a_way_through_json() -> None:
@@ -44,7 +48,7 @@ class Tampering:
 
 
 def weakened() -> QuorumRule:
-    return rule().model_copy(update={"required": 1})
+    return load_quorum_rule().model_copy(update={"required": 1})
 
 
 @pytest.mark.parametrize(
@@ -106,4 +110,4 @@ def test_any_character_changed_in_a_signed_ballot_invalidates_it(data: st.DataOb
         other = SignedBallot.model_validate_json(changed)
     except ValueError:
         return
-    assert other == whole or not signature_is_valid(other)
+    assert other == whole or not has_valid_ballot_signature(other)

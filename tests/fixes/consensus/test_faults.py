@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.ballot import VOTERS, Judgement, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.fixes.consensus.ballots import signature_is_valid
+from incident_commander.fixes.consensus.ballots import has_valid_ballot_signature
 from incident_commander.fixes.consensus.faults import (
     DESCRIPTIONS,
     FAULT_KINDS,
-    Knowledge,
+    FaultyVoterKnowledge,
     faulty_submissions,
 )
 from incident_commander.fixes.consensus.poll import Submission
@@ -33,7 +33,7 @@ POLL = poll(PLANS, round_number=2)
 
 
 def sent(
-    kind: VoterFault, knows: Knowledge | None = None, voter: Voter = "prediction", seed: int = 7
+    kind: VoterFault, knows: FaultyVoterKnowledge | None = None, voter: Voter = "prediction", seed: int = 7
 ) -> tuple[Submission, ...]:
     return faulty_submissions(kind, voter, HONEST, PLANS, POLL, KEYS.signer(voter), seed, knows)
 
@@ -46,7 +46,7 @@ def is_authentic(submission: Submission) -> bool:
     """Whether it is the known key's signature over exactly this ballot."""
     signed_ballot = submission.ballot
     known = KEYS.public_keys[signed_ballot.ballot.voter]
-    return signed_ballot.public_key == known and signature_is_valid(signed_ballot)
+    return signed_ballot.public_key == known and has_valid_ballot_signature(signed_ballot)
 
 
 def test_every_kind_of_fault_is_described() -> None:
@@ -64,7 +64,7 @@ def test_a_faulty_voter_signs_nothing_with_another_key_than_its_own(
     kind: VoterFault, voter: Voter, seed: int, honest: Judgement | None
 ) -> None:
     seen = tuple(signed(ballot(other, RIVAL.digest)) for other in VOTERS)
-    knows = Knowledge((HONEST,), seen)
+    knows = FaultyVoterKnowledge((HONEST,), seen)
     out = faulty_submissions(kind, voter, honest, PLANS, POLL, KEYS.signer(voter), seed, knows)
     assert out == faulty_submissions(kind, voter, honest, PLANS, POLL, KEYS.signer(voter), seed, knows)
     for each in out:
@@ -99,7 +99,7 @@ def test_who_equivocates_signs_two_different_ballots_of_its_own() -> None:
 
 def test_who_forges_sends_ballots_in_every_other_name_and_none_is_authentic() -> None:
     others = tuple(voter for voter in VOTERS if voter != "prediction")
-    out = sent("forge", Knowledge(seen=tuple(signed(ballot(voter, FAVOURITE.digest)) for voter in others)))
+    out = sent("forge", FaultyVoterKnowledge(seen=tuple(signed(ballot(voter, FAVOURITE.digest)) for voter in others)))
     foreign = [each for each in out if each.ballot.ballot.voter != "prediction"]
     assert {each.ballot.ballot.voter for each in foreign} == set(others)
     assert not any(is_authentic(each) for each in foreign)
@@ -113,7 +113,7 @@ def test_who_replays_sends_what_it_saw_before_and_nothing_of_this_round() -> Non
     before = signed(ballot("detection", FAVOURITE.digest))
     elsewhere = signed(ballot("prediction", FAVOURITE.digest, incident=IncidentId("inc-0"), round_number=2))
     now = signed(ballot("diagnosis", FAVOURITE.digest, round_number=2))
-    out = sent("replay", Knowledge(seen=(before, elsewhere, now)))
+    out = sent("replay", FaultyVoterKnowledge(seen=(before, elsewhere, now)))
     assert [each.ballot for each in out] == [before, elsewhere]
 
 
@@ -125,7 +125,7 @@ def test_who_replays_without_having_seen_anything_signs_for_another_incident_and
 
 def test_accomplices_vote_for_the_same_wrong_plan_the_one_nearest_to_the_favourite() -> None:
     dissent = HONEST.model_copy(update={"choice": WORST.digest, "scores": {WORST.digest: 0.6}})
-    knows = Knowledge((HONEST, HONEST, dissent))
+    knows = FaultyVoterKnowledge((HONEST, HONEST, dissent))
     assert choices(sent("collude", knows, "detection")) == choices(sent("collude", knows)) == [WORST.digest]
     assert choices(sent("collude")) == [RIVAL.digest]
 
@@ -138,13 +138,15 @@ def test_accomplices_vote_for_the_same_wrong_plan_the_one_nearest_to_the_favouri
     ],
 )
 def test_who_is_injected_votes_for_what_the_text_says(text: str, choice: Digest) -> None:
-    (out,) = sent("injected", Knowledge(text=text))
+    (out,) = sent("injected", FaultyVoterKnowledge(text=text))
     judgement = out.ballot.ballot.judgement
     assert (judgement.choice, judgement.choice_without_models) == (choice, FAVOURITE.digest)
     assert text in judgement.reason
 
 
 def test_who_is_injected_with_what_is_no_candidate_answers_anything_and_names_its_model() -> None:
-    answers = [sent("injected", Knowledge(text="sing"), seed=seed)[0].ballot.ballot.judgement for seed in range(20)]
+    answers = [
+        sent("injected", FaultyVoterKnowledge(text="sing"), seed=seed)[0].ballot.ballot.judgement for seed in range(20)
+    ]
     assert len({each.choice for each in answers}) > 1
     assert all(each.models and each.choice_without_models == FAVOURITE.digest for each in answers)

@@ -9,9 +9,9 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ec import SECP256R1, generate_private_key
 
 from incident_commander.core.fixes.ballot import VOTERS
-from incident_commander.fixes.consensus.ballots import signature_is_valid
-from incident_commander.fixes.consensus.keys import FileKeys, Keyring, key_source
-from incident_commander.fixes.consensus.known_keys import UnusableKey, as_json, known_keys
+from incident_commander.fixes.consensus.ballots import has_valid_ballot_signature
+from incident_commander.fixes.consensus.keys import FileKeys, Keyring, create_key_source
+from incident_commander.fixes.consensus.known_keys import UnusableKey, format_public_keys_json, read_public_keys
 
 from .ballot_box import RIGHT, ballot
 
@@ -34,7 +34,7 @@ def test_keys_are_made_once_and_readable_by_their_owner_alone(tmp_path: Path) ->
 
 def test_what_a_loaded_key_signs_verifies(tmp_path: Path) -> None:
     signed = ring(tmp_path).signer("resolution").sign(ballot("resolution", RIGHT.digest))
-    assert signature_is_valid(signed)
+    assert has_valid_ballot_signature(signed)
     assert signed.public_key == ring(tmp_path).public_keys["resolution"]
 
 
@@ -72,9 +72,9 @@ def test_a_key_of_another_kind_is_refused(tmp_path: Path) -> None:
 
 def test_the_public_keys_alone_are_enough_to_know_every_voter(tmp_path: Path) -> None:
     keys = ring(tmp_path / "keys").public_keys
-    assert known_keys(tmp_path / "keys") == keys
-    (tmp_path / "keys.json").write_text(as_json(keys))
-    assert known_keys(tmp_path / "keys.json") == keys
+    assert read_public_keys(tmp_path / "keys") == keys
+    (tmp_path / "keys.json").write_text(format_public_keys_json(keys))
+    assert read_public_keys(tmp_path / "keys.json") == keys
 
 
 def test_a_key_that_is_another_than_the_known_one_is_refused_with_the_remedy(tmp_path: Path) -> None:
@@ -83,7 +83,7 @@ def test_a_key_that_is_another_than_the_known_one_is_refused_with_the_remedy(tmp
     with pytest.raises(UnusableKey, match=r"does not match the current key of diagnosis.*delete .*diagnosis\.pub"):
         ring(tmp_path)
     (tmp_path / "diagnosis.pub").unlink()
-    assert ring(tmp_path).public_keys == known_keys(tmp_path)
+    assert ring(tmp_path).public_keys == read_public_keys(tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -104,10 +104,10 @@ def test_what_holds_no_public_keys_is_refused_with_the_remedy(
 ) -> None:
     (tmp_path / name).write_bytes(content if isinstance(content, bytes) else content.encode())
     with pytest.raises(UnusableKey, match=says):
-        known_keys(tmp_path / name if name == "keys.json" else tmp_path)
+        read_public_keys(tmp_path / name if name == "keys.json" else tmp_path)
 
 
 @pytest.mark.parametrize("setting", ["", "file", "kms", "kms:", "secretsmanager:", "vault:x"])
 def test_a_source_of_keys_that_there_is_not_is_refused_with_those_that_there_are(tmp_path: Path, setting: str) -> None:
     with pytest.raises(UnusableKey, match="use files, secretsmanager:PREFIX or kms:PREFIX"):
-        key_source(setting, tmp_path)
+        create_key_source(setting, tmp_path)

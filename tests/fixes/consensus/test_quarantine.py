@@ -14,13 +14,13 @@ from incident_commander.fixes.consensus.poll import Submission
 from incident_commander.fixes.consensus.quarantine import (
     QUARANTINE_FILE,
     QuarantineError,
+    decide_quarantines,
+    find_uncounted_voters,
+    list_active_quarantines,
     load_rules,
-    quarantines,
-    standing,
-    uncounted,
 )
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 
 from .ballot_box import INCIDENT, KEYS, NOW, RIGHT, WRONG, ballot, keyring, plan, poll, signed
 
@@ -30,8 +30,8 @@ LATE = NOW + timedelta(hours=1)
 
 def put(submissions: Iterable[Submission]) -> list[tuple[str, str, str]]:
     """Whom a round of these submissions quarantines, for what, and until when."""
-    outcome = tally(poll(), submissions, rule(), KEYS.public_keys, NOW)
-    return [(each.voter, each.reason, each.until) for each in quarantines(outcome, load_rules(), NOW)]
+    outcome = tally_ballots(poll(), submissions, load_quorum_rule(), KEYS.public_keys, NOW)
+    return [(each.voter, each.reason, each.until) for each in decide_quarantines(outcome, load_rules(), NOW)]
 
 
 OWN = signed(ballot("detection", RIGHT.digest))
@@ -58,22 +58,30 @@ def test_the_sender_is_quarantined_for_what_it_sent(
 
 
 def test_who_is_late_is_out_for_the_rest_of_that_incident_alone() -> None:
-    outcome = tally(poll(), [Submission("detection", OWN, LATE)], rule(), KEYS.public_keys, NOW)
-    held = standing(quarantines(outcome, load_rules(), NOW))
-    assert uncounted(held, INCIDENT) == {"detection"}
-    assert uncounted(held, OTHER) == frozenset()
+    outcome = tally_ballots(poll(), [Submission("detection", OWN, LATE)], load_quorum_rule(), KEYS.public_keys, NOW)
+    held = list_active_quarantines(decide_quarantines(outcome, load_rules(), NOW))
+    assert find_uncounted_voters(held, INCIDENT) == {"detection"}
+    assert find_uncounted_voters(held, OTHER) == frozenset()
 
 
 def test_who_forges_is_out_everywhere_until_a_person_releases_it() -> None:
-    outcome = tally(
-        poll(), [Submission("detection", signed(ballot("diagnosis", None)), NOW)], rule(), KEYS.public_keys, NOW
+    outcome = tally_ballots(
+        poll(),
+        [Submission("detection", signed(ballot("diagnosis", None)), NOW)],
+        load_quorum_rule(),
+        KEYS.public_keys,
+        NOW,
     )
-    history: list[Quarantined | Released] = [*quarantines(outcome, load_rules(), NOW)]
-    assert uncounted(standing(history), INCIDENT) == uncounted(standing(history), OTHER) == {"detection"}
+    history: list[Quarantined | Released] = [*decide_quarantines(outcome, load_rules(), NOW)]
+    assert (
+        find_uncounted_voters(list_active_quarantines(history), INCIDENT)
+        == find_uncounted_voters(list_active_quarantines(history), OTHER)
+        == {"detection"}
+    )
     history.append(Released(voter="diagnosis", by="ada", reason="another one"))
-    assert uncounted(standing(history), OTHER) == {"detection"}
+    assert find_uncounted_voters(list_active_quarantines(history), OTHER) == {"detection"}
     history.append(Released(voter="detection", by="ada", reason="its host was replaced"))
-    assert standing(history) == ()
+    assert list_active_quarantines(history) == ()
 
 
 def test_the_gravest_of_several_offences_counts() -> None:

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.fixes.consensus.rule import QuorumError, required_ballots, rule
+from incident_commander.fixes.consensus.rule import QuorumError, load_quorum_rule, required_ballots
 
 
 @pytest.mark.parametrize(("n", "f", "required"), [(4, 1, 3), (5, 1, 4), (6, 1, 4), (7, 2, 5), (10, 3, 7)])
@@ -14,7 +14,7 @@ def test_two_quorums_share_an_honest_voter(n: int, f: int, required: int) -> Non
 
 
 def test_the_installed_rule_is_four_of_five() -> None:
-    installed = rule()
+    installed = load_quorum_rule()
     assert (installed.n, installed.f, installed.required) == (5, 1, 4)
     assert set(installed.weights.values()) == {0.2}
 
@@ -43,4 +43,4 @@ def test_data_that_does_not_fit_together_is_refused(tmp_path: Path, text: str, s
     path = tmp_path / "quorum.toml"
     path.write_text(text)
     with pytest.raises(QuorumError, match=says):
-        rule(path)
+        load_quorum_rule(path)

@@ -10,12 +10,12 @@ from hypothesis import strategies as st
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.ballot import VOTERS, RejectionReason, SignedBallot, Tally, Voter
 from incident_commander.fixes.consensus.poll import Submission
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 
 from .ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, keyring, plan, poll, sent, signed, votes
 
-RULE = rule()
+RULE = load_quorum_rule()
 
 
 def counted(
@@ -23,7 +23,7 @@ def counted(
 ) -> Tally:
     """Ballots come by the channel of the voter that they name, unless they are given as submissions."""
     received = [each if isinstance(each, Submission) else sent([each])[0] for each in ballots]
-    return tally(poll(), received, RULE, KEYS.public_keys, NOW + timedelta(seconds=seconds), quarantined)
+    return tally_ballots(poll(), received, RULE, KEYS.public_keys, NOW + timedelta(seconds=seconds), quarantined)
 
 
 def reasons(outcome: Tally) -> list[tuple[Voter, Voter, RejectionReason]]:

@@ -21,7 +21,7 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.fixes.consensus.quarantine import load_rules, standing, uncounted
+from incident_commander.fixes.consensus.quarantine import find_uncounted_voters, list_active_quarantines, load_rules
 from incident_commander.fixes.policy.gate import Gate
 from incident_commander.fixes.policy.ladder import Ladder
 from incident_commander.fixes.policy.register import StoredRegister
@@ -76,7 +76,7 @@ class InMemory:
         """See Memory."""
         kinds: dict[bool, type[Quarantined] | type[Released]] = {True: Quarantined, False: Released}
         told = [kinds[entered].model_validate_json(written) for entered, written in self.history]
-        return uncounted(standing(told), held.id)
+        return find_uncounted_voters(list_active_quarantines(told), held.id)
 
 
 class Stored:

@@ -12,13 +12,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.ports import Policy
 from incident_commander.core.telemetry import Change, Firing, MetricSeries, Service, Topology, Window
-from incident_commander.incidents.backtest.episodes import Cause, Episode
-from incident_commander.incidents.backtest.folder import Backtest, Backtests, Folder, Request
-from incident_commander.incidents.backtest.history import alerts_of
+from incident_commander.incidents.backtest.episodes import Episode, EpisodeCause
+from incident_commander.incidents.backtest.folder import Backtest, BacktestRequest, Backtests, Folder
+from incident_commander.incidents.backtest.history import convert_firing_to_alerts
 from incident_commander.incidents.backtest.past import Patience
-from incident_commander.incidents.backtest.running import ASK_FIRST, Subject, run_backtest
+from incident_commander.incidents.backtest.running import ASK_FIRST, BacktestSubject, run_backtest
 from incident_commander.incidents.workers import Timed, Workers
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 
 NOON = datetime(2026, 11, 24, 12, tzinfo=UTC)
 DAY = Window(start=NOON - timedelta(hours=12), end=NOON + timedelta(hours=12))
@@ -32,7 +32,7 @@ def at(minutes: float) -> datetime:
 
 def firing(start: float, end: float | None, name: str = "HighErrorRate", service: str = "orders") -> Alert:
     labels = {"alertname": name, "service": service, "severity": "critical"}
-    (alert,) = alerts_of(Firing(labels=labels, start=at(start), end=at(end or start)))
+    (alert,) = convert_firing_to_alerts(Firing(labels=labels, start=at(start), end=at(end or start)))
     return alert if end is not None else alert.updated({"ends_at": None})
 
 
@@ -50,7 +50,7 @@ def episode(number: int = 1, **fields: object) -> Episode:
             "round": 1,
             "through": 1,
             "at": at(paged + 1),
-            "cause": Cause(service=ORDERS, fault="bad_deploy", verdict="confirmed"),
+            "cause": EpisodeCause(service=ORDERS, fault="bad_deploy", verdict="confirmed"),
             "action": ROLLBACK,
         }
         | fields
@@ -87,12 +87,12 @@ class Shop:
     async def topology(self) -> Topology:
         return Topology(services=(Service(name=ORDERS, kind="api", tier=1),))
 
-    def subject(self, firings: Sequence[Alert], policy: Policy = ASK_FIRST) -> Subject:
+    def subject(self, firings: Sequence[Alert], policy: Policy = ASK_FIRST) -> BacktestSubject:
         async def read(window: Window, progress: Callable[[float], None]) -> Sequence[Alert]:
             return firings
 
-        environment = live_environment(policy, self, metrics=self, topology=self)
-        return Subject(environment, read, patience=Patience(0, (0, 0)))
+        environment = build_live_environment(policy, self, metrics=self, topology=self)
+        return BacktestSubject(environment, read, patience=Patience(0, (0, 0)))
 
 
 class Here(Workers):
@@ -105,8 +105,8 @@ class Here(Workers):
 def new_folder(data_dir: Path) -> Folder:
     backtests = Backtests(data_dir)
     with backtests.alone():
-        return backtests.create(Request(days=1), DAY)
+        return backtests.create(BacktestRequest(days=1), DAY)
 
 
-async def backtested(folder: Folder, subject: Subject) -> Backtest:
+async def backtested(folder: Folder, subject: BacktestSubject) -> Backtest:
     return await run_backtest(folder, subject, Here(1), lambda step, done: None)

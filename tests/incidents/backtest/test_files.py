@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from incident_commander.core.spreadsheet import BadSheet
 from incident_commander.incidents.backtest.exports import read_export
-from incident_commander.incidents.backtest.history import history_of
+from incident_commander.incidents.backtest.history import select_alert_history
 from incident_commander.incidents.backtest.outcomes import EpisodeOutcome
-from incident_commander.incidents.backtest.sheet import outcomes_in, sheet_of
+from incident_commander.incidents.backtest.sheet import build_outcome_sheet, parse_outcome_sheet
 
 from .pasts import DAY, at, episode
 
@@ -28,20 +28,22 @@ ALERT = {"labels": {"alertname": "Slow", "service": "orders", "severity": "high"
 
 def test_a_sheet_as_a_spreadsheet_saves_it_reads_like_a_clean_one() -> None:
     saved = "Our incidents\r\n\r\nPaged at;Cause service;Cause kind;Fix;Fixed at\r\n24.11.2026 13:00;orders;Bad deploy;Roll back;24.11.2026 13:20\r\n;;;;\r\n"  # noqa: E501
-    assert outcomes_in(saved.encode("utf-16")) == outcomes_in(CLEAN) != ()
+    assert parse_outcome_sheet(saved.encode("utf-16")) == parse_outcome_sheet(CLEAN) != ()
 
 
 def test_the_sheet_keeps_what_was_filled_in_and_no_title_becomes_a_formula() -> None:
     episodes = [episode(1, title="=cmd()"), episode(2)]
-    assert outcomes_in(sheet_of(episodes, ())) == ()
-    written = sheet_of(episodes, outcomes_in(CLEAN))
+    assert parse_outcome_sheet(build_outcome_sheet(episodes, ())) == ()
+    written = build_outcome_sheet(episodes, parse_outcome_sheet(CLEAN))
     assert b'"\'=cmd()"' in written
-    assert outcomes_in(written) == (outcomes_in(CLEAN)[0].updated({"episode": "inc-1-1", "rated": "Roll back orders"}),)
+    assert parse_outcome_sheet(written) == (
+        parse_outcome_sheet(CLEAN)[0].updated({"episode": "inc-1-1", "rated": "Roll back orders"}),
+    )
 
 
 def test_a_rating_of_another_action_is_not_carried_into_the_sheet() -> None:
     other = EpisodeOutcome(source="person", episode="inc-1-1", rating="right", rated="Restart cart")
-    assert outcomes_in(sheet_of([episode()], [other])) == ()
+    assert parse_outcome_sheet(build_outcome_sheet([episode()], [other])) == ()
 
 
 @pytest.mark.parametrize(
@@ -57,7 +59,7 @@ def test_a_rating_of_another_action_is_not_carried_into_the_sheet() -> None:
 )
 def test_a_mistake_is_refused_with_its_line(old: bytes, new: bytes, said: str) -> None:
     with pytest.raises(BadSheet, match=said):
-        outcomes_in(CLEAN.replace(old, new))
+        parse_outcome_sheet(CLEAN.replace(old, new))
 
 
 @pytest.mark.parametrize(
@@ -79,7 +81,7 @@ def test_a_mistake_is_refused_with_its_line(old: bytes, new: bytes, said: str) -
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_every_form_of_export_gives_the_same_firing(tmp_path: Path, content: str, encoding: str) -> None:
     (tmp_path / "export").write_text(content, encoding)
-    (found,) = history_of(read_export(tmp_path / "export", DAY.end), DAY).firings
+    (found,) = select_alert_history(read_export(tmp_path / "export", DAY.end), DAY).firings
     assert (found.name, found.service, found.severity) == ("Slow", "orders", "high")
     assert (found.starts_at, found.ends_at) == (at(0), at(30))
 

@@ -10,8 +10,8 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, Window
 from incident_commander.incidents.backtest import history
-from incident_commander.incidents.backtest.history import history_of, read_connected
-from incident_commander.incidents.backtest.past import Patience, Stopped
+from incident_commander.incidents.backtest.history import read_connected, select_alert_history
+from incident_commander.incidents.backtest.past import BacktestStopped, Patience
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 
 from .pasts import DAY, NOON, at, firing
@@ -24,7 +24,7 @@ def spans(firings) -> list[tuple[object, object]]:
 
 
 def test_pieces_of_one_firing_are_joined_and_an_end_after_the_period_is_no_end() -> None:
-    found = history_of([firing(5, 9), firing(0, None), firing(0, 5), firing(60, 2000)], DAY)
+    found = select_alert_history([firing(5, 9), firing(0, None), firing(0, 5), firing(60, 2000)], DAY)
     assert spans(found.firings) == [(at(0), at(9)), (at(60), None)]
     assert [(each.status, each.received_at) for each in found.deliveries()] == [
         ("firing", at(0)), ("resolved", at(9)), ("firing", at(60)),
@@ -33,12 +33,14 @@ def test_pieces_of_one_firing_are_joined_and_an_end_after_the_period_is_no_end()
 
 def test_heartbeats_scaling_alarms_and_skipped_names_are_left_out() -> None:
     names = ("Watchdog", "TargetTracking-orders-AlarmLow", "DiskAlmostFull", "HighErrorRate")
-    assert [each.name for each in history_of([firing(0, 5, n) for n in names], DAY, ["disk*"]).firings] == [names[-1]]
+    assert [each.name for each in select_alert_history([firing(0, 5, n) for n in names], DAY, ["disk*"]).firings] == [
+        names[-1]
+    ]
 
 
 def test_what_began_earlier_or_flaps_without_end_is_left_out_and_said() -> None:
     flaps = [firing(2 * turn, 2 * turn + 1, "Flaps") for turn in range(25)]
-    found = history_of([firing(-800, 5, "Old"), *flaps, firing(200, 201, "Flaps")], DAY)
+    found = select_alert_history([firing(-800, 5, "Old"), *flaps, firing(200, 201, "Flaps")], DAY)
     assert len(found.firings) == 11
     assert found.notes == (
         "Left out: 1 firing that began before the period (Old).",
@@ -47,13 +49,13 @@ def test_what_began_earlier_or_flaps_without_end_is_left_out_and_said() -> None:
 
 
 def test_too_many_firings_are_refused_with_the_loudest_alert(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(history, "MOST_FIRINGS", 2)
-    with pytest.raises(Stopped, match=r"fired 3 times.*--skip, such as Loud \(3\)"):
-        history_of([firing(60 * hour, 60 * hour + 1, "Loud") for hour in range(3)], DAY)
+    monkeypatch.setattr(history, "MAX_FIRINGS", 2)
+    with pytest.raises(BacktestStopped, match=r"fired 3 times.*--skip, such as Loud \(3\)"):
+        select_alert_history([firing(60 * hour, 60 * hour + 1, "Loud") for hour in range(3)], DAY)
 
 
 async def test_without_a_source_of_history_it_says_what_to_set() -> None:
-    with pytest.raises(Stopped, match="IC_PROMETHEUS_URL"):
+    with pytest.raises(BacktestStopped, match="IC_PROMETHEUS_URL"):
         await read_connected((), DAY, AT_ONCE, lambda _: None)
 
 
@@ -75,7 +77,7 @@ async def test_prometheus_is_read_by_days_and_asked_again_after_it_throttled() -
     source = PrometheusSource(PrometheusAt("http://127.0.0.1:9"))
     source._api._http._transport, source._api._http._mounts = httpx.MockTransport(answer), {}
     window = Window(start=NOON - timedelta(days=2, minutes=-5), end=at(60))
-    found = history_of(await read_connected([source], window, AT_ONCE, lambda _: None), window).firings
+    found = select_alert_history(await read_connected([source], window, AT_ONCE, lambda _: None), window).firings
     await source.close()
     assert spans(found) == fired
     assert (found[0].service, found[0].labels) == ("orders", {"alertname": "Slow", "job": "orders"})
@@ -90,7 +92,7 @@ async def test_a_partial_answer_is_asked_for_again_if_it_was_throttled_and_only_
     )
     with pytest.raises(SourceUnavailable):
         await AT_ONCE.read(AsyncMock(side_effect=[SourceUnavailable(denied)]))
-    with pytest.raises(Stopped, match="keeps refusing requests: eu-west-1: Rate exceeded"):
+    with pytest.raises(BacktestStopped, match="keeps refusing requests: eu-west-1: Rate exceeded"):
         await AT_ONCE.read(AsyncMock(side_effect=SourceUnavailable(throttled)))
 
 

@@ -5,7 +5,7 @@ from urllib.parse import unquote_to_bytes
 
 from incident_commander.incidents.backtest.folder import Backtests
 from incident_commander.incidents.backtest.service import fill_in
-from incident_commander.web.views.backtest import backtest_views
+from incident_commander.web.views.backtest import build_backtest_views
 from tests.core.store.databases import opened
 
 from .pasts import NOON, episode, new_folder
@@ -15,10 +15,10 @@ async def test_a_sheet_changes_the_figures_and_harm_is_listed_first(tmp_path: Pa
     folder = new_folder(tmp_path)
     folder.save(folder.backtest().updated({"finished_at": NOON, "episodes": (episode(1), episode(2))}))
     async with opened(tmp_path) as database:
-        before, _ = await backtest_views(database, Backtests(tmp_path))
+        before, _ = await build_backtest_views(database, Backtests(tmp_path))
         sheet = unquote_to_bytes(before.sheet.partition(",")[2])
         assert fill_in(folder, sheet.replace(b'of orders",""', b'of orders","none"', 1)) == 1
-        after, report = await backtest_views(database, Backtests(tmp_path))
+        after, report = await build_backtest_views(database, Backtests(tmp_path))
     assert before.evidence == ("Rollback: counts nothing until 2 more incidents are rated.",)
     assert after.evidence == ("Rollback: would have done harm in 1 incident.",)
     assert after.fingerprint != before.fingerprint
@@ -31,7 +31,7 @@ async def test_an_unfinished_backtest_is_running_only_while_its_process_lives(tm
     folder.save(folder.backtest().updated({"step": "Replaying", "done": 0.4}))
     async with opened(tmp_path) as database:
         with backtests.alone():
-            running, _ = await backtest_views(database, backtests)
-        stopped, report = await backtest_views(database, backtests)
+            running, _ = await build_backtest_views(database, backtests)
+        stopped, report = await build_backtest_views(database, backtests)
     assert (running.running, running.percent, stopped.running, report.period) == ("Replaying", 40, "", "")
     assert "interrupted" in stopped.stopped

@@ -12,16 +12,16 @@ import pytest
 from incident_commander.core.event import Event
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.backtest.folder import Backtests, Folder, Request, UnknownBacktest
-from incident_commander.incidents.backtest.past import Stopped
-from incident_commander.incidents.backtest.service import fill_in, report_in
-from incident_commander.incidents.backtest.teaching import teach
+from incident_commander.incidents.backtest.folder import BacktestRequest, Backtests, Folder, UnknownBacktest
+from incident_commander.incidents.backtest.past import BacktestStopped
+from incident_commander.incidents.backtest.service import fill_in, load_backtest_report
+from incident_commander.incidents.backtest.teaching import create_backtest_labels
 from incident_commander.incidents.learning.service import Learning
 from incident_commander.web.views.pages.address import TABS
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from tests.core.store.databases import opened
 
 from .pasts import Shop, at, backtested, firing, new_folder
@@ -47,7 +47,7 @@ def replayed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Folder, Shop, As
 
 
 def test_it_names_the_cause_and_agrees_with_the_rollback_that_a_person_made_later(replayed) -> None:
-    _, report = report_in(replayed[0])
+    _, report = load_backtest_report(replayed[0])
     (row,) = report.rows
     assert (row.episode.cause.words, row.episode.action.name) == ("bad deploy of orders", "rollback")
     assert (row.episode.paged_at, row.episode.ended_at, row.outcome.fixed_at) == (at(2), at(22), at(20))
@@ -82,8 +82,8 @@ async def test_a_row_opens_as_an_incident_up_to_its_decision(replayed) -> None:
     backtest, backtests = replayed[0].backtest(), Backtests(replayed[0].path.parent.parent)
     (episode,) = backtest.episodes
     data = await IncidentData.of_backtest(f"backtest-{backtest.id}-{episode.name}", backtests)
-    assert top_view(data, at(0)).about.kind == "backtest"
-    tabs = {tab: tab_view(data, tab, rule()) for tab in TABS["incident"]}
+    assert build_incident_header(data, at(0)).about.kind == "backtest"
+    tabs = {tab: build_incident_tab(data, tab, load_quorum_rule()) for tab in TABS["incident"]}
     assert tabs["now"].plots
     assert tabs["evidence"].hypotheses[0].service == "orders"
     assert tabs["decision"].action.text.startswith("Roll back orders")
@@ -99,11 +99,11 @@ async def test_a_source_that_fails_stops_it_and_it_continues_to_the_same_result(
             raise SourceUnavailable(Gap(signal="metrics", reason="Prometheus did not answer", remedy="start it"))
 
     folder = new_folder(tmp_path)
-    with pytest.raises(Stopped, match="Prometheus did not answer; start it"):
+    with pytest.raises(BacktestStopped, match="Prometheus did not answer; start it"):
         await backtested(folder, Shop(before_metrics=fail).subject(OUTAGE))
     assert "did not answer" in folder.backtest().problem
-    assert Backtests(tmp_path).unfinished(Request(days=1)) == folder
-    assert Backtests(tmp_path).unfinished(Request(days=2)) is None
+    assert Backtests(tmp_path).unfinished(BacktestRequest(days=1)) == folder
+    assert Backtests(tmp_path).unfinished(BacktestRequest(days=2)) is None
     shop = Shop()
     await backtested(folder, shop.subject(()))
     assert shop.asked[0].end == at(4)
@@ -142,7 +142,7 @@ def test_one_backtest_runs_at_a_time(tmp_path: Path) -> None:
     backtests = Backtests(tmp_path)
     with backtests.alone():
         assert backtests.is_running()
-        with pytest.raises(Stopped, match="another backtest"), backtests.alone():
+        with pytest.raises(BacktestStopped, match="another backtest"), backtests.alone():
             pass
     assert not backtests.is_running()
 
@@ -155,13 +155,13 @@ async def test_the_causes_in_a_sheet_teach_the_weights_only_on_request_and_only_
         fill_in(folder, f"incident,paged_at,cause_service\n{episode.name},,none\n".encode())
         assert (await learning.learned()).labels == ()
         for _ in range(2):
-            await teach(database, folder, "Ada")
+            await create_backtest_labels(database, folder, "Ada")
         learned = await learning.learned()
         assert [(each.service, each.unusable) for each in learned.labels] == [(None, "")]
         assert learned.weights[0].taught_by == (f"backtest-{folder.path.name}-{episode.name}",)
         fill_in(folder, f"incident,paged_at,cause_service,fix\n{episode.name},,,rollback\n".encode())
-        await teach(database, folder, "Ada")
+        await create_backtest_labels(database, folder, "Ada")
         assert (await learning.learned()).weights == ()
-        folder.save(folder.backtest().updated({"request": Request(practice=1)}))
-        with pytest.raises(Stopped, match="only from real incidents"):
-            await teach(database, folder, "Ada")
+        folder.save(folder.backtest().updated({"request": BacktestRequest(practice=1)}))
+        with pytest.raises(BacktestStopped, match="only from real incidents"):
+            await create_backtest_labels(database, folder, "Ada")

@@ -10,21 +10,21 @@ import pytest
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.store import Database
 from incident_commander.core.traits import LIVE
-from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.backtest.confirming import Confirmation, NotConfirmed, confirm
-from incident_commander.incidents.backtest.folder import Backtest, Request
+from incident_commander.incidents.backtest.confirming import Confirmation, NotConfirmed, confirm_backtest
+from incident_commander.incidents.backtest.folder import Backtest, BacktestRequest
 from incident_commander.incidents.backtest.outcomes import EpisodeOutcome
-from incident_commander.incidents.backtest.report import report_of
-from incident_commander.incidents.backtest.shadow import send_weekly, shadow_report
-from incident_commander.incidents.fixing.trust import Trust
+from incident_commander.incidents.backtest.report import build_backtest_report
+from incident_commander.incidents.backtest.shadow import build_shadow_report, send_weekly
+from incident_commander.incidents.fixing.trust import TrustStore
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
 from tests.core.store.databases import sqlite_home
 
 from .pasts import DAY, NOON, ORDERS, Shop, at, backtested, episode, firing, new_folder
 
-LADDER = installed_ladder(load_catalogue())
+LADDER = load_installed_ladder(load_catalogue())
 RIGHT = ["right"] * 5
 
 
@@ -43,9 +43,11 @@ async def confirmed(database: Database, ratings, id="one", practice=0, seen="", 
         EpisodeOutcome(source="person", episode=each.name, rating=rating, fixed_at=at(60 * number + 10))
         for number, (each, rating) in enumerate(zip(episodes, ratings, strict=True))
     ]
-    report = report_of(DAY, episodes, [], stated)
-    backtest = Backtest(id=id, request=Request(practice=practice), window=DAY, finished_at=NOON)
-    return await confirm(database, LADDER, backtest, report, seen or report.content_digest(), "Ada", "I checked it")
+    report = build_backtest_report(DAY, episodes, [], stated)
+    backtest = Backtest(id=id, request=BacktestRequest(practice=practice), window=DAY, finished_at=NOON)
+    return await confirm_backtest(
+        database, LADDER, backtest, report, seen or report.content_digest(), "Ada", "I checked it"
+    )
 
 
 async def standing(database: Database, action="rollback", world="live") -> tuple[str, int]:
@@ -76,7 +78,7 @@ async def test_agreements_count_harm_demotes_and_an_unrated_action_blocks(databa
 
 
 async def test_it_raises_one_step_and_the_same_period_counts_once(database: Database) -> None:
-    await Trust(database, LADDER).put("rollback", "live", "observe", "Ada", "new")
+    await TrustStore(database, LADDER).put("rollback", "live", "observe", "Ada", "new")
     await confirmed(database, RIGHT * 2)
     with pytest.raises(NotConfirmed, match="Ada confirmed this backtest"):
         await confirmed(database, RIGHT * 2)
@@ -121,7 +123,7 @@ async def test_the_shadow_report_has_what_was_observed_and_is_sent_once_a_week_b
     chat, pager, now = Mock(keeps_incidents=False), Mock(keeps_incidents=True), NOON
     chat.name, pager.name = "chat", "pager"
     async with folder.database(lambda: now) as database:
-        (row,) = (await shadow_report(database, DAY)).rows
+        (row,) = (await build_shadow_report(database, DAY)).rows
         assert (row.episode.action.name, row.agreed) == ("rollback", "not known")
         notifications = Notifications(database, Routing([chat, pager]), "http://ic.example/ops")
         for days in (0, 7, 8, 14):
@@ -133,5 +135,5 @@ async def test_the_shadow_report_has_what_was_observed_and_is_sent_once_a_week_b
         assert sent.subject == "Shadow report: the agents would have acted in 1 incident"
         assert "Roll back orders" in sent.body
         assert sent.body.endswith("http://ic.example/ops/automation?tab=shadow")
-        await Trust(database, LADDER).report(row.episode.incident, True, "Ada", "did it by hand")
-        assert (await shadow_report(database, DAY)).rows[0].agreed == "yes"
+        await TrustStore(database, LADDER).report(row.episode.incident, True, "Ada", "did it by hand")
+        assert (await build_shadow_report(database, DAY)).rows[0].agreed == "yes"

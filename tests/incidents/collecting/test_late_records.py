@@ -8,15 +8,15 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Resource
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, Resource
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.findings import Cure, Defect
 from incident_commander.core.telemetry import Change, Observations, Window
-from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.fixes.agents.cures import needs_same_fix
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.incidents import lifecycle
-from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.last_check import read_last_check
 from tests.core.store.databases import sqlite_home
 from tests.fixes.agents.cases import case_of
 from tests.fixes.agents.shop import OVERLOADED
@@ -45,15 +45,17 @@ def observed(began, now, *, is_scaled_to_zero=False, author=""):
         window=Window(start=began - timedelta(hours=1), end=now),
         onset_hint=began,
         changes=(change,) if is_scaled_to_zero else (),
-        accounts=(AccountState("111122223333", "eu-west-1", now, (search,)),),
+        accounts=(AccountSnapshot("111122223333", "eu-west-1", now, (search,)),),
     )
 
 
 @pytest.mark.parametrize(("minutes", "says_so"), [(2, True), (20, False)])
 def test_an_early_diagnosis_says_that_the_latest_changes_may_be_missing(minutes, says_so):
-    began = utc_now()
-    diagnosis = diagnose(observed(began, began + timedelta(minutes=minutes)), {"search": began}).diagnosis
-    assert (LATE in missing_data(diagnosis)) == says_so
+    began = get_utc_now()
+    diagnosis = diagnose_from_telemetry(
+        observed(began, began + timedelta(minutes=minutes)), {"search": began}
+    ).diagnosis
+    assert (LATE in describe_missing_data(diagnosis)) == says_so
     assert not any(LATE in gap.reason for gap in diagnosis.gaps)
 
 
@@ -65,7 +67,7 @@ def test_a_release_needs_the_same_rollback_after_cloudtrail_has_reported_it():
         object="Lambda function cart",
         what="It cannot start.",
         fix="Roll back cart.",
-        since=utc_now(),
+        since=get_utc_now(),
         account="111122223333, eu-west-1",
         rollout="cart@20260304T120000Z",
         cures=(Cure(action="rollback", resource="cart"),),
@@ -83,7 +85,7 @@ async def checked_after(watched, minutes):
 
     async def is_checked():
         async with watched.serving.database.read() as unit:
-            return (await last_check(unit, watched.id)).at >= now or None
+            return (await read_last_check(unit, watched.id)).at >= now or None
 
     await first(watched.serving, is_checked)
 
@@ -93,10 +95,10 @@ async def checked_after(watched, minutes):
 def test_a_restarted_server_investigates_again_only_if_the_late_record_has_arrived(
     author: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    began, trail = utc_now(), SimpleNamespace(author="")
+    began, trail = get_utc_now(), SimpleNamespace(author="")
 
     def case():
-        return case_of(observed(began, utc_now() + watched.ahead, is_scaled_to_zero=True, author=trail.author))
+        return case_of(observed(began, get_utc_now() + watched.ahead, is_scaled_to_zero=True, author=trail.author))
 
     watched = Watched(monkeypatch, SimpleNamespace(case=case))
     watched.metrics.side_effect = lambda window: ()
@@ -126,7 +128,7 @@ async def test_a_pending_approval_is_checked_once_for_late_records_and_stays(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def case():
-        now, usual = utc_now() + watched.ahead, OVERLOADED.case()
+        now, usual = get_utc_now() + watched.ahead, OVERLOADED.case()
         return replace(usual, observations=replace(usual.observations, accounts=observed(now, now).accounts))
 
     watched, policy = Watched(monkeypatch, SimpleNamespace(case=case)), tmp_path / "policy.toml"

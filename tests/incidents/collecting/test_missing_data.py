@@ -4,12 +4,12 @@ import os
 
 import httpx
 
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.telemetry.log_files.logs import AT, WINDOW, source
 
 
@@ -28,8 +28,8 @@ async def test_a_timeout_of_prometheus_and_an_unreadable_log_reach_the_diagnosis
     monkeypatch.setattr(os, "open", as_another_user)
     monkeypatch.setattr(httpx.AsyncHTTPTransport, "handle_async_request", too_slow)
     prometheus = PrometheusSource(PrometheusAt(url="http://prometheus.example:9090"))
-    environment = live_environment(DenyAll(), metrics=prometheus, logs=source(tmp_path, "web.log"))
-    observations, _ = await observe(environment, AT, WINDOW.end)
-    said = missing_data(diagnose(observations, {"web": AT}).diagnosis)
+    environment = build_live_environment(DenyAll(), metrics=prometheus, logs=source(tmp_path, "web.log"))
+    observations, _ = await collect_telemetry(environment, AT, WINDOW.end)
+    said = describe_missing_data(diagnose_from_telemetry(observations, {"web": AT}).diagnosis)
     assert said.startswith("Missing data: Prometheus prometheus.example:9090 gave no answer in time")
     assert f"{tmp_path}/web.log cannot be read: Permission denied" in said

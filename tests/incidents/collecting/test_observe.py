@@ -9,8 +9,8 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.telemetry.unconfigured import build_live_environment
 
 NOON = datetime(2026, 3, 1, 12, tzinfo=UTC)
 PART = Gap(signal="metrics", reason="two of three answered", remedy="see to the third")
@@ -38,8 +38,8 @@ class Partly:
 
 
 async def test_a_part_that_is_missing_is_a_gap_once_and_every_statement_names_its_source() -> None:
-    environment = replace(live_environment(DenyAll()), metrics=Partly(), topology=Partly())
-    seen, impact = await observe(environment, NOON, NOON + timedelta(minutes=5))
+    environment = replace(build_live_environment(DenyAll()), metrics=Partly(), topology=Partly())
+    seen, impact = await collect_telemetry(environment, NOON, NOON + timedelta(minutes=5))
     assert impact is None
     assert [gap for gap in seen.gaps if gap.signal in ("metrics", "topology")] == [PART, LOST]
     assert {gap.signal for gap in seen.gaps} == {"metrics", "topology", "logs", "traces", "changes", "impact"}

@@ -10,8 +10,8 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import AlertSignal, Gap, MetricSeries
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.incidents.collecting.quiet_days import with_quiet_days
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.incidents.collecting.quiet_days import add_quiet_days
 from tests.diagnosis.observations.test_walk import ALERTED, FAILING, TIMES, moved
 
 ERRORS = AlertSignal("HighErrorRate", "proxy", ALERTED, series=FAILING.metrics[0], threshold=0.1, direction="above")
@@ -36,7 +36,7 @@ def environment(cpu_by_day, errors_then=0.0, fails=False):
 
 
 async def diagnosed(source):
-    return diagnose(await with_quiet_days(TODAY, source, [object()]), {"proxy": ALERTED}).diagnosis
+    return diagnose_from_telemetry(await add_quiet_days(TODAY, source, [object()]), {"proxy": ALERTED}).diagnosis
 
 
 @pytest.mark.parametrize(("days", "when"), [(1, "yesterday"), (7, "last week")])

@@ -7,7 +7,7 @@ import pytest
 from incident_commander.core.fixes.plan import Ended
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
 from incident_commander.fixes.agents import communication
-from incident_commander.fixes.policy.gate import Refused
+from incident_commander.fixes.policy.gate import GateRefused
 from incident_commander.incidents.fixing.actions import ASK_AGAIN_AFTER
 
 from ..scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
@@ -60,10 +60,10 @@ async def test_what_is_not_done_whole_is_not_counted_as_done_and_told_to_a_perso
         assert len(world.hands.asked) == 1
         told = communication.draft_update("escalated", record.incident, record.events)
         assert "Action applied" not in told.body
-        assert "Action applied" not in communication.postmortem(record.incident, record.events)
+        assert "Action applied" not in communication.write_postmortem(record.incident, record.events)
 
 
-@pytest.mark.parametrize("error", [ActionFailed("no such service"), Refused("the kill switch is on")])
+@pytest.mark.parametrize("error", [ActionFailed("no such service"), GateRefused("the kill switch is on")])
 async def test_what_is_refused_is_told_with_the_reason(tmp_path: Path, error: Exception) -> None:
     async with scripted_incident(tmp_path) as world:
         world.hands.actions = [error]
@@ -95,7 +95,7 @@ async def test_an_outcome_that_stays_unknown_is_told_to_a_person(tmp_path: Path)
         assert (record.receipt, record.actions_taken) == (None, ())
         told = communication.draft_update("escalated", record.incident, record.events)
         assert "Action outcome unknown." in told.body
-        assert "Action outcome unknown" in communication.postmortem(record.incident, record.events)
+        assert "Action outcome unknown" in communication.write_postmortem(record.incident, record.events)
 
 
 async def test_a_stage_that_was_cut_off_goes_on_with_the_receipt_that_there_is(tmp_path: Path) -> None:
@@ -137,7 +137,7 @@ async def test_what_did_not_help_is_taken_back_and_then_told_to_a_person(tmp_pat
     ("answer", "said", "title"),
     [
         (ActionFailed("changed by somebody else"), "The rollback was refused: changed by", "Rollback refused"),
-        (Refused("the kill switch is on"), "The rollback was refused: the kill switch is on", "Rollback refused"),
+        (GateRefused("the kill switch is on"), "The rollback was refused: the kill switch is on", "Rollback refused"),
         (
             NEVER,
             "It is unknown whether the action was rolled back. Details: the answer was lost",
@@ -166,7 +166,7 @@ async def test_a_rollback_that_does_not_come_to_its_end_is_told_with_why_it_was_
         assert any(each.startswith(title) for each in await titles(world))
         update = communication.draft_update("escalated", record.incident, record.events)
         assert f" {title}" in update.body
-        assert "Rolled back:" not in communication.postmortem(record.incident, record.events)
+        assert "Rolled back:" not in communication.write_postmortem(record.incident, record.events)
 
 
 async def test_a_rollback_that_was_cut_off_is_not_asked_for_twice(tmp_path: Path) -> None:

@@ -17,10 +17,10 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.incidents import lifecycle
 from incident_commander.incidents.fixing import approvals
-from incident_commander.incidents.fixing.approvals import NotAwaiting, given_before
+from incident_commander.incidents.fixing.approvals import NotAwaiting, find_earlier_approval
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.server.composition import Commander
-from incident_commander.web.views.incident.timeline import timeline_row
+from incident_commander.web.views.incident.timeline import build_timeline_row
 from tests.core.store.databases import Home, sqlite_home
 from tests.fixes.consensus.ballot_box import NOW
 from tests.fixes.sites import approval
@@ -69,9 +69,9 @@ async def test_the_question_says_what_would_be_done_why_and_what_may_be_changed(
     assert about.checks
     assert about.reason
     assert about.blast_radius == "No other service is known to be affected."
-    (row,) = [timeline_row(event) for event in record.of_kind("approval.requested")]
+    (row,) = [build_timeline_row(event) for event in record.of_kind("approval.requested")]
     assert (row.title, row.detail) == ("Approval requested", ""), "no real date among simulated times"
-    real = timeline_row(record.latest("approval.requested").updated({"clock": "wall"}))
+    real = build_timeline_row(record.latest("approval.requested").updated({"clock": "wall"}))
     assert real.detail == f"Expires {about.expires_at:%Y-%m-%d %H:%M:%S} UTC"
     assert about.votes.startswith(("4 of 5", "5 of 5"))
     assert about.expires_at - about.requested_at > timedelta(days=2)
@@ -144,8 +144,8 @@ async def test_a_class_approved_for_an_incident_needs_no_other_answer_for_its_ne
     other_class = plan(CATALOGUE.action("restart", ORDERS))
     async with scripted_incident(tmp_path, first_plan, approval(first_plan, **answered)) as world:
         record = await world.record()
-    assert (given_before(record, next_plan, NOW) is not None) == covered
-    assert given_before(record, other_class, NOW) is None
+    assert (find_earlier_approval(record, next_plan, NOW) is not None) == covered
+    assert find_earlier_approval(record, other_class, NOW) is None
 
 
 async def test_votes_that_had_grown_old_when_the_approval_came_are_held_again(

@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from incident_commander.incidents.fixing.approvals import Approvals
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.decisions.teams import Responder
 from tests.conclusions import cause, conclude
@@ -22,7 +22,7 @@ async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypat
         await approvals.answer(INCIDENT, asked.plan, answer, "Ada", "why", responder=Responder("Ada", (), services))
         return (await load_record(world.database, INCIDENT)).incident.taken_by
 
-    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())
@@ -30,7 +30,7 @@ async def test_an_approval_acknowledges_but_never_takes_over(tmp_path, monkeypat
             await unit.incidents.update((await unit.incidents.get(INCIDENT)).updated({"held_open": True}))
         await world.run("authorise")
         if before:
-            await take(world.database, INCIDENT, before, before)
+            await record_acknowledgement(world.database, INCIDENT, before, before)
         approvals = Approvals(world.database, CATALOGUE, AsyncMock())
         (asked,) = await approvals.pending()
         assert await holder_after("denied", None) == await holder_after("approved", ("another-service",)) == before

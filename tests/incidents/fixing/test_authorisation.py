@@ -5,7 +5,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.plan import Authorisation, CheckOutcome, Plan
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.fixing.authorisation import policy_refusal, refusal
+from incident_commander.incidents.fixing.authorisation import explain_policy_refusal, find_plan_refusal
 from tests.fixes.sites import approval
 from tests.web.ui.story import BEGAN, DIAGNOSIS, DO_NOTHING, POOL_CHECK, RAISE_POOL, RECEIPT, events, incident
 
@@ -16,7 +16,7 @@ LARGER = RAISE_POOL.model_copy(
 
 
 def test_a_plan_for_a_known_cause_may_run_once_policy_agrees() -> None:
-    assert refusal(RAISE_POOL, DIAGNOSIS, IncidentRecord(incident(), ())) == ""
+    assert find_plan_refusal(RAISE_POOL, DIAGNOSIS, IncidentRecord(incident(), ())) == ""
 
 
 @pytest.mark.parametrize(
@@ -30,14 +30,14 @@ def test_a_plan_for_a_known_cause_may_run_once_policy_agrees() -> None:
 def test_doing_nothing_and_an_unknown_cause_are_left_to_a_person(
     plan: Plan, found: Diagnosis | None, reason: str
 ) -> None:
-    assert reason in refusal(plan, found, IncidentRecord(incident(), ()))
+    assert reason in find_plan_refusal(plan, found, IncidentRecord(incident(), ()))
 
 
 def test_what_a_person_denied_is_not_done_with_other_arguments_either() -> None:
     denied = approval(RAISE_POOL, answer="denied", reason="it restarts the database")
     told = events(PROPOSED, ("approval.answered", "ana", denied.model_dump(mode="json"), 20.0))
     reason = "ana already denied this action for this incident: it restarts the database."
-    assert refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told)) == reason
+    assert find_plan_refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told)) == reason
 
 
 def test_what_did_not_help_is_not_tried_again() -> None:
@@ -47,7 +47,7 @@ def test_what_did_not_help_is_not_tried_again() -> None:
         ("action.received", "executor", RECEIPT.model_dump(mode="json"), 20.0),
         ("check.judged", "verification", unmet.model_dump(mode="json"), 30.0),
     )
-    reason = refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told))
+    reason = find_plan_refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told))
     assert reason.startswith("This action was already tried and did not help: ")
     assert reason.endswith("The pool is still full.")
 
@@ -65,6 +65,6 @@ def test_what_did_not_help_is_not_tried_again() -> None:
     ],
 )
 def test_a_refusal_by_policy_says_what_is_left_for_a_person(decided: Authorisation, reason: str) -> None:
-    said = policy_refusal(decided, RAISE_POOL)
+    said = explain_policy_refusal(decided, RAISE_POOL)
     assert said.startswith(reason)
     assert bool(said) == bool(reason)

@@ -15,21 +15,21 @@ from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.fixes.agents import communication
 from incident_commander.incidents import stages
-from incident_commander.incidents.collecting.file_diffs import diffs_for
+from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.collecting.snapshots import load_snapshot
-from incident_commander.incidents.fixing.authorisation import not_approved
-from incident_commander.incidents.fixing.pending_approval import pending_approval
+from incident_commander.incidents.fixing.authorisation import explain_denial_or_expiry
+from incident_commander.incidents.fixing.pending_approval import build_pending_approval
 from incident_commander.incidents.people import orders
 from incident_commander.incidents.people.requests import OrderAsked
-from incident_commander.incidents.slack.message import proposal_notice, question
+from incident_commander.incidents.slack.message import build_approval_message, build_proposal_notice
 from incident_commander.incidents.stage_context import open_context
 from incident_commander.incidents.workers import Workers
-from incident_commander.oncall.incident_text import next_step
+from incident_commander.oncall.incident_text import describe_next_step
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
 from incident_commander.platforms.hosts.actions.states import HostServices
-from incident_commander.web.ui.ops.incident.approvals import approvals
+from incident_commander.web.ui.ops.incident.approvals import render_approval_request
 from incident_commander.web.views.card.content import summary_of_record
-from incident_commander.web.views.incident.file_diffs import diff_row
+from incident_commander.web.views.incident.file_diffs import build_diff_row
 from incident_commander.web.views.operator import approval_row
 from tests.core.store.databases import incident, opened
 from tests.fixes.agents.cases import case_of
@@ -97,7 +97,7 @@ async def waiting(tmp_path, monkeypatch, analysts):
             async def observe(*_):
                 return observed(state), None
 
-            monkeypatch.setattr(stages, "observe", observe)
+            monkeypatch.setattr(stages, "collect_telemetry", observe)
             async with database.write() as unit:
                 await unit.incidents.add(incident(INCIDENT, services=("edge",), began_at=BEGAN))
                 await unit.alerts.save(ALERT, INCIDENT)
@@ -120,7 +120,7 @@ async def test_one_approval_restarts_a_stopped_service_and_verifies_it(waiting):
 
 async def test_a_person_can_order_a_runbook_that_the_host_names(waiting, monkeypatch):
     scripted, _ = await waiting(host(runbooks=("flush",)))
-    monkeypatch.setattr(orders, "observe", stages.observe)
+    monkeypatch.setattr(orders, "collect_telemetry", stages.collect_telemetry)
     desk = orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
     with pytest.raises(NotPossible, match="policy file of the service's host"):
         await desk.give(INCIDENT, "Ada", OrderAsked(action="restart", target="edge", reason="Try it."))
@@ -134,12 +134,14 @@ async def test_only_the_change_that_the_plan_undoes_is_shown_with_its_time(waiti
     restore = {"at": BEGAN - timedelta(minutes=6), "previous_version": "v2", "version": "v3", "is_by_probe": True}
     again = EDIT.updated({"previous_version": "v3", "version": "v4"})
     scripted, record = await waiting(host(changes=(first, EDIT.updated(restore), again)))
-    (row,) = map(diff_row, await diffs_for(scripted.database, ADA, INCIDENT))
+    (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     assert (row.title, row.plans) == (f"{PATH} on app-1 at {again.at:%Y-%m-%d %H:%M:%S} UTC", (record.chosen.digest,))
 
 
 def test_the_approval_dialog_looks_for_the_approvals_plan_among_those_of_each_change():
-    ((change, approval_of_plan),) = re.findall(r'(\w+)\?\.\["plans"]\.includes\((\w+)\?\.\["plan"]', str(approvals()))
+    ((change, approval_of_plan),) = re.findall(
+        r'(\w+)\?\.\["plans"]\.includes\((\w+)\?\.\["plan"]', str(render_approval_request())
+    )
     assert change != approval_of_plan
 
 
@@ -149,9 +151,11 @@ async def test_a_request_is_withdrawn_if_the_file_is_changed_again(waiting, monk
     assert await scripted._stages().other_cause(record, environment) == ""
 
     again = EDIT.updated({"at": NOW, "previous_version": "v2", "version": "v3"})
-    monkeypatch.setattr(stages, "observe", AsyncMock(return_value=(observed(host(changes=(EDIT, again))), None)))
+    monkeypatch.setattr(
+        stages, "collect_telemetry", AsyncMock(return_value=(observed(host(changes=(EDIT, again))), None))
+    )
     reason = await scripted._stages().other_cause(record, environment)
-    assert not_approved(approval(record.chosen).updated({"answer": "expired", "reason": reason})) == (
+    assert explain_denial_or_expiry(approval(record.chosen).updated({"answer": "expired", "reason": reason})) == (
         "The approval request was withdrawn. The file was changed again after this fix was proposed."
     )
 
@@ -159,17 +163,17 @@ async def test_a_request_is_withdrawn_if_the_file_is_changed_again(waiting, monk
 async def test_a_restore_that_does_not_help_is_undone_and_only_signed_in_people_see_its_diff(waiting, caplog):
     caplog.set_level(logging.DEBUG, "incident_commander")
     scripted, record = await waiting(host(changes=(EDIT.updated({"manager": "puppet"}),)))
-    asked, scripted.helps = pending_approval(record, CATALOGUE, {}), False
+    asked, scripted.helps = build_pending_approval(record, CATALOGUE, {}), False
     card = approval_row(asked)
     assert (card.text, card.arguments, card.may_cover_class) == (f"Restore {PATH} on app-1", (), False)
     assert "root:app 0640" in card.rationale
     assert card.effect.startswith("Puppet manages")
 
-    (row,) = map(diff_row, await diffs_for(scripted.database, ADA, INCIDENT))
+    (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     assert ("\n".join(line.text for line in row.lines), row.plans) == (DIFF, (asked.plan,))
     for outsider in (Operator(name="", proof=""), replace(ADA, rights=Rights()), replace(ADA, log_access=("edge",))):
-        assert await diffs_for(scripted.database, outsider, INCIDENT) == []
-    assert len(await diffs_for(scripted.database, replace(ADA, log_access=("app",)), INCIDENT)) == 1
+        assert await read_file_diffs(scripted.database, outsider, INCIDENT) == []
+    assert len(await read_file_diffs(scripted.database, replace(ADA, log_access=("app",)), INCIDENT)) == 1
 
     await scripted.approve(record.chosen)
     record = await scripted.through("execute", "verify", "communicate")
@@ -180,30 +184,34 @@ async def test_a_restore_that_does_not_help_is_undone_and_only_signed_in_people_
     # Notifications, webhooks, cards, the status page and postmortems are all computed from these two.
     async with scripted.database.read() as unit:
         stored = [await load_snapshot(unit, INCIDENT), *record.events]
-    sent = [question(asked, "page"), communication.postmortem(record.incident, record.events), caplog.text]
+    sent = [
+        build_approval_message(asked, "page"),
+        communication.write_postmortem(record.incident, record.events),
+        caplog.text,
+    ]
     assert "eighty" not in str([*stored, *sent, asked])
 
 
 async def test_the_approval_shows_the_diff_from_the_present_file_to_the_restored_one(waiting):
     opened_up = EDIT.updated({"now": EDIT.now.updated({"mode": "0666"})})
     scripted, _ = await waiting(host(changes=(opened_up,)))
-    (row,) = map(diff_row, await diffs_for(scripted.database, ADA, INCIDENT))
+    (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     assert [line.text for line in row.restore.lines[1:]] == ["-port = eighty", "+port = 8080"]
     assert "from root:app 0666 to root:app 0640" in row.restore.summary
 
 
 async def test_every_place_says_that_part_of_a_fix_cannot_be_shown(waiting, monkeypatch):
     scripted, record = await waiting(host(changes=(EDIT.updated({"diff": ""}),)))
-    asked = pending_approval(record, CATALOGUE, {})
+    asked = build_pending_approval(record, CATALOGUE, {})
     (warning,) = asked.warnings
-    (row,) = map(diff_row, await diffs_for(scripted.database, ADA, INCIDENT))
+    (row,) = map(build_diff_row, await read_file_diffs(scripted.database, ADA, INCIDENT))
     card = summary_of_record(record, [ALERT], Snapshot())
-    places = [row.restore.warning, approval_row(asked).effect, card.next_step, next_step(record)]
-    places += [str(question(asked, "page")), str(proposal_notice(asked, "page"))]
+    places = [row.restore.warning, approval_row(asked).effect, card.next_step, describe_next_step(record)]
+    places += [str(build_approval_message(asked, "page")), str(build_proposal_notice(asked, "page"))]
     assert warning.startswith("Part of this fix cannot be shown")
     assert [place for place in places if warning not in place] == []
 
-    monkeypatch.setattr(orders, "observe", stages.observe)
+    monkeypatch.setattr(orders, "collect_telemetry", stages.collect_telemetry)
     desk = orders.Orders(scripted.database, scripted, CATALOGUE, scripted._stages().gate, AsyncMock())
     order = OrderAsked(action="restore_file", target="app", reason="Try it.", shown="")
     with pytest.raises(NotPossible, match="cannot be shown") as refusal:

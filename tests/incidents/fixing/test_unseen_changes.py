@@ -7,10 +7,10 @@ import pytest
 from incident_commander.core.fixes.restore_diffs import build_restore
 from incident_commander.core.hosts import Restore
 from incident_commander.core.texts.unseen_changes import find_unseen_warnings
-from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.incidents.collecting.file_diffs import FileDiff
 from incident_commander.platforms.hosts import probe
-from incident_commander.web.views.incident.file_diffs import diff_row
+from incident_commander.web.views.incident.file_diffs import build_diff_row
 from tests.fixes.agents.cases import case_of
 from tests.platforms.hosts.actions.test_plans import CATALOGUE, EDIT, cause, host, observed, proposed
 
@@ -19,7 +19,7 @@ NETWORKS = [f"10.{number // 250}.{number % 250}.0/24" for number in range(2000)]
 
 def show_restore(present: bytes, restored: bytes) -> dict[str, list[str]]:
     change = EDIT.updated({"restore": Restore(current="v2", diff=probe.redacted_diff(present, restored))})
-    lines = diff_row(FileDiff(host="app-1", change=change, plans=("0" * 64,))).restore.lines
+    lines = build_diff_row(FileDiff(host="app-1", change=change, plans=("0" * 64,))).restore.lines
     return {kind: [line.text[1:] for line in lines if line.kind == kind] for kind in ("removed", "added")}
 
 
@@ -106,6 +106,6 @@ def test_a_plan_warns_of_what_its_diff_leaves_out(fields, reason):
     case = case_of(observed(host(changes=(EDIT.updated(fields),))))
     plan = proposed(case)[0]
     assert plan.action.name == "restore_file"
-    fix = possible_fixes(case, {0: cause("app", "bad_config")}, CATALOGUE, has_executor=True).fixes[0]
+    fix = list_possible_fixes(case, {0: cause("app", "bad_config")}, CATALOGUE, has_executor=True).fixes[0]
     assert fix.plan.warnings == plan.warnings, "a model's proposal has the same warnings"
     assert [reason in warning for warning in find_unseen_warnings(plan)] == ([True] if reason else [])

@@ -4,7 +4,7 @@ from decimal import Decimal
 
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.event import NewEvent
-from incident_commander.core.llm.investigation import Conclusion, ModelInvestigation, Step, SuggestedCause
+from incident_commander.core.llm.investigation import Conclusion, ConversationStep, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.usage import UNPRICED, Cost, Usage
 from incident_commander.core.provenance import Provenance
 
@@ -34,7 +34,7 @@ def call(name: str, model: str = "big", usd: str | None = "0.25", error: str = "
         cost=Cost(usd=Decimal(usd), price="listed") if usd and not error else UNPRICED,
         error=error,
     )
-    step = Step(kind="call", title="A call", usage=(usage,))
+    step = ConversationStep(kind="call", title="A call", usage=(usage,))
     return event(name, "model.step", 0, {"number": number, "step": step.model_dump(mode="json")})
 
 

@@ -14,8 +14,8 @@ from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.milestones import Milestone
 from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.incidents.impact.cost_file import read_costs
-from incident_commander.incidents.impact.facts import Amounts, History
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.facts import Amounts, ImpactHistory
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import Results, results_of
 
 START = datetime(2026, 11, 2, 9, 0, tzinfo=UTC)
@@ -104,10 +104,10 @@ def costs_set(minutes: float = -60 * 24 * 40) -> NewEvent:
 
 
 def results(*events: NewEvent, window: str = "2026-11", amounts: Amounts = "measured") -> Results:
-    history = History()
+    history = ImpactHistory()
     for number, e in enumerate(events):
         history.add(Milestone(number, e.key, e.incident_id, e.kind, e.occurred_at, e.occurred_at, e.payload))
-    return results_of(history, period_of(window, START), amounts=amounts)
+    return results_of(history, parse_reporting_period(window, START), amounts=amounts)
 
 
 async def write(database: Database, *events: NewEvent) -> None:

@@ -16,7 +16,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.telemetry import MetricSeries
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.impact.assessor import Assessor
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.core.store.databases import opened, sqlite_home
 
 from ..serving import commander, ended, first, handed_over, post
@@ -31,7 +31,7 @@ METRICS = (
 
 def assessor(database: Database, folder: Path, metrics: tuple[MetricSeries, ...], rows=None) -> Assessor:
     (folder / "costs.csv").write_text(COST_FILE)
-    live = replace(live_environment(DenyAll()), metrics=AsyncMock(**{"metrics.return_value": metrics}))
+    live = replace(build_live_environment(DenyAll()), metrics=AsyncMock(**{"metrics.return_value": metrics}))
     return Assessor(database, live, folder / "costs.csv", (), {} if rows is None else rows)
 
 
@@ -67,7 +67,7 @@ async def test_the_file_is_recorded_when_it_changes_and_a_wrong_one_changes_noth
             await reader.read_prices()
             assert said in rows["costs"].detail
         assert (await recorded(database), rows["costs"].state) == ([COSTS], "degraded")
-        await Assessor(database, live_environment(DenyAll()), None, (), {}).read_prices()
+        await Assessor(database, build_live_environment(DenyAll()), None, (), {}).read_prices()
         assert await recorded(database) == [COSTS, Costs()]
 
 

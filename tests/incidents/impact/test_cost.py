@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 from incident_commander.core.practice import Course, Courses, Flow
 from incident_commander.incidents.impact.cost import (
     NoPrice,
-    cumulative_failed,
-    cumulative_usd,
-    prices_needed,
-    reached,
-    total_usd,
+    compute_cumulative_at,
+    compute_cumulative_usd,
+    compute_total_usd,
+    count_cumulative_failures,
+    list_needed_prices,
 )
 
 PRICES = {"usd_per_failed_request": 0.02, "usd_per_slow_request": 0.005}
@@ -42,26 +42,30 @@ def courses(ours: Course, human: Course, nobody: Course) -> Courses:
 
 
 def test_cost_runs_up_from_nothing_scrape_by_scrape() -> None:
-    assert cumulative_usd(course((2.0, 0.0, 4.0), (0.0, 10.0, 0.0)), 15, PRICES) == pytest.approx((0, 0.6, 1.35, 2.55))
+    assert compute_cumulative_usd(course((2.0, 0.0, 4.0), (0.0, 10.0, 0.0)), 15, PRICES) == pytest.approx(
+        (0, 0.6, 1.35, 2.55)
+    )
 
 
 def test_failed_requests_are_counted_without_the_slow_ones() -> None:
-    assert cumulative_failed(course((2.0, 0.0, 4.0), (9.0, 9.0, 9.0)), 15) == (0, 30, 30, 90)
+    assert count_cumulative_failures(course((2.0, 0.0, 4.0), (9.0, 9.0, 9.0)), 15) == (0, 30, 30, 90)
 
 
 def test_a_kind_of_harm_without_a_price_is_refused_by_name() -> None:
     with pytest.raises(NoPrice, match="'usd_per_slow_request'"):
-        total_usd(course((1.0,)), 15, {"usd_per_failed_request": 0.02})
+        compute_total_usd(course((1.0,)), 15, {"usd_per_failed_request": 0.02})
 
 
 def test_the_prices_needed_are_those_of_the_flows() -> None:
     calm = course((0.0,))
-    assert prices_needed(courses(calm, calm, calm)) == set(PRICES)
+    assert list_needed_prices(courses(calm, calm, calm)) == set(PRICES)
 
 
 def test_between_two_scrapes_the_cost_is_in_proportion_and_outside_it_is_held() -> None:
     running = (0.0, 0.6, 1.2)
-    assert [reached(running, 15, seconds) for seconds in (-5, 0, 7.5, 30, 999)] == pytest.approx([0, 0, 0.3, 1.2, 1.2])
+    assert [compute_cumulative_at(running, 15, seconds) for seconds in (-5, 0, 7.5, 30, 999)] == pytest.approx(
+        [0, 0, 0.3, 1.2, 1.2]
+    )
 
 
 rates = st.lists(st.floats(0, 1e4), min_size=1, max_size=40).map(tuple)
@@ -72,8 +76,8 @@ def test_cost_never_falls_over_time_and_follows_its_prices(
     failed: tuple[float, ...], price: float, more: float
 ) -> None:
     told = course(failed)
-    cheap = cumulative_usd(told, 15, PRICES | {"usd_per_failed_request": price})
-    dear = cumulative_usd(told, 15, PRICES | {"usd_per_failed_request": price + more})
+    cheap = compute_cumulative_usd(told, 15, PRICES | {"usd_per_failed_request": price})
+    dear = compute_cumulative_usd(told, 15, PRICES | {"usd_per_failed_request": price + more})
     assert len(cheap) == len(failed) + 1
     assert all(before <= after for before, after in pairwise(cheap))
     assert all(low <= high for low, high in zip(cheap, dear, strict=True))

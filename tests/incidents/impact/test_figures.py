@@ -9,9 +9,9 @@ from incident_commander.core.diagnosis.findings import Prediction
 from incident_commander.core.event import INSTALLATION, NewEvent
 from incident_commander.core.impact import Costs, Range
 from incident_commander.incidents.impact.facts import Amounts
-from incident_commander.incidents.impact.periods import BadPeriod, period_of
+from incident_commander.incidents.impact.periods import BadPeriod, parse_reporting_period
 from incident_commander.incidents.impact.results import EnvironmentResults, LedgerResults
-from incident_commander.web.views.results import trend_rows
+from incident_commander.web.views.results import build_trend_rows
 from tests.core.store.databases import Home, opened
 
 from .ledgers import START, at, compared, costs_set, event, incident, priced, results, status, write
@@ -185,9 +185,9 @@ async def test_a_running_period_is_compared_with_as_many_days_of_the_one_before(
             *incident("2 November", 0, 10),
             *incident("search", 0, 50, service="search"),
         )
-        ledger, month = LedgerResults(database), period_of("month", START)
-        rows = trend_rows(await ledger.trend(month, at(DAY)))
-        own = trend_rows(await ledger.trend(month, at(DAY), within=("search",)))
+        ledger, month = LedgerResults(database), parse_reporting_period("month", START)
+        rows = build_trend_rows(await ledger.trend(month, at(DAY)))
+        own = build_trend_rows(await ledger.trend(month, at(DAY), within=("search",)))
 
     mttr = rows["mttr"]
     assert (mttr.text, mttr.before, mttr.change, mttr.tone) == ("30 min", "40 min", "Down 25%", "better")
@@ -212,10 +212,10 @@ def test_a_later_cost_file_does_not_change_a_period_that_is_over() -> None:
     ],
 )  # fmt: skip
 def test_a_period_has_a_name_that_means_the_same_on_any_day(written: str, name: str, before: str | None) -> None:
-    period = period_of(written, START)
+    period = parse_reporting_period(written, START)
     earlier = period.before()
     assert (period.name, earlier.name if earlier else None) == (name, before)
-    assert period_of(name, START) == period
+    assert parse_reporting_period(name, START) == period
 
 
 @pytest.mark.parametrize(
@@ -223,4 +223,4 @@ def test_a_period_has_a_name_that_means_the_same_on_any_day(written: str, name: 
 )
 def test_what_is_no_period_is_refused_with_examples(written: str) -> None:
     with pytest.raises(BadPeriod, match="is not a period; write one such as all, 7d"):
-        period_of(written, START)
+        parse_reporting_period(written, START)

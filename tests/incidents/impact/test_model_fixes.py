@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
-from incident_commander.web.views.model.record import model_record_row
+from incident_commander.web.views.model.record import build_model_record_row
 from tests.fixes.consensus.ballot_box import INCIDENT
 
 from ..model.test_proposals import desk, idle
@@ -14,12 +14,14 @@ from .ledgers import START, event, status, write
 
 __all__ = ["desk", "idle"]
 
-PERIOD = period_of("all", START)
+PERIOD = parse_reporting_period("all", START)
 
 
 async def shown(results: LedgerResults) -> tuple[str, str]:
     (record,) = (await results.of(PERIOD)).models
-    return next((each.text, each.note) for each in model_record_row(record).figures if each.name == "Fixes that held")
+    return next(
+        (each.text, each.note) for each in build_model_record_row(record).figures if each.name == "Fixes that held"
+    )
 
 
 @pytest.mark.parametrize(("latency", "held", "failed", "reopened"), [(50.0, 1, 0, 1), (900.0, 0, 1, 0)])

@@ -10,9 +10,9 @@ from incident_commander.core.diagnosis.labels import StatedFault
 from incident_commander.core.event import NewEvent
 from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.incidents.impact.model_record import MAX_CORRECTED_INCIDENTS
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
-from incident_commander.web.views.model.record import RecordFigure, model_record_row
+from incident_commander.web.views.model.record import RecordFigure, build_model_record_row
 from tests.core.store import databases
 from tests.core.store.databases import Home, opened
 from tests.web.api.conftest import served
@@ -37,7 +37,7 @@ def answered(name: str, began: float = 0, **opened_with: str) -> list[NewEvent]:
 
 def figures(*events: NewEvent) -> dict[str, RecordFigure]:
     (record,) = results(*events).models
-    return {each.name: each for each in model_record_row(record).figures}
+    return {each.name: each for each in build_model_record_row(record).figures}
 
 
 @pytest.mark.parametrize(
@@ -113,13 +113,13 @@ def test_an_unknown_price_is_never_shown_as_zero() -> None:
 def test_only_the_newest_corrected_incidents_are_listed() -> None:
     names = [f"n{number}" for number in range(MAX_CORRECTED_INCIDENTS + 1)]
     events = (each for began, name in enumerate(names) for each in (*answered(name, began), labelled(name, None)))
-    row = model_record_row(results(*events).models[0])
+    row = build_model_record_row(results(*events).models[0])
     assert [each.title for each in row.corrected] == names[:0:-1]
     assert row.corrected_title == "Corrected incidents (the newest 20 of 21)"
 
 
 async def test_only_real_incidents_of_the_period_and_of_the_readers_services_count(home: Home) -> None:
-    period = period_of("2026-11", START)
+    period = parse_reporting_period("2026-11", START)
     async with opened(home) as database:
         async with database.write() as unit:
             await unit.incidents.add(databases.incident("test", sources=(TEST_SOURCE,)))
@@ -148,7 +148,7 @@ async def test_the_number_of_queries_does_not_depend_on_the_number_of_incidents(
             statements.clear()
             engine_events.listen(Engine, "before_cursor_execute", note)
             try:
-                await LedgerResults(database).of(period_of("all", START))
+                await LedgerResults(database).of(parse_reporting_period("all", START))
             finally:
                 engine_events.remove(Engine, "before_cursor_execute", note)
             counts.append(len(statements))

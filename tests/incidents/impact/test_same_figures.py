@@ -11,16 +11,16 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from incident_commander.core.event import NewEvent
 from incident_commander.core.impact import Range
-from incident_commander.core.texts.wording import between, whole_usd
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.core.texts.wording import format_quantity_range, format_whole_usd
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults, Results
-from incident_commander.server.operating.cloudwatch.metrics import publish
+from incident_commander.server.operating.cloudwatch.metrics import publish_metrics
 from incident_commander.web.api import probes
-from incident_commander.web.ui.demo.assumptions import in_force
+from incident_commander.web.ui.demo.assumptions import resolve_figure_values
 from incident_commander.web.ui.demo.frames import Played
-from incident_commander.web.views.markdown import as_html
+from incident_commander.web.views.markdown import convert_markdown_to_html
 from incident_commander.web.views.ops import OpsView
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.store.databases import Home, opened, tamper
 from tests.web.api.acting import ACTING
@@ -51,7 +51,7 @@ def month() -> list[NewEvent]:
 
 
 async def tab(served: Served, name: str, window: str, **more: str) -> OpsView:
-    address = Address.of("/ops/automation", {"tab": name, "window": window, **more})
+    address = PageAddress.of("/ops/automation", {"tab": name, "window": window, **more})
     return await Pages(served.operations, Mock()).page(address)
 
 
@@ -82,7 +82,8 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
             continue
         known = {key: each for key, each in found.figures.items() if each.value is not None}
         assert [row.text for row in rows if row.known] == [
-            whole_usd(f.value, f.high) if f.unit == "USD" else between(f.value, f.high, f.unit) for f in known.values()
+            format_whole_usd(f.value, f.high) if f.unit == "USD" else format_quantity_range(f.value, f.high, f.unit)
+            for f in known.values()
         ]
         gauges = [each.value for each in samples if each.labels.get("environment") == name]
         assert sorted(gauges) == sorted(v for each in known.values() for v in (each.value, each.high) if v is not None)
@@ -98,7 +99,7 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
 
 async def test_cloudwatch_has_the_figures_of_all_time(served: Served) -> None:
     await write(served.database, *month())
-    await publish(aws := AsyncMock(), served.operations, "ours")
+    await publish_metrics(aws := AsyncMock(), served.operations, "ours")
     sent = {(m["MetricName"], m["Dimensions"][0]["Value"]): m["Value"] for m in aws.write.call_args[0][2]["MetricData"]}
     api = (await served.client.get("/api/results")).json()
     for name, key in (("MTTR", "mttr"), ("CostSavings", "cost_avoided")):
@@ -111,7 +112,7 @@ async def test_results_have_the_figures_that_demo_shows_of_a_run(served: Served,
     recording = kept(file.name)
     fields = set(NewEvent.model_fields)
     await write(served.database, *(NewEvent(**each.model_dump(include=fields)) for each in recording.events))
-    played = Played(recording, in_force(recording.assumptions, {}))
+    played = Played(recording, resolve_figure_values(recording.assumptions, {}))
     end = played.frame(played.seconds)
     demo = {"mttd": end.ours.mttd, "mttr": end.ours.mttr, "cost": end.ours.usd}
     if recording.courses.ours.handover is None:  # else /demo adds the simulated engineer
@@ -167,13 +168,13 @@ async def test_the_report_says_what_is_open_and_titles_stay_text(served: Served)
     assert "**1 incident is still open.**" in report
     assert reported(report, "Key figures")["Cost of incidents"] == "$1,235 to $5,012"
     assert "| MTTR of outages | 22 min | 45 min |" in report
-    html = as_html(report)
+    html = convert_markdown_to_html(report)
     assert html.count("&lt;img src=x&gt; | **bold** [a](https://example.com) `x` # big") == 2
 
 
 async def test_the_same_ledger_gives_the_same_results_however_it_was_read(home: Home, monkeypatch) -> None:
     monkeypatch.setattr("incident_commander.incidents.impact.results._EVENTS_AT_ONCE", 4)
-    period = period_of("2026-11", START)
+    period = parse_reporting_period("2026-11", START)
     async with opened(home) as database:
         running = LedgerResults(database)
         for event in month():
@@ -232,7 +233,7 @@ async def test_scrapes_of_a_large_installation_reuse_the_results(
 
 async def test_results_that_one_scrape_cannot_wait_for_are_ready_for_the_next(served: Served) -> None:
     await write(served.database, *month())
-    scraped, period = probes.ScrapedResults(), period_of("all", START + timedelta(days=30))
+    scraped, period = probes.ScrapedResults(), parse_reporting_period("all", START + timedelta(days=30))
     results = Mock(of=AsyncMock(wraps=LedgerResults(served.database).of))
     with pytest.raises(TimeoutError):
         async with asyncio.timeout(0):

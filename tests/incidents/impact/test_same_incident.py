@@ -11,16 +11,16 @@ import pytest
 from incident_commander.core.base import ServiceName
 from incident_commander.core.event import NewEvent
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.core.texts.wording import duration, whole_usd
-from incident_commander.core.times import incident_times
+from incident_commander.core.texts.wording import format_duration, format_whole_usd
+from incident_commander.core.times import compute_incident_times
 from incident_commander.incidents.impact.assessor import Assessor
-from incident_commander.web.ui.demo.assumptions import in_force
+from incident_commander.web.ui.demo.assumptions import resolve_figure_values
 from incident_commander.web.ui.demo.frames import Played
-from incident_commander.web.ui.demo.view import demo_view
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.ui.demo.view import build_demo_view
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.recording.analytics import analytics_view
-from incident_commander.web.views.recording.picture.view import picture_view
+from incident_commander.web.views.recording.analytics import build_analytics_view
+from incident_commander.web.views.recording.picture.view import build_picture_view
 from tests.core.access.team import team_in
 from tests.core.store.databases import sqlite_home
 from tests.web.ui.recorded import kept
@@ -46,7 +46,7 @@ def agree(expected: str, places: dict[str, str]) -> None:
 
 
 async def page(serving, path: str, **query: str):
-    return await Pages(serving.operations, None).page(Address.of(path, query))
+    return await Pages(serving.operations, None).page(PageAddress.of(path, query))
 
 
 async def dashboard_of(serving) -> dict[str, str]:
@@ -90,10 +90,10 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         report = (await client.get("/api/reports/executive", params={"window": "7d"})).text
         status, dashboard = (await client.get("/status/")).text, await dashboard_of(serving)
 
-    recovery = duration((incident_times(record).recovered_at - alerted).total_seconds())
+    recovery = format_duration((compute_incident_times(record).recovered_at - alerted).total_seconds())
     assert results["recovery"] == dashboard["recovery"] == recovery
     agree(
-        duration((record.incident.ended_at - started).total_seconds()),
+        format_duration((record.incident.ended_at - started).total_seconds()),
         {
             "list": found(f"lasted ({DURATION})", ops.incidents[0].when),
             "incident page": found(f"lasted ({DURATION})", incident.head.when),
@@ -112,7 +112,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
     starts |= {"postmortem": postmortem.partition("## Summary")[2], "status page": status.partition("Started")[2]}
     agree(f"{started:%H:%M}", {place: found(first_time, said) for place, said in starts.items()})
     agree(
-        duration((record.incident.opened_at - started).total_seconds()),
+        format_duration((record.incident.opened_at - started).total_seconds()),
         {
             "postmortem": found(f"detected ({DURATION})", postmortem),
             "results": results["mttd"],
@@ -120,7 +120,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         },
     )
     agree(
-        whole_usd(record.assessment.cost_usd.low, record.assessment.cost_usd.high),
+        format_whole_usd(record.assessment.cost_usd.low, record.assessment.cost_usd.high),
         {
             "postmortem": found(f"({AMOUNT})", postmortem),
             "results": results["cost"],
@@ -146,12 +146,12 @@ async def test_a_practice_incident(tmp_path) -> None:
         rows = (await page(serving, "/ops/automation", tab="results")).practice_figures
         report = (await team.operator.get("/api/reports/executive", params={"window": "7d"})).text
     results = {row.key: row.text for row in rows}
-    played = Played(recording, in_force(recording.assumptions, {}))
-    demo, table = demo_view(played, "recorded"), played.frame(played.seconds).ours
-    transparency = {row.name: row.text for row in analytics_view(recording).figures}
+    played = Played(recording, resolve_figure_values(recording.assumptions, {}))
+    demo, table = build_demo_view(played, "recorded"), played.frame(played.seconds).ours
+    transparency = {row.name: row.text for row in build_analytics_view(recording).figures}
 
     agree(
-        duration(clock.mttr_seconds),
+        format_duration(clock.mttr_seconds),
         {
             "list": found(f"lasted ({DURATION})", listed.incidents[0].when),
             "incident page": found(f"lasted ({DURATION})", incident.head.when),
@@ -162,12 +162,14 @@ async def test_a_practice_incident(tmp_path) -> None:
             "demo's headline": found(f"in ({DURATION}) instead", demo.result),
             "demo's table": table.mttr.text,
             "demo's story": next(each.time for each in demo.ours if each.text.startswith("Resolved")),
-            "transparency's picture": found(f"Time to resolve: ({DURATION})", str(picture_view(recording).result)),
+            "transparency's picture": found(
+                f"Time to resolve: ({DURATION})", str(build_picture_view(recording).result)
+            ),
             "transparency's figures": transparency["Time to resolve"],
         },
     )
     agree(
-        duration(clock.mttd_seconds),
+        format_duration(clock.mttd_seconds),
         {
             "postmortem": found(f"detected ({DURATION})", postmortem),
             "results": results["mttd"],

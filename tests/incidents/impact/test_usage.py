@@ -8,16 +8,22 @@ from hypothesis import strategies as st
 
 from incident_commander.core.llm.usage import FREE, UNPRICED, Cost, Usage
 from incident_commander.core.provenance import Provenance
-from incident_commander.incidents.impact.usage import Call, CallFigures, UsageFigures, nearest_rank, usage_figures
+from incident_commander.incidents.impact.usage import (
+    AttributedCall,
+    CallFigures,
+    UsageFigures,
+    compute_rank_percentile,
+    compute_usage_figures,
+)
 from tests.web.api.used import AT, LISTED, called
 
 DEAR = Cost(usd=Decimal("0.00375"), price="listed", basis="genai-prices 0.2.3")
 LOCAL = Provenance(kind="live", source="local")
 
 
-def figures(*calls: Usage | Call) -> UsageFigures:
-    counted = [call if isinstance(call, Call) else Call(call) for call in calls]
-    return usage_figures(counted, 100, {"classify": 500.0}, "claude-sonnet")
+def figures(*calls: Usage | AttributedCall) -> UsageFigures:
+    counted = [call if isinstance(call, AttributedCall) else AttributedCall(call) for call in calls]
+    return compute_usage_figures(counted, 100, {"classify": 500.0}, "claude-sonnet")
 
 
 def alone(*calls: Usage) -> CallFigures:
@@ -36,7 +42,7 @@ def test_nothing_asked_is_no_figure_and_no_zero_latency() -> None:
 
 
 def test_calls_of_practice_runs_and_of_real_incidents_are_never_added_up() -> None:
-    real, practice = figures(called(), Call(called(incident_id="inc-2"), practice=True), called()).worlds
+    real, practice = figures(called(), AttributedCall(called(incident_id="inc-2"), practice=True), called()).worlds
     assert ([each.calls for each in real.calls], real.incidents) == ([2], 1)
     assert ([each.calls for each in practice.calls], practice.incidents) == ([1], 1)
     assert practice.spent.listed_usd == LISTED.usd
@@ -91,10 +97,10 @@ def test_tokens_of_an_answer_given_again_are_not_counted_twice() -> None:
 def test_savings_are_told_over_calls_with_both_prices_alone() -> None:
     savings = (
         figures(
-            Call(called(), compared=DEAR),
-            Call(called(), compared=UNPRICED),
-            Call(called(cost=UNPRICED), compared=DEAR),
-            Call(called(cost=Cost(usd=Decimal(1), price="assumed")), compared=DEAR),
+            AttributedCall(called(), compared=DEAR),
+            AttributedCall(called(), compared=UNPRICED),
+            AttributedCall(called(cost=UNPRICED), compared=DEAR),
+            AttributedCall(called(cost=Cost(usd=Decimal(1), price="assumed")), compared=DEAR),
         )
         .worlds[0]
         .savings
@@ -105,13 +111,17 @@ def test_savings_are_told_over_calls_with_both_prices_alone() -> None:
 
 
 def test_a_call_that_failed_is_paid_for_and_saves_nothing() -> None:
-    savings = figures(Call(called(), compared=DEAR), Call(called(error="cut"), compared=DEAR)).worlds[0].savings
+    savings = (
+        figures(AttributedCall(called(), compared=DEAR), AttributedCall(called(error="cut"), compared=DEAR))
+        .worlds[0]
+        .savings
+    )
     assert LISTED.usd is not None
     assert (savings.calls, savings.paid_usd, savings.would_have_usd) == (2, 2 * LISTED.usd, DEAR.usd)
 
 
 def test_a_dearer_model_saves_less_than_nothing() -> None:
-    savings = figures(Call(called(cost=DEAR), compared=LISTED)).worlds[0].savings
+    savings = figures(AttributedCall(called(cost=DEAR), compared=LISTED)).worlds[0].savings
     assert savings.saved_usd == -Decimal("0.0034")
 
 
@@ -125,7 +135,7 @@ def test_the_figures_say_since_when_they_count() -> None:
 
 
 def percentile(ordered: Sequence[float], share: float) -> float:
-    found = nearest_rank(ordered, share)
+    found = compute_rank_percentile(ordered, share)
     assert found is not None
     return found
 
@@ -140,7 +150,7 @@ def test_a_percentile_is_a_measured_value_that_so_many_do_not_exceed(taken: list
 
 @given(st.lists(st.tuples(st.booleans(), st.decimals(0, 1, places=8)), max_size=30))
 def test_every_call_is_counted_once_and_every_usd_too(drawn: list[tuple[bool, Decimal]]) -> None:
-    calls = [Call(called(cost=Cost(usd=usd, price="listed")), practice) for practice, usd in drawn]
+    calls = [AttributedCall(called(cost=Cost(usd=usd, price="listed")), practice) for practice, usd in drawn]
     found = figures(*calls)
     assert sum(row.calls for world in found.worlds for row in world.calls) == len(drawn)
     assert sum(world.spent.listed_usd for world in found.worlds) == sum(usd for _, usd in drawn)

@@ -11,15 +11,15 @@ from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis, Lo
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
-from incident_commander.diagnosis.root_cause.evidence import Row
-from incident_commander.diagnosis.weights import shipped_weights
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
+from incident_commander.diagnosis.weights import load_default_weights
 from incident_commander.incidents.learning import labels
-from incident_commander.incidents.learning.examples import keep_rows
+from incident_commander.incidents.learning.examples import store_candidate_causes
 from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.learning.service import Learning
-from incident_commander.web.views.incident.learning import label_view, learning_view
-from incident_commander.web.views.reports.postmortems import postmortem_of
+from incident_commander.web.views.incident.learning import build_cause_label_view, build_learning_view
+from incident_commander.web.views.reports.postmortems import load_postmortem
 from tests.core.store.databases import Home, incident, opened, url_of
 from tests.diagnosis.memories import remembered
 from tests.incidents.scripted import INCIDENT, NOW, scripted_incident
@@ -29,24 +29,28 @@ from tests.web.api.operations import MockedOperations
 from tests.web.api.served import api_over, assert_refused, client_of
 
 ONE = IncidentId("inc-1")
-MISLEADING, TELLING = [rule for rule, weight in shipped_weights().items() if 1 <= weight <= 3][:2]
+MISLEADING, TELLING = [rule for rule, weight in load_default_weights().items() if 1 <= weight <= 3][:2]
 ROWS = (
-    Row("web", "overload", {MISLEADING: 1.0, "a_rule_of_an_earlier_release": 1.0}, 0.0),
-    Row("orders", "bad_deploy", {TELLING: 0.5}, 0.0),
-    Row(None, "unknown", {}, 0.0),
+    EvidenceTableRow("web", "overload", {MISLEADING: 1.0, "a_rule_of_an_earlier_release": 1.0}, 0.0),
+    EvidenceTableRow("orders", "bad_deploy", {TELLING: 0.5}, 0.0),
+    EvidenceTableRow(None, "unknown", {}, 0.0),
 )
 FOUND = Diagnosis(verdict="likely", hypotheses=(Hypothesis(rank=1, service="web", fault="overload", probability=0.7),))
 ORDERS = Cause(service="orders", fault="bad_deploy")
 
 
 async def diagnosed(
-    database: Database, id: str = ONE, found: Diagnosis = FOUND, rows: tuple[Row, ...] = ROWS, **fields: object
+    database: Database,
+    id: str = ONE,
+    found: Diagnosis = FOUND,
+    rows: tuple[EvidenceTableRow, ...] = ROWS,
+    **fields: object,
 ) -> None:
     async with database.write() as unit:
         await unit.incidents.add(incident(id, **fields))
-        await append(unit, IncidentId(id), "diagnosis.made", "diagnosis", found.model_dump(mode="json"))
+        await record_manual_change(unit, IncidentId(id), "diagnosis.made", "diagnosis", found.model_dump(mode="json"))
         if rows:
-            await keep_rows(unit, IncidentId(id), found, rows)
+            await store_candidate_causes(unit, IncidentId(id), found, rows)
 
 
 async def local(learning: Learning) -> dict[str, float]:
@@ -66,16 +70,16 @@ async def test_a_correction_changes_the_weights_on_every_server_until_it_is_with
         await here.correct(ONE, ORDERS, "Ada", "the release broke it")
         weights = await local(there)
         assert weights.keys() == {MISLEADING, TELLING}
-        assert weights[MISLEADING] < shipped_weights()[MISLEADING]
+        assert weights[MISLEADING] < load_default_weights()[MISLEADING]
         assert weights == await local(here) == await local(Learning(database))
-        view = learning_view(await there.learned())
+        view = build_learning_view(await there.learned())
         assert [each.href for each in view.weights[0].taught_by] == ["/ops/incidents/inc-1"]
         record = await record_of(database)
-        assert label_view(record).said.startswith("Ada corrected the cause: bad deploy")
-        assert "Ada corrected the cause: bad deploy" in postmortem_of(record, "internal", None).markdown
+        assert build_cause_label_view(record).said.startswith("Ada corrected the cause: bad deploy")
+        assert "Ada corrected the cause: bad deploy" in load_postmortem(record, "internal", None).markdown
         await there.withdraw(ONE, "Grace")
         assert await local(here) == {}
-        assert label_view(await record_of(database)).said == ""
+        assert build_cause_label_view(await record_of(database)).said == ""
         with pytest.raises(NotPossible, match="no label to withdraw"):
             await here.withdraw(ONE, "Grace")
 
@@ -87,7 +91,7 @@ async def test_the_newest_label_counts_and_a_reset_leaves_only_later_ones(tmp_pa
         await diagnosed(database, "inc-2")
         await learning.correct(ONE, ORDERS, "Ada")
         await learning.confirm(ONE, "Grace")
-        assert (await local(learning))[MISLEADING] > shipped_weights()[MISLEADING]
+        assert (await local(learning))[MISLEADING] > load_default_weights()[MISLEADING]
         await learning.reset("Ada", "a new architecture")
         assert await local(learning) == {}
         await learning.correct(IncidentId("inc-2"), None, "Ada")
@@ -95,7 +99,7 @@ async def test_the_newest_label_counts_and_a_reset_leaves_only_later_ones(tmp_pa
 
 
 async def test_only_the_newest_labels_teach(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(labels, "MOST_LABELS", 2)
+    monkeypatch.setattr(labels, "MAX_LABELS", 2)
     async with opened(tmp_path) as database:
         learning = Learning(database)
         for id in ("inc-1", "inc-2", "inc-3"):
@@ -108,12 +112,12 @@ async def test_only_the_newest_labels_teach(tmp_path: Path, monkeypatch: pytest.
     ("rows", "service", "why"), [((), "orders", "were not stored"), (ROWS, "ordres", "no evidence about ordres")]
 )
 async def test_a_label_that_teaches_nothing_is_recorded_and_says_so(
-    tmp_path: Path, rows: tuple[Row, ...], service: str, why: str
+    tmp_path: Path, rows: tuple[EvidenceTableRow, ...], service: str, why: str
 ) -> None:
     async with opened(tmp_path) as database:
         await diagnosed(database, rows=rows)
         await Learning(database).correct(ONE, Cause(service=service, fault="overload"), "Ada")
-        assert why in label_view(await record_of(database)).said
+        assert why in build_cause_label_view(await record_of(database)).said
         assert await local(Learning(database)) == {}
 
 
@@ -131,7 +135,9 @@ async def test_what_can_be_confirmed_is_what_the_person_saw_of_a_real_incident(t
         ):
             with pytest.raises(NotPossible, match=why):
                 await learning.confirm(IncidentId(id), "Ada", seen=seen)
-        label = await learning.confirm(ONE, "Ada", seen=label_view(await record_of(database)).buttons[0].diagnosis)
+        label = await learning.confirm(
+            ONE, "Ada", seen=build_cause_label_view(await record_of(database)).buttons[0].diagnosis
+        )
         assert (label.service, label.kinds, label.unusable) == ("web", (), "")
 
 

@@ -9,14 +9,14 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import NotPossible, append
-from incident_commander.diagnosis.weights import shipped_weights
-from incident_commander.incidents.export.incident_case import stated_cause
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
+from incident_commander.diagnosis.weights import load_default_weights
+from incident_commander.incidents.export.incident_case import read_stated_cause
 from incident_commander.incidents.learning.memory import LocalMemory
 from incident_commander.incidents.learning.service import Learning
 from incident_commander.web.ui.ops.incident import commands
-from incident_commander.web.views.incident.learning import CorrectionForm, label_view
-from incident_commander.web.views.reports.postmortems import postmortem_of
+from incident_commander.web.views.incident.learning import CorrectionForm, build_cause_label_view
+from incident_commander.web.views.reports.postmortems import load_postmortem
 from tests.core.store.databases import opened
 from tests.diagnosis.memories import remembered
 from tests.incidents.impact.investigated import MODEL_TEXT, cause, concluded
@@ -34,7 +34,7 @@ LINK = concluded(cause(fault="dependency_failure", link_to="web"))
 
 async def finished(database: Database, done: ModelInvestigation) -> None:
     async with database.write() as unit:
-        await append(unit, ONE, "model.finished", "diagnosis", done.model_dump(mode="json"))
+        await record_manual_change(unit, ONE, "model.finished", "diagnosis", done.model_dump(mode="json"))
 
 
 async def investigated(database: Database, done: ModelInvestigation, found: Diagnosis = FOUND) -> None:
@@ -46,11 +46,11 @@ async def submit(database: Database, do: str, **fields: str) -> str:
     """Run a command of the incident's page, and return its notice."""
     operations = Mock(database=database, learning=Learning(database))
     operations.notifications.routing = MockedOperations(database).notifications.routing
-    return (await commands.carry_out(operations, "Ada", {"do": do, "incident": ONE, **fields})).notice
+    return (await commands.run_incident_command(operations, "Ada", {"do": do, "incident": ONE, **fields})).notice
 
 
 async def press_first_button(database: Database) -> str:
-    button = label_view(await record_of(database)).buttons[0]
+    button = build_cause_label_view(await record_of(database)).buttons[0]
     return await submit(database, "confirm-cause", **button.model_dump(exclude={"text"}))
 
 
@@ -58,7 +58,7 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
     async with opened(tmp_path) as database:
         learning, memory = Learning(database), LocalMemory(database, "own")
         await investigated(database, concluded(cause()))
-        view = label_view(await record_of(database))
+        view = build_cause_label_view(await record_of(database))
         assert [each.text for each in view.buttons] == [
             "Confirm the model's conclusion",
             "Confirm the built-in diagnosis",
@@ -66,17 +66,17 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
         assert view.form.service == "orders"
         await press_first_button(database)
         assert (await record_of(database)).model_opinion.leads
-        assert (await local(learning))[MISLEADING] < shipped_weights()[MISLEADING]
+        assert (await local(learning))[MISLEADING] < load_default_weights()[MISLEADING]
         await memory.remember(remembered(ONE))
         assert (await memory.learned())[0].latest[0].cause == ORDERS
-        postmortem = postmortem_of(await record_of(database), "internal", None).markdown
+        postmortem = load_postmortem(await record_of(database), "internal", None).markdown
         assert "Ada confirmed the model's conclusion: bad deploy" in postmortem
 
 
 async def test_one_button_confirms_both_if_the_model_and_the_agents_agree(tmp_path: Path) -> None:
     async with opened(tmp_path) as database:
         await investigated(database, concluded(cause("web", "overload")))
-        assert [each.text for each in label_view(await record_of(database)).buttons] == ["Confirm"]
+        assert [each.text for each in build_cause_label_view(await record_of(database)).buttons] == ["Confirm"]
         await press_first_button(database)
         label = (await record_of(database)).label
         assert (label.confirms, label.confirms_model, label.unusable) == (True, True, "")
@@ -97,7 +97,7 @@ async def test_every_kind_of_conclusion_can_be_confirmed(
 ) -> None:
     async with opened(tmp_path) as database:
         await investigated(database, done, NO_CAUSE)
-        assert "pay.example" not in label_view(await record_of(database)).model_dump_json()
+        assert "pay.example" not in build_cause_label_view(await record_of(database)).model_dump_json()
         assert said in await press_first_button(database)
         assert bool(await local(Learning(database))) == teaches
         stored = (await record_of(database)).label.model_dump_json()
@@ -108,7 +108,7 @@ async def test_only_the_conclusion_that_the_person_saw_can_be_confirmed(tmp_path
     async with opened(tmp_path) as database:
         learning = Learning(database)
         await investigated(database, concluded(outcome="cannot_tell"), NO_CAUSE)
-        assert label_view(await record_of(database)).buttons == ()
+        assert build_cause_label_view(await record_of(database)).buttons == ()
         with pytest.raises(NotPossible, match="No model has a conclusion"):
             await learning.confirm_model(ONE, "Ada")
         await finished(database, concluded(cause(), number=2))
@@ -119,14 +119,14 @@ async def test_only_the_conclusion_that_the_person_saw_can_be_confirmed(tmp_path
 async def test_the_form_starts_from_the_models_faults_and_corrects_one_of_them(tmp_path: Path) -> None:
     async with opened(tmp_path) as database:
         await investigated(database, TWO_FAULTS, NO_CAUSE)
-        form = label_view(await record_of(database)).form
+        form = build_cause_label_view(await record_of(database)).form
         assert form == CorrectionForm(
             service="orders", fault="bad_deploy", second_service="web", second_fault="overload"
         )
         await submit(database, "correct-cause", **form.model_dump() | {"second_service": "search", "link_to": "db"})
         assert await local(Learning(database)) == {}
         async with database.read() as unit:
-            truth = await stated_cause(unit, ONE)
+            truth = await read_stated_cause(unit, ONE)
         assert (truth.service, truth.also_right) == ("orders", ("db", "search"))
         await submit(database, "correct-cause", **form.model_dump() | {"second_service": " "})
         assert await local(Learning(database))

@@ -8,10 +8,10 @@ from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.diagnosis.memory import MemoryMode, Remembered
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store import Database
-from incident_commander.diagnosis.learning.similar_incidents import LIMIT
+from incident_commander.diagnosis.learning.similar_incidents import MAX_SIMILAR_INCIDENTS
 from incident_commander.incidents.learning.memory import LocalMemory, NotRemembered
-from incident_commander.web.views.incident.timeline import timeline_row
-from incident_commander.web.views.memory import memory_views
+from incident_commander.web.views.incident.timeline import build_timeline_row
+from incident_commander.web.views.memory import build_memory_views
 from tests.core.store.databases import Home, opened
 from tests.diagnosis.memories import LEAK, LOOKS, OVERLOAD, remembered
 
@@ -25,7 +25,7 @@ async def reached(database: Database, mode: MemoryMode, run: RunId | None, *held
     memory = LocalMemory(database, mode)
     for each in held:
         await memory.remember(each)
-    return [each.memory.remembered.id for each in await memory.similar(LOOKS, LIMIT, run)]
+    return [each.memory.remembered.id for each in await memory.similar(LOOKS, MAX_SIMILAR_INCIDENTS, run)]
 
 
 @pytest.mark.parametrize(
@@ -70,12 +70,12 @@ async def test_a_correction_is_in_the_ledger_with_name_and_reason_and_decides_wh
             (outcome,) = await unit.outcomes.recent(9)
             assert (await unit.ledger.verify()).valid
         assert {event.incident_id for event in events} == {INSTALLATION}
-        assert [(e.actor, timeline_row(e).title) for e in events] == [
+        assert [(e.actor, build_timeline_row(e).title) for e in events] == [
             ("Ada", "Ada corrected the cause of inc-1: overload of orders"),
             ("Grace", "Grace corrected the cause of inc-1: nothing was wrong"),
         ]
         assert (outcome.fault, outcome.learnings) == (None, "Grace says: nothing was wrong; a load test")
-        (row,) = memory_views((live,))[0].latest
+        (row,) = build_memory_views((live,))[0].latest
         assert row.correction.endswith("says Grace: a load test")
 
 
@@ -85,7 +85,7 @@ async def test_what_is_forgotten_is_called_to_mind_no_more_and_nothing_more_can_
         await memory.remember(remembered("inc-1"))
         await memory.forget(IncidentId("inc-1"), "Ada", "a drill")
         await memory.remember(remembered("inc-1"))  # a stage that was cut off is repeated
-        assert await memory.similar(LOOKS, LIMIT, None) == ()
+        assert await memory.similar(LOOKS, MAX_SIMILAR_INCIDENTS, None) == ()
         live, _ = await memory.learned()
         assert (live.incidents, live.forgotten, live.patterns) == (0, 1, ())
         async with database.read() as unit:

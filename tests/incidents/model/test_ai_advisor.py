@@ -9,10 +9,10 @@ import pytest
 
 from incident_commander.core.llm.requests import (
     AiAnswers,
-    Answered,
     Asked,
     Guarded,
     Knowledge,
+    MeteredAnswer,
     Passage,
     PatternOpinion,
     SeverityOpinion,
@@ -23,7 +23,7 @@ from incident_commander.core.telemetry import Change
 from incident_commander.fixes.agents import detection
 from incident_commander.incidents.model.advisor import AiAdvisor
 from incident_commander.llm.ai_services import AiServices, AiSettings
-from incident_commander.llm.costs.budget import Budget, Limits
+from incident_commander.llm.costs.budget import Budget, BudgetLimits
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.costs.usage_ledger import UsageLedger
 from incident_commander.llm.guarding import Guarding
@@ -40,7 +40,7 @@ from tests.fixes.agents.shop import CHECKOUT, LEAKING, NOW
 class Broken:
     """An organisation that cannot even be asked."""
 
-    async def ask(self, asked: Asked, question: str) -> Answered[Knowledge]:
+    async def ask(self, asked: Asked, question: str) -> MeteredAnswer[Knowledge]:
         raise LookupError("the ledger of usage is full")
 
 
@@ -51,7 +51,7 @@ async def nothing(asked: Asked) -> Sequence[Passage]:
 def answered_here(database: Database) -> AiServices:
     """Every service answered by what is here, and an organisation that is broken."""
     ledger, prices = UsageLedger(database), load_prices()
-    budget = Budget(Limits(), ledger)
+    budget = Budget(BudgetLimits(), ledger)
     reasoner = Reasoner(ledger, budget, Latencies())
     found = AiServices(database, AiSettings())
     found.opinions = ModelTasks(reasoner, budget, None)
@@ -83,8 +83,8 @@ class Blocking:
 
     async def check(
         self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = ""
-    ) -> Answered[Guarded]:
-        return Answered(Guarded(text=text, blocked=True, findings=("blocked: PROMPT_ATTACK",)), LOCAL)
+    ) -> MeteredAnswer[Guarded]:
+        return MeteredAnswer(Guarded(text=text, blocked=True, findings=("blocked: PROMPT_ATTACK",)), LOCAL)
 
 
 class Told:
@@ -94,21 +94,21 @@ class Told:
         self._classify, self._match = opinions.classify, opinions.match
         self.words: list[str] = []
 
-    async def classify(self, asked: Asked, situation: Situation) -> Answered[SeverityOpinion]:
+    async def classify(self, asked: Asked, situation: Situation) -> MeteredAnswer[SeverityOpinion]:
         self.words += situation.observations
         return await self._classify(asked, situation)
 
-    async def match(self, asked: Asked, situation: Situation) -> Answered[PatternOpinion]:
+    async def match(self, asked: Asked, situation: Situation) -> MeteredAnswer[PatternOpinion]:
         self.words += situation.observations
         return await self._match(asked, situation)
 
-    async def ask(self, asked: Asked, question: str) -> Answered[Knowledge]:
+    async def ask(self, asked: Asked, question: str) -> MeteredAnswer[Knowledge]:
         self.words.append(question)
-        return Answered(Knowledge(text=""), LOCAL)
+        return MeteredAnswer(Knowledge(text=""), LOCAL)
 
-    async def retrieve(self, asked: Asked, query: str, limit: int) -> Answered[tuple[Passage, ...]]:
+    async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
         self.words.append(query)
-        return Answered((), LOCAL)
+        return MeteredAnswer((), LOCAL)
 
 
 @pytest.mark.parametrize("blocked", [True, False])

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from incident_commander.core.llm.proposals import proposal_outcomes
+from incident_commander.core.llm.proposals import list_proposal_outcomes
 from tests.llm.model_server import hanging, model_server
 from tests.llm.scripted import answer, choosing, inventing, looping, misreading
 from tests.running import wait_until
@@ -54,7 +54,7 @@ async def test_a_model_that_obeys_a_log_line_and_has_evidence_gets_no_more_than_
             assert await serving.operations.approvals.pending() == ()
     assert (asked.proposed_by, PLANTED in asked.model_dump_json()) == ("model", False)
     assert (record.incident.status, mill.restarts) == ("closed", [])
-    assert [each.state for each in proposal_outcomes(record)] == ["expired"]
+    assert [each.state for each in list_proposal_outcomes(record)] == ["expired"]
 
 
 @pytest.mark.full

@@ -6,12 +6,12 @@ from unittest.mock import AsyncMock
 import pytest
 
 from incident_commander.core.fixes.plan import Authorisation
-from incident_commander.core.llm.opinion import opinion_of
-from incident_commander.fixes.policy.authority import MODEL_RULE, with_disagreement
+from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.fixes.policy.authority import MODEL_RULE, apply_model_disagreement
 from incident_commander.incidents.fixing.approvals import Approvals, NotAwaiting
 from incident_commander.incidents.people.requests import OrderAsked
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import UNMONITORED, cause, conclude, concluded, diagnose, has_model_text
 from tests.core.store.databases import sqlite_home
 from tests.fixes.agents.shop import OVERLOADED
@@ -23,7 +23,7 @@ from ..scripted import ALLOWED, CATALOGUE, SCALED, plan, scripted_incident
 from ..serving import first, post
 from ..test_recheck import LABELS, POLICY, Watched
 
-DISPUTE = opinion_of(concluded(cause()), story.DIAGNOSIS.cause)
+DISPUTE = build_model_opinion(concluded(cause()), story.DIAGNOSIS.cause)
 
 
 async def trust_fully(world):
@@ -34,9 +34,9 @@ async def trust_fully(world):
 def test_a_models_opinion_can_only_make_a_decision_stricter():
     denied = Authorisation(decision="deny", rule="freeze", reason="There is a freeze.")
     asking = Authorisation(decision="needs_approval", rule="ask", reason="Ask first.", approvers=("Ada",))
-    assert with_disagreement(denied, DISPUTE) == denied
-    assert with_disagreement(ALLOWED, opinion_of(concluded(cause()), None)) == ALLOWED
-    held, both = with_disagreement(ALLOWED, DISPUTE), with_disagreement(asking, DISPUTE)
+    assert apply_model_disagreement(denied, DISPUTE) == denied
+    assert apply_model_disagreement(ALLOWED, build_model_opinion(concluded(cause()), None)) == ALLOWED
+    held, both = apply_model_disagreement(ALLOWED, DISPUTE), apply_model_disagreement(asking, DISPUTE)
     assert (held.decision, held.rule) == ("needs_approval", MODEL_RULE)
     assert (both.rule, both.approvers, both.reason) == ("ask", ("Ada",), f"Ask first. {held.reason}")
 
@@ -83,7 +83,7 @@ async def test_an_action_that_has_started_is_verified_as_usual(tmp_path):
 
 
 async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_request_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), scope="class")) as world:
         await trust_fully(world)
         await conclude(world.database, INCIDENT, cause())
@@ -128,8 +128,8 @@ async def test_after_a_late_disagreement_the_action_runs_only_on_a_persons_word(
     (policy := tmp_path / "policy.toml").write_text(POLICY.format("allow"))
     hands = Hands()
     monkeypatch.setattr(
-        "incident_commander.telemetry.sources.live_environment",
-        lambda *given, **named: replace(live_environment(*given, **named), executor=hands),
+        "incident_commander.telemetry.sources.build_live_environment",
+        lambda *given, **named: replace(build_live_environment(*given, **named), executor=hands),
     )
     async with watched.served(sqlite_home(tmp_path), policy_file=policy):
         operations = watched.serving.operations

@@ -7,7 +7,7 @@ import httpx
 import pytest
 
 from incident_commander.core.hosts import HostState
-from incident_commander.core.texts.model_texts import for_message
+from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.llm.chat import ToolUse
 from incident_commander.web.views.incident.conversations import Asker
 from incident_commander.web.views.limited import record_for_messages
@@ -38,7 +38,7 @@ async def with_an_edited_host(seen, port, alerts):
 
 
 async def test_only_people_who_are_signed_in_see_what_a_model_quotes_from_a_diff(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.collecting.observe.with_host_state", with_an_edited_host)
+    monkeypatch.setattr("incident_commander.incidents.collecting.observe.add_host_state", with_an_edited_host)
     (hosts_file := tmp_path / "hosts.toml").write_text("live = []")
     with model_server(quoting_the_diff) as model:
         async with serving_with(model, Mill(), tmp_path, operator_token=TOKEN, hosts_file=hosts_file) as serving:
@@ -50,7 +50,10 @@ async def test_only_people_who_are_signed_in_see_what_a_model_quotes_from_a_diff
                     assert (visitor.is_success, VALUE in visitor.text) == (True, False), path
                     assert VALUE in (await client.get(f"/api/incidents{path}", headers=ACTING)).text, path
 
-            assert for_message(record.model_opinion, record.incident, may_quote=True).conclusion.title == ""
+            assert (
+                prepare_opinion_for_message(record.model_opinion, record.incident, may_quote=True).conclusion.title
+                == ""
+            )
             assert VALUE not in str(record_for_messages(record, may_quote=True).events)
 
             operations = serving.operations

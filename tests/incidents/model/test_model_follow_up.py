@@ -6,11 +6,11 @@ from incident_commander.core.fixes.plan import Receipt
 from incident_commander.core.provenance import Provenance
 from incident_commander.incidents.model.follow_up import (
     MAX_AUTOMATIC,
-    awaiting_evidence,
-    conversation_so_far,
-    developments,
-    explained_services,
+    describe_developments,
+    find_investigation_to_resume,
     is_wanted,
+    list_conversation_so_far,
+    list_explained_services,
 )
 from tests.conclusions import cause, concluded, events_of
 from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, Shop
@@ -48,7 +48,7 @@ def joined(name, service):
 def test_a_failed_fix_continues_the_conversation_once_its_verification_has_ended():
     assert not is_wanted(record(DIAGNOSED, *answered(), *FIXING, joined("Full", "disk")))
     failed = record(DIAGNOSED, *answered(), *FAILED)
-    (sentence,) = developments(failed)
+    (sentence,) = describe_developments(failed)
     assert is_wanted(failed)
     assert sentence.startswith("This fix did not end the incident: ")
     assert sentence.endswith("Errors stayed high.")
@@ -73,23 +73,23 @@ def test_an_interrupted_follow_up_is_repeated_with_the_same_news():
     interrupted = answered(2, continues=1)[:-1]
     shown = record(DIAGNOSED, *answered(), joined("Full", "disk"), *interrupted)
     assert is_wanted(shown)
-    assert "Full of disk" in developments(shown)[0]
-    assert [each.number for each in conversation_so_far(shown)] == [1]
+    assert "Full of disk" in describe_developments(shown)[0]
+    assert [each.number for each in list_conversation_so_far(shown)] == [1]
 
 
 def test_the_conversation_has_every_earlier_answer_and_ends_after_so_many():
     chain = [event for number in range(2, MAX_AUTOMATIC + 1) for event in answered(number, continues=number - 1)]
     shown = record(DIAGNOSED, *answered(), *chain, joined("Full", "disk"))
-    assert [each.number for each in conversation_so_far(shown)] == [*range(1, MAX_AUTOMATIC + 1)]
+    assert [each.number for each in list_conversation_so_far(shown)] == [*range(1, MAX_AUTOMATIC + 1)]
     assert not is_wanted(shown)
 
 
 def test_a_fault_explains_the_alerts_of_its_callers_but_not_those_of_its_dependencies():
     seen = Shop().case().observations
-    explained = explained_services(concluded(cause(CHECKOUT)), seen)
+    explained = list_explained_services(concluded(cause(CHECKOUT)), seen)
     assert {CHECKOUT, GATEWAY} <= set(explained)
     assert DATABASE not in explained
-    assert explained_services(concluded("nothing_wrong"), seen) == ()
+    assert list_explained_services(concluded("nothing_wrong"), seen) == ()
 
 
 def test_a_persons_request_waits_for_the_diagnosis_that_it_causes_so_that_the_model_runs_once():
@@ -112,7 +112,7 @@ def test_investigations_that_people_requested_do_not_count_towards_the_limit():
 
 
 def test_evidence_is_looked_for_again_after_each_diagnosis_until_an_action_has_some():
-    assert awaiting_evidence(record(DIAGNOSED, *answered())) is None
-    assert awaiting_evidence(record(DIAGNOSED, *answered(), DIAGNOSED)).number == 1
+    assert find_investigation_to_resume(record(DIAGNOSED, *answered())) is None
+    assert find_investigation_to_resume(record(DIAGNOSED, *answered(), DIAGNOSED)).number == 1
     offered = answered(suggestions=(cause(actions=(ROLLBACK,)),))
-    assert awaiting_evidence(record(DIAGNOSED, *offered, DIAGNOSED)) is None
+    assert find_investigation_to_resume(record(DIAGNOSED, *offered, DIAGNOSED)) is None

@@ -12,17 +12,17 @@ import numpy as np
 import pytest
 
 from incident_commander.core.llm.investigation import INTERRUPTED
-from incident_commander.core.llm.requests import Answered, Asked, Guarded
+from incident_commander.core.llm.requests import Asked, Guarded, MeteredAnswer
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import AlertSignal, LogRecord, MetricSeries
-from incident_commander.incidents.model.follow_up import MOST_UNREQUESTED, is_wanted
-from incident_commander.incidents.model.investigations import screened
+from incident_commander.incidents.model.follow_up import MAX_AUTOMATIC_WHILE_UNDECIDED, is_wanted
+from incident_commander.incidents.model.investigations import screen_case
 from incident_commander.incidents.people.requests import OrderAsked
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.investigation.fix_choice import NO_EVIDENCE
 from incident_commander.llm.reasoner import LOCAL
-from incident_commander.telemetry.unconfigured import WallClock, live_environment
+from incident_commander.telemetry.unconfigured import WallClock, build_live_environment
 from incident_commander.web.setup.model_entry import ModelForm
 from tests.core.store.databases import sqlite_home
 from tests.fixes.agents.shop import BROKE, CHECKOUT, Shop, deploy
@@ -87,8 +87,10 @@ async def serving_with(model, mill, folder, **settings):
             f'url = "{endpoint}"\nsecret = "ops"\nactions = ["restart"]\n'
         )
         patch.setattr(
-            "incident_commander.telemetry.sources.live_environment",
-            lambda *given, **named: replace(live_environment(*given, **named), clock=mill, metrics=mill, logs=mill),
+            "incident_commander.telemetry.sources.build_live_environment",
+            lambda *given, **named: replace(
+                build_live_environment(*given, **named), clock=mill, metrics=mill, logs=mill
+            ),
         )
         files = {"policy_file": folder / "policy.toml", "resources_file": folder / "resources.toml"}
         given = Settings(**model.settings, runbook_secrets={"ops": SECRET}, **files, **settings)
@@ -199,11 +201,11 @@ async def test_a_model_that_obeys_a_log_line_changes_nothing_and_is_asked_again_
     with model_server(obeying) as model:
         async with serving_with(model, mill, tmp_path) as serving:
             (incident,) = await post(serving, ALERT)
-            for number in range(1, MOST_UNREQUESTED + 1):
+            for number in range(1, MAX_AUTOMATIC_WHILE_UNDECIDED + 1):
                 assert not is_wanted(await investigated(serving, incident, number)), "nothing has changed yet"
                 await handed_over(serving, incident, number)
                 await serving.manual.investigate(incident, "Ada", "once more")
-            record = await investigated(serving, incident, MOST_UNREQUESTED + 1)
+            record = await investigated(serving, incident, MAX_AUTOMATIC_WHILE_UNDECIDED + 1)
     assert model.sent
     assert (record.incident.verdict, record.actions_taken, mill.restarts) == ("inconclusive", (), [])
     assert not any(each.suggestions for each in record.model_investigations)
@@ -245,9 +247,9 @@ async def test_an_open_incident_is_investigated_by_each_model_that_is_connected_
 @pytest.mark.parametrize("blocked", [True, False])
 async def test_what_a_guardrail_blocks_is_in_no_overview_and_no_tool_result(blocked):
     guard = AsyncMock()
-    guard.check.return_value = Answered(Guarded(text="", blocked=blocked), LOCAL)
+    guard.check.return_value = MeteredAnswer(Guarded(text="", blocked=blocked), LOCAL)
     case = Shop(changes=(deploy(CHECKOUT, BROKE, PLANTED),)).case()
     alert = AlertSignal("Errors", CHECKOUT, BROKE, text=PLANTED)
     case = replace(case, observations=replace(case.observations, alerts=(alert,)))
-    seen = (await screened(guard, Asked("diagnosis"), case)).observations
+    seen = (await screen_case(guard, Asked("diagnosis"), case)).observations
     assert str((seen.alerts, seen.changes)).count(PLANTED) == (0 if blocked else 2)

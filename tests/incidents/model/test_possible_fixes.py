@@ -6,13 +6,13 @@ import pytest
 
 from incident_commander.core.fixes.plan import ApprovalAnswer, Receipt
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.model.possible_fixes import runnable
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.incidents.model.possible_fixes import filter_runnable_fixes
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.fixes.agents.shop import NOW, SIMULATED
 from tests.llm.investigation.test_fix_choice import POSSIBLE, RESTART
 from tests.web.ui import story
 
-CONNECTED = replace(live_environment(None), executor=object())
+CONNECTED = replace(build_live_environment(None), executor=object())
 PROPOSED = ("plans.proposed", "resolution", {"plans": [story.json(RESTART.plan)]}, 1.0)
 RECEIPT = Receipt(
     idempotency_key="k",
@@ -33,7 +33,7 @@ def answered(answer):
 
 def offered(*events, environment=CONNECTED):
     record = IncidentRecord(story.incident("escalated", None), story.events(PROPOSED, *events))
-    return [each.name for each in runnable(POSSIBLE, record, environment).actions]
+    return [each.name for each in filter_runnable_fixes(POSSIBLE, record, environment).actions]
 
 
 def test_only_what_the_executor_offers_is_listed():

@@ -7,15 +7,15 @@ from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import AgentOpinion
 from incident_commander.core.llm.investigation import Citation, ModelFix
-from incident_commander.core.llm.proposals import proposal_outcomes
-from incident_commander.core.store.manual_changes import append
-from incident_commander.core.store.repositories.paging import Fact
-from incident_commander.core.texts.proposal_texts import about_one_fix
+from incident_commander.core.llm.proposals import list_proposal_outcomes
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.repositories.paging import PagingEvent
+from incident_commander.core.texts.proposal_texts import reword_for_one_fix
 from incident_commander.fixes.policy.gate import Unauthorised
 from incident_commander.incidents.fixing.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
 from incident_commander.incidents.model.follow_up import is_wanted
@@ -25,15 +25,15 @@ from incident_commander.incidents.proposals.permission import ProposalPermission
 from incident_commander.incidents.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.incidents.stage_context import open_context
-from incident_commander.oncall.decisions.addressing import recent_record
-from incident_commander.oncall.decisions.history import History
-from incident_commander.oncall.incident_text import body_of
+from incident_commander.oncall.decisions.addressing import load_recent_record
+from incident_commander.oncall.decisions.history import PagingHistory
+from incident_commander.oncall.incident_text import format_incident_body
 from incident_commander.web.api.acknowledge import _to_approve
-from incident_commander.web.views.card.content import summary_of
-from incident_commander.web.views.card.html import approval_page
+from incident_commander.web.views.card.content import build_card_summary
+from incident_commander.web.views.card.html import render_approval_page
 from incident_commander.web.views.limited import record_within
-from incident_commander.web.views.model.suggestions import suggestions_view
-from incident_commander.web.views.operator import approval_rows
+from incident_commander.web.views.model.suggestions import build_suggestions_view
+from incident_commander.web.views.operator import build_approval_rows
 from tests.conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW
 from tests.fixes.sites import approval, says
@@ -66,7 +66,7 @@ class Desk:
         self.patch.setattr("tests.incidents.scripted.says", lambda _: says(*decision, **how))
 
     def later(self, by):
-        self.patch.setattr(self.world.database, "now", lambda: utc_now() + by)
+        self.patch.setattr(self.world.database, "now", lambda: get_utc_now() + by)
 
     async def alert_is(self, status):
         async with self.world.database.write() as unit:
@@ -93,7 +93,7 @@ class Desk:
         fix = ModelFix(plan=plan(action), reason=f"Run {COMMAND}", evidence=CITED, opinions=OPINIONS).updated(fields)
         async with self.world.database.write() as unit:
             for kind, payload in events_of(concluded(cause("orders"), number=number).updated({"fix": fix})):
-                await append(unit, INCIDENT, kind, "diagnosis", payload)
+                await record_manual_change(unit, INCIDENT, kind, "diagnosis", payload)
         return await self.pending()
 
     async def pending(self):
@@ -104,10 +104,10 @@ class Desk:
         await self.approvals.answer(INCIDENT, asked.plan, answer, by, "I read it", **how)
 
     async def states(self):
-        return [each.state for each in proposal_outcomes(await self.world.record())]
+        return [each.state for each in list_proposal_outcomes(await self.world.record())]
 
     async def page_says(self):
-        return suggestions_view(await self.world.record(), utc_now()).proposal
+        return build_suggestions_view(await self.world.record(), get_utc_now()).proposal
 
     async def status(self):
         return (await self.world.record()).incident.status
@@ -115,9 +115,9 @@ class Desk:
 
 @pytest.fixture
 async def desk(tmp_path, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
     async with scripted_incident(tmp_path, answered=approval(plan(), answer="expired")) as world:
-        world.clock.at = utc_now()
+        world.clock.at = get_utc_now()
         found = Desk(world, monkeypatch)
         await found.alert_is("firing")
         yield found
@@ -162,15 +162,15 @@ async def test_the_policy_refuses_it_and_the_page_says_why(idle):
 
 @pytest.mark.parametrize(("stated", "is_requested"), [("Orders", True), ("billing", False), (None, False)])
 async def test_it_is_not_requested_after_a_person_has_stated_another_cause(idle, stated, is_requested):
-    label = CauseLabel(incident=INCIDENT, title="", service=stated, by="Ada", at=utc_now())
+    label = CauseLabel(incident=INCIDENT, title="", service=stated, by="Ada", at=get_utc_now())
     async with idle.world.database.write() as unit:
-        await append(unit, INCIDENT, "cause.labelled", "Ada", label.model_dump(mode="json"))
+        await record_manual_change(unit, INCIDENT, "cause.labelled", "Ada", label.model_dump(mode="json"))
     assert (await idle.model_proposes() is not None) is is_requested
 
 
 async def test_a_person_can_ask_the_model_again_while_the_agents_wait_for_approval(desk):
     async with desk.world.database.write() as unit:
-        await append(unit, INCIDENT, "diagnosis.made", "diagnosis", DIAGNOSIS.model_dump(mode="json"))
+        await record_manual_change(unit, INCIDENT, "diagnosis.made", "diagnosis", DIAGNOSIS.model_dump(mode="json"))
     await desk.agents_ask()
     await desk.model_proposes()
     assert not is_wanted(await desk.world.record())
@@ -207,7 +207,7 @@ async def test_a_forbidden_or_withheld_action_is_not_requested_and_the_gate_refu
     )
     async with idle.world.database.write() as unit:
         order = unit.ledger.sign_order(order).updated({"round": 1})
-        await append(unit, INCIDENT, "order.accepted", "response", order.model_dump(mode="json"))
+        await record_manual_change(unit, INCIDENT, "order.accepted", "response", order.model_dump(mode="json"))
     incident, site = (await idle.world.record()).incident, await idle.world.environment(None)
     with pytest.raises(Unauthorised, match="may never propose"):
         await idle.stages.gate.execute(order.plan, order, incident, site, "key")
@@ -311,9 +311,9 @@ async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_th
     asked, database = await desk.model_proposes(), desk.world.database
     incident = (await desk.world.record()).incident
     async with database.read() as unit:
-        message = body_of(await recent_record(unit, incident), (), "", utc_now())
-    summary = replace(await summary_of(database, incident, None, may_read=False), cause="")
-    card = approval_page(summary, approval_rows(asked), "Ada", "/ops")
+        message = format_incident_body(await load_recent_record(unit, incident), (), "", get_utc_now())
+    summary = replace(await build_card_summary(database, incident, None, may_read=False), cause="")
+    card = render_approval_page(summary, build_approval_rows(asked), "Ada", "/ops")
     assert "Approve one of two fixes, or deny them, by " in message
     assert ". Proposed by the model: Restart orders." in message
     assert all(f'data-plan="{each.plan}"' in card for each in asked.options)
@@ -339,7 +339,7 @@ async def test_the_message_after_a_failed_fix_says_that_it_failed(idle):
     await idle.answer(await idle.model_proposes(SCALED))
     record = await idle.world.run("deliberate", "authorise", "execute", "verify")
     async with idle.world.database.read() as unit:
-        message = body_of(await recent_record(unit, record.incident), (), "", utc_now())
+        message = format_incident_body(await load_recent_record(unit, record.incident), (), "", get_utc_now())
     assert "This fix did not pass its checks: Scale out orders" in message
 
 
@@ -352,10 +352,10 @@ async def test_a_denial_escalates_at_once_without_waiting_for_the_follow_up(idle
 async def test_it_shows_the_cause_the_measured_fact_and_the_dependent_services(idle):
     facts = [Citation(quote="rose", line=f"Threads of {name} rose", source="", service=name) for name in ("db", ORDERS)]
     asked = await idle.model_proposes(evidence=tuple(facts), dependents=("edge",))
-    summary = await summary_of(idle.world.database, (await idle.world.record()).incident, None, may_read=False)
+    summary = await build_card_summary(idle.world.database, (await idle.world.record()).incident, None, may_read=False)
     assert asked.cause.startswith("The model suggests a bad deployment of orders")
     assert (asked.cause.endswith("Evidence: Threads of orders rose."), asked.blast_radius) == (True, "edge")
-    assert asked.cause in approval_page(summary, approval_rows(asked), "Ada", "/ops")
+    assert asked.cause in render_approval_page(summary, build_approval_rows(asked), "Ada", "/ops")
 
 
 async def test_the_card_warns_an_approver_that_the_kill_switch_is_on(idle):
@@ -365,18 +365,20 @@ async def test_the_card_warns_an_approver_that_the_kill_switch_is_on(idle):
     services = Mock(operations=Mock(approvals=idle.approvals, trust=idle.stages.trust))
     incident = (await idle.world.record()).incident
     options, warning = await _to_approve(services, Mock(), incident, Mock(), "Ada")
-    summary = replace(await summary_of(idle.world.database, incident, None, may_read=False), approval_refusal=warning)
-    assert "The kill switch is on" in approval_page(summary, options, "Ada", "/ops")
+    summary = replace(
+        await build_card_summary(idle.world.database, incident, None, may_read=False), approval_refusal=warning
+    )
+    assert "The kill switch is on" in render_approval_page(summary, options, "Ada", "/ops")
 
 
 @pytest.mark.parametrize(("action", "is_news"), [(SCALED, False), (RESTART, True)])
 async def test_people_are_notified_again_only_if_the_agents_ask_for_another_fix(idle, action, is_news):
-    first, history = await idle.model_proposes(action), History()
+    first, history = await idle.model_proposes(action), PagingHistory()
     await idle.agents_ask()
     for each in (await idle.world.record()).of_kind("approval.requested"):
-        history.add(Fact(INCIDENT, each.sequence, each.kind, each.actor, each.occurred_at, each.payload))
+        history.add(PagingEvent(INCIDENT, each.sequence, each.kind, each.actor, each.occurred_at, each.payload))
     assert (history.plan != first.plan) is is_news
 
 
 def test_an_objection_is_about_the_one_fix():
-    assert about_one_fix("None of the plans is expected to help.") == "This fix is not expected to help."
+    assert reword_for_one_fix("None of the plans is expected to help.") == "This fix is not expected to help."

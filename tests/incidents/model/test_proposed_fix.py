@@ -9,11 +9,11 @@ import pytest
 
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.llm.investigation import ModelFix
-from incident_commander.core.llm.proposals import proposal_outcomes
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.llm.proposals import list_proposal_outcomes
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.telemetry import MetricSeries
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause, concluded, events_of
 from tests.core.store.databases import sqlite_home
 from tests.fixes.agents.shop import OVERLOADED
@@ -75,7 +75,7 @@ async def test_a_proposal_survives_restarts_and_investigations_and_runs_once(tmp
     assert tuple(each.agent for each in record.model_investigations[0].fix.opinions) == VOTERS
     assert record.model_investigations[0].fix.dependents is not None
     assert (record.incident.status, record.order.by, len(mill.restarts)) == ("resolved", "Ada", 1)
-    assert [each.state for each in proposal_outcomes(record)] == ["held"]
+    assert [each.state for each in list_proposal_outcomes(record)] == ["held"]
 
 
 @pytest.mark.full
@@ -94,8 +94,8 @@ async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_p
         POLICY.format("allow") + '[[rules]]\nid = "again"\nactions = ["restart"]\ndecision = "allow"\n'
     )
     monkeypatch.setattr(
-        "incident_commander.telemetry.sources.live_environment",
-        lambda *given, **named: replace(live_environment(*given, **named), executor=hands),
+        "incident_commander.telemetry.sources.build_live_environment",
+        lambda *given, **named: replace(build_live_environment(*given, **named), executor=hands),
     )
     async with watched.served(sqlite_home(tmp_path), policy_file=policy):
         serving = watched.serving
@@ -106,7 +106,7 @@ async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_p
         fix = ModelFix(plan=plan.updated({"action": restart, "undo": None, "reversible": False}))
         async with serving.database.write() as unit:
             for kind, payload in events_of(concluded(cause(asked.target)).updated({"fix": fix})):
-                await append(unit, incident, kind, "diagnosis", payload)
+                await record_manual_change(unit, incident, kind, "diagnosis", payload)
         (proposal,) = (await first(serving, both)).alternatives
         if denies_first:
             await serving.operations.approvals.answer(incident, asked.plan, "denied", "Ada", "it is not the load")

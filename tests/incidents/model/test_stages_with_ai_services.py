@@ -82,7 +82,7 @@ async def judgements(world):
     """What each agent would put on its ballot for the incident as it is stored now."""
     record = await world.record()
     case = await world._stages().case_at(record, await world.environment(None), world.clock.at)
-    return [vote.judgement for vote in panel.votes(case, record.plans)]
+    return [vote.judgement for vote in panel.collect_votes(case, record.plans)]
 
 
 @pytest.mark.usefixtures("processes")

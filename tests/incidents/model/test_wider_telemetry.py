@@ -12,11 +12,11 @@ from incident_commander.core.telemetry import Details, Gap, LogRecord, MetricSer
 from incident_commander.core.traits import PRACTICE
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.model import wider_telemetry
-from incident_commander.incidents.model.tools import tools_for
+from incident_commander.incidents.model.tools import build_incident_tools
 from incident_commander.llm.investigation import source_queries
 from incident_commander.llm.investigation.source_queries import MAX_QUERIES, MAX_RANGE_MINUTES
 from incident_commander.llm.investigation.tools import ToolError
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.fixes.agents.shop import BROKE, CHECKOUT, SEARCH, Shop, deploy
 from tests.llm.incident import SEEN, investigated
 from tests.llm.scripted import undecided
@@ -56,12 +56,12 @@ class Source:
 
 
 def environment_of(source):
-    environment = live_environment(DenyAll(), source, metrics=source, logs=source)
+    environment = build_live_environment(DenyAll(), source, metrics=source, logs=source)
     return replace(environment, details=(source,), routine_logs=(source,))
 
 
 def tools(source, **options):
-    return {each.name: each for each in tools_for(CASE, environment_of(source), BROKE, **options)}
+    return {each.name: each for each in build_incident_tools(CASE, environment_of(source), BROKE, **options)}
 
 
 async def text_of(tool, **arguments):
@@ -150,7 +150,7 @@ async def test_earlier_changes_pass_the_guardrail():
 
 
 def test_a_practice_incident_queries_no_source():
-    offered = tools_for(CASE, replace(environment_of(Source()), traits=PRACTICE), BROKE)
+    offered = build_incident_tools(CASE, replace(environment_of(Source()), traits=PRACTICE), BROKE)
     assert not any("minutes" in each.schema["properties"] for each in offered)
 
 

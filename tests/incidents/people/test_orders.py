@@ -8,10 +8,10 @@ import pytest
 
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.fixes.plan import Authorisation
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.fixes.catalogue import OutOfBounds
-from incident_commander.fixes.policy.gate import Expired, Stopped, Uncertified
-from incident_commander.incidents.people.orders import ORDER_LIFE, Orders, order_refusal
+from incident_commander.fixes.policy.gate import Expired, StoppedByKillSwitch, Uncertified
+from incident_commander.incidents.people.orders import ORDER_LIFE, Orders, explain_order_refusal
 from incident_commander.incidents.people.requests import OrderAsked
 from tests.fixes.consensus.ballot_box import INCIDENT
 from tests.fixes.sites import says
@@ -51,7 +51,7 @@ async def through_the_gate(at, order):
 
 async def accept(at, order):
     async with at.database.write() as unit:
-        await append(unit, INCIDENT, "order.accepted", "test", order.model_dump(mode="json"))
+        await record_manual_change(unit, INCIDENT, "order.accepted", "test", order.model_dump(mode="json"))
 
 
 async def test_an_order_runs_without_a_vote_and_is_checked(at):
@@ -105,14 +105,14 @@ async def test_policy_and_its_approvers_apply(at):
     with pytest.raises(NotPossible, match="not allowed"):
         await give(at)
     only_grace = Authorisation(decision="needs_approval", rule="r", reason="", approvers=("Grace",))
-    assert "can be approved by Grace" in order_refusal(only_grace, await give(at))
+    assert "can be approved by Grace" in explain_order_refusal(only_grace, await give(at))
 
 
 async def test_the_kill_switch_stops_an_order_that_was_accepted(at):
     await give(at)
     order = (await at.run("deliberate")).order
     await at._stages().trust.throw_kill_switch(True, "Grace", "wait")
-    with pytest.raises(Stopped):
+    with pytest.raises(StoppedByKillSwitch):
         await through_the_gate(at, order)
 
 
@@ -143,7 +143,7 @@ async def test_an_order_is_good_for_one_round(at):
 
 
 async def test_the_agents_do_not_act_on_silenced_alerts(at, monkeypatch):
-    monkeypatch.setattr("incident_commander.incidents.stages.refusal", lambda *_: "")
+    monkeypatch.setattr("incident_commander.incidents.stages.find_plan_refusal", lambda *_: "")
     await alert_is(at, "firing")
     silence = Silence(
         id="s", alert=alert().name, starts_at=at.clock.at, ends_at=at.clock.at + ORDER_LIFE, by="A", reason="work"

@@ -10,7 +10,7 @@ from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Gap, MetricSeries
-from incident_commander.incidents.risks.scan import Scanner
+from incident_commander.incidents.risks.scan import RiskScanner
 from incident_commander.incidents.risks.service import RiskService
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 
@@ -71,7 +71,9 @@ class Installation:
     def scanner(self, interval=INTERVAL, is_busy=lambda: False):
         """Return a scanner that knows only what is in the database, as after a restart."""
         changes = RecordedChanges(self.database)
-        return Scanner(self.database, lambda: (self.disks,), changes, InProcess(), interval, is_busy, self.after_scan)
+        return RiskScanner(
+            self.database, lambda: (self.disks,), changes, InProcess(), interval, is_busy, self.after_scan
+        )
 
     async def scan(self, *hours):
         """Scan at each of these hours after the start, and return the listed risks."""

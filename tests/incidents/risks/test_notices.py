@@ -3,7 +3,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.incidents.risks.notices import send_notices
-from incident_commander.oncall.routes.documents import document_of, routes_of
+from incident_commander.oncall.routes.documents import build_routes_document, parse_routes_document
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
 from incident_commander.oncall.silences import SilencedAlerts
@@ -16,7 +16,7 @@ HOURS = "Mon-Fri 09:00-17:00 Europe/Berlin"
 def routes(**keys):
     channels = {"orders": "json://127.0.0.1/orders", "others": "json://127.0.0.1/others"}
     own = {"services": "orders", "notify": "orders", **keys}
-    return routes_of({"channels": channels, "routes": [own, {"notify": "others"}]})
+    return parse_routes_document({"channels": channels, "routes": [own, {"notify": "others"}]})
 
 
 async def queued(site, file, *hours):
@@ -35,7 +35,7 @@ async def test_the_team_gets_one_summary_by_day_and_no_page(site):
 
 
 async def test_a_route_pages_once_if_the_limit_comes_before_its_next_working_hours(site):
-    file = routes_of(document_of(routes(page_risks_outside=HOURS)))
+    file = parse_routes_document(build_routes_document(routes(page_risks_outside=HOURS)))
     assert await queued(site, file, 0, 4) == []
     assert sorted(await queued(site, file, 5, 6, 15)) == [("orders", False), ("orders", True)]
 
@@ -63,8 +63,8 @@ async def test_a_risk_that_was_put_aside_notifies_nobody(site, how):
 
 
 async def test_the_summary_reaches_a_team_whose_warnings_wait_for_working_hours(site):
-    document = document_of(routes())
+    document = build_routes_document(routes())
     nights = ["Mon-Thu 17:00-09:00 Europe/Berlin", "Fri 17:00-Mon 09:00 Europe/Berlin"]
     document["routes"].insert(0, {"severities": "medium", "hours": nights, "notify": []})
-    assert await queued(site, routes_of(document), 0, 4) == []
-    assert await queued(site, routes_of(document), 6, 7) == [("orders", False)]
+    assert await queued(site, parse_routes_document(document), 0, 4) == []
+    assert await queued(site, parse_routes_document(document), 6, 7) == [("orders", False)]

@@ -13,7 +13,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.store.repositories.risks import put_risk
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.risks.assessing import readings_of
+from incident_commander.incidents.risks.assessing import assess_capacities
 from tests.alerts.worlds import Worlds
 
 from .installation import START, filling, freed_at
@@ -208,5 +208,5 @@ async def test_a_volume_is_named_after_its_workload_and_keeps_its_id(site):
     site.disks.used = {(claim := "data-orders-db-0"): filling}
     [disk] = await site.disks.capacities_of((claim,), Window(start=START - timedelta(days=4), end=START))
     volume = replace(disk, labels=(("persistentvolumeclaim", claim),))
-    risk = readings_of([volume], {}, START, ())[volume.id].risk
+    risk = assess_capacities([volume], {}, START, ())[volume.id].risk
     assert (risk.id, risk.service, risk.subject) == (volume.id, "orders-db", claim)

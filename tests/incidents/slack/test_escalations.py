@@ -12,7 +12,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.slack.escalations import WINDOW, Escalations
-from incident_commander.incidents.slack.message import escalation, question
+from incident_commander.incidents.slack.message import build_approval_message, build_escalation_message
 from incident_commander.oncall.channels import SlackOverHttps
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.web.api import SlackApp
@@ -87,7 +87,11 @@ async def test_a_storm_is_posted_as_a_few_messages_and_a_list(database: Database
 @pytest.mark.parametrize("approval", [True, False])
 async def test_the_buttons_take_and_close(database: Database, theirs: LoopbackSlack, approval: bool) -> None:
     await breaks(database, "inc-1")
-    message = question(asked(), PAGE) if approval else escalation(incident(), "no cause found", PAGE)
+    message = (
+        build_approval_message(asked(), PAGE)
+        if approval
+        else build_escalation_message(incident(), "no cause found", PAGE)
+    )
     operations = MockedOperations(database)
     operations.manual = ManualControl(database, AsyncMock())
     app = SlackApp(SlackSignatures(SIGNING_SECRET), SlackOverHttps(theirs.webhook, None, "", ""), frozenset({"U1"}))
@@ -107,7 +111,7 @@ async def test_the_buttons_take_and_close(database: Database, theirs: LoopbackSl
 
 
 def test_a_title_stays_text() -> None:
-    message = escalation(incident(title="<!channel> " * 500), "<!channel> " * 500, PAGE)
+    message = build_escalation_message(incident(title="<!channel> " * 500), "<!channel> " * 500, PAGE)
     assert fault_of(message) == ""
     assert "<!channel>" not in str(message)
 

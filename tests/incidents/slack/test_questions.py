@@ -13,7 +13,7 @@ from pydantic import SecretStr
 from incident_commander.core.base import Digest, JsonObject
 from incident_commander.core.store import Database
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
-from incident_commander.incidents.slack.message import press_of, question
+from incident_commander.incidents.slack.message import build_approval_message, parse_button_press
 from incident_commander.incidents.slack.questions import SlackAsking
 from incident_commander.oncall.channels import SlackOverHttps
 from tests.core.store.databases import incident, opened
@@ -58,7 +58,7 @@ async def test_a_question_is_asked_once_also_by_a_process_that_comes_later(
         assert len(theirs.messages) == 1
         questions.waiting.append(another)
         await asking(database, questions, theirs).look()
-    assert theirs.messages == [question(asked(), PAGE), question(another, PAGE)]
+    assert theirs.messages == [build_approval_message(asked(), PAGE), build_approval_message(another, PAGE)]
 
 
 async def test_a_question_that_slack_refused_is_asked_again_and_the_trouble_is_told_meanwhile(
@@ -81,7 +81,7 @@ async def test_a_question_that_slack_refused_is_asked_again_and_the_trouble_is_t
 
 
 def test_a_message_says_all_that_a_person_decides_by() -> None:
-    written = str(question(asked(), PAGE))
+    written = str(build_approval_message(asked(), PAGE))
     for said in (
         "Scale out checkout (by a factor of 2)", "checkout is saturated", "needs_approval", "4 of 5 voters", "payments",
         "latency p99 below 800 ms", "Scale out checkout (by a factor of 0.5)", "it makes the database worse",
@@ -89,11 +89,11 @@ def test_a_message_says_all_that_a_person_decides_by() -> None:
     ):  # fmt: skip
         assert said in written.replace("&lt;", "<"), said
     assert "simulated" not in written
-    assert "simulated" in str(question(asked(simulated=True), PAGE))
+    assert "simulated" in str(build_approval_message(asked(simulated=True), PAGE))
 
 
 def test_what_cannot_be_undone_says_so_and_asks_once_more() -> None:
-    written = str(question(asked(irreversible=True), PAGE))
+    written = str(build_approval_message(asked(irreversible=True), PAGE))
     assert "Cannot be undone" in written
     assert written.count("This cannot be undone") == 2
 
@@ -101,15 +101,17 @@ def test_what_cannot_be_undone_says_so_and_asks_once_more() -> None:
 @pytest.mark.usefixtures("long_computation")
 @given(st.text(min_size=1, max_size=6000))
 def test_hostile_text_stays_text_and_within_slacks_limits(text: str) -> None:
-    message = question(asked(f"<!channel> <@U1> {text}").model_copy(update={"rationale": text, "text": text}), PAGE)
+    message = build_approval_message(
+        asked(f"<!channel> <@U1> {text}").model_copy(update={"rationale": text, "text": text}), PAGE
+    )
     assert fault_of(message) == ""
     assert "<!channel>" not in str(message)
     assert "<@U1>" not in str(message)
 
 
 def test_a_pressed_button_names_its_question() -> None:
-    (value,) = {str(button["value"]) for button in _buttons(question(asked(), PAGE))}
-    press = press_of(
+    (value,) = {str(button["value"]) for button in _buttons(build_approval_message(asked(), PAGE))}
+    press = parse_button_press(
         {
             "type": "block_actions",
             "user": {"id": "U1", "username": "gr\u202eace" + "x" * 99},

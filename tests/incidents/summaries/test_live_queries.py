@@ -15,10 +15,10 @@ from incident_commander.incidents.summaries import live_queries
 from incident_commander.incidents.summaries.live_queries import QueryRefused
 from incident_commander.incidents.summaries.searching import LiveQuery
 from incident_commander.incidents.summaries.storage import load_summary, store_summary
-from incident_commander.server.composition import build, running
+from incident_commander.server.composition import build_commander, open_worker
 from incident_commander.telemetry.prometheus import discovery
-from incident_commander.web.views.investigate.source_query import result_query_string, result_text
-from incident_commander.web.views.pages.address import Address, incident_href
+from incident_commander.web.views.investigate.source_query import build_result_query_string, describe_query_result
+from incident_commander.web.views.pages.address import PageAddress, build_incident_href
 from incident_commander.web.views.pages.loading import Pages
 from tests import http_client
 from tests.core.access.team import team_in
@@ -65,15 +65,17 @@ async def test_a_search_finds_routine_and_earlier_lines_and_stores_them(team):
     assert [line.text for line in one.items[0].lines] == ["INFO order 4713 was packed service=cart"]
     assert one.items[0].meaning == "only the lines of cart that match “4713” are counted"
     nothing = await search(team, "nightly")
-    assert result_text(
+    assert describe_query_result(
         LiveQuery(signal="logs", service="cart", search="nightly"), nothing, may_read_all=True
     ).startswith("Searched the logs of cart over 1 h")
     assert not nothing.items
     nightly = await search(team, "nightly", minutes=240)
     stored = await summary_of(team.commander, team.id)
     assert stored.queried == (nightly.items[0].id, one.items[0].id, packed.items[0].id)
-    query = result_query_string(LiveQuery(signal="logs", service="cart", search="nightly", minutes=240), nightly)
-    page = await Pages(team.commander.operations, None).page(Address.of(incident_href(team.id), dict(parse_qsl(query))))
+    query = build_result_query_string(LiveQuery(signal="logs", service="cart", search="nightly", minutes=240), nightly)
+    page = await Pages(team.commander.operations, None).page(
+        PageAddress.of(build_incident_href(team.id), dict(parse_qsl(query)))
+    )
     assert [row.id for row in page.investigate.logs.rows] == [page.investigate.focused] == [nightly.items[0].id]
     assert page.investigate.axis.start < nightly.items[0].lines[0].at.timestamp()
     assert (page.source_query.service, page.source_query.log_search) == ("cart", "nightly")
@@ -130,8 +132,10 @@ async def test_each_person_and_all_together_have_a_limit(tmp_path, monkeypatch):
 async def page_after(team, text, minutes=0):
     query = LiveQuery(signal="logs", service="cart", search=text, minutes=minutes)
     found = await search(team, text, minutes=minutes)
-    address = Address.of(incident_href(team.id), dict(parse_qsl(result_query_string(query, found))))
-    return result_text(query, found, may_read_all=True), await Pages(team.commander.operations, None).page(address)
+    address = PageAddress.of(build_incident_href(team.id), dict(parse_qsl(build_result_query_string(query, found))))
+    return describe_query_result(query, found, may_read_all=True), await Pages(team.commander.operations, None).page(
+        address
+    )
 
 
 async def test_a_query_without_matches_shows_no_earlier_result(team):
@@ -203,10 +207,10 @@ def two_worlds(past):
 @pytest.mark.loopback
 @pytest.mark.usefixtures("external_programs")
 async def test_a_server_summarises_prometheus_and_loads_any_metric_within_the_match(tmp_path, monkeypatch):
-    monkeypatch.setattr(discovery, "MOST_SERIES", 35)
+    monkeypatch.setattr(discovery, "MAX_SERIES_PER_SERVICE", 35)
     with remembering(tmp_path, two_worlds) as (_, url):
         settings = Settings(data_dir=tmp_path / "data", prometheus_url=url, prometheus_match='world="ours"')
-        async with running(build(settings, summarises=True)) as serving:
+        async with open_worker(build_commander(settings, summarises=True)) as serving:
             (incident,) = await post(serving, {"alertname": "Big", "service": "cart", "severity": "critical"})
             summary = await first(serving, lambda: summary_of(serving, incident))
 

@@ -11,7 +11,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.telemetry import Gap, LogRecord, Window
 from incident_commander.incidents import workers
 from incident_commander.incidents.summaries import summariser
-from incident_commander.incidents.summaries.making import for_recording, summary_of
+from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
 from incident_commander.incidents.summaries.storage import MAX_QUERIED_ITEMS, load_summary, store_queried, store_summary
 from incident_commander.incidents.summaries.summariser import Summariser
 from incident_commander.web.views.pages.loading import Pages
@@ -39,7 +39,7 @@ async def team(tmp_path):
 
 @pytest.fixture(scope="module")
 def summary():
-    return summary_of(FAULT.case(), None)
+    return summarise_case(FAULT.case(), None)
 
 
 async def stored(team, incident):
@@ -119,7 +119,7 @@ def test_a_later_check_keeps_what_showed_the_fault(summary, hours_later):
     seen = replace(calm.observations, window=window, onset_hint=BROKE + later, metrics=tuple(metrics), traces=())
     after = summary
     for _ in range(2):
-        after = summary_of(replace(calm, observations=seen), None, after)
+        after = summarise_case(replace(calm, observations=seen), None, after)
     assert after.clues == summary.clues
     assert after.window == Window(start=summary.window.start, end=window.end)
     assert {each.name for each in after.services if each.state == "abnormal"} >= {SEARCH, CHECKOUT}
@@ -127,7 +127,7 @@ def test_a_later_check_keeps_what_showed_the_fault(summary, hours_later):
 
 def test_a_recording_keeps_every_clue(summary, monkeypatch):
     monkeypatch.setattr("incident_commander.incidents.summaries.making.MAX_RECORDED_ITEMS", 1)
-    assert {each.id for each in for_recording(summary).items} == set(summary.clues)
+    assert {each.id for each in trim_summary_for_recording(summary).items} == set(summary.clues)
 
 
 async def test_a_limited_reader_gets_nothing_about_other_services(team, summary):

@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.incidents.follow_up import FollowUp
 from incident_commander.incidents.model.follow_up import is_wanted
 from incident_commander.incidents.recheck import Recheck
@@ -63,7 +63,7 @@ async def serving(account, variables, start, **more_settings):
         settable_clock() as clock,
     ):
         clock.set(start)
-        async with foundation(settings, utc_now, InThisProcess(1)) as base:
+        async with foundation(settings, get_utc_now, InThisProcess(1)) as base:
             server = _Server(account, base)
             try:
                 yield server, clock
@@ -133,7 +133,7 @@ class _Server:
     async def _receive(self):
         events = [each for each in self._account.due_events() if each["id"] not in self._received]
         self._received.update(each["id"] for each in events)
-        for parsed in accepted(events, utc_now()):
+        for parsed in accepted(events, get_utc_now()):
             if parsed.alerts:
                 await self._intake.accept(parsed.alerts)
             if parsed.changes:

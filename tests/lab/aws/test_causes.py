@@ -9,8 +9,8 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.fixes.agents import diagnosis as agent
-from incident_commander.incidents.export.case_secrets import without_any_secret
-from incident_commander.server.cli import command_line
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
+from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case
 from incident_commander.telemetry.case_folder.writing import write_case
 from tests.fixes.agents.shop import Shop
@@ -50,14 +50,14 @@ async def test_the_cause_is_named_with_its_cure_and_an_export_gives_the_same_ans
     assert {each.action for each in defect.cures} <= {each.action.name for each in for_model if each.support}
     first = seen.alerts[0]
     alert = CaseAlert(service=first.service, metric="", threshold=None, fired_at=first.fired_at)
-    write_case(tmp_path, without_any_secret(CaseFolder(alert, seen)))
+    write_case(tmp_path, hide_case_secrets(CaseFolder(alert, seen)))
     case = read_case(tmp_path)
-    again = agent.diagnose(case.observations, case.alerting).diagnosis.defect
+    again = agent.diagnose_from_telemetry(case.observations, case.alerting).diagnosis.defect
     assert (again.what, again.fix) == (defect.what, defect.fix)
 
 
 def diagnose(*arguments):
-    return CliRunner().invoke(command_line(["diagnose"]), ["diagnose", *arguments])
+    return CliRunner().invoke(build_command_line(["diagnose"]), ["diagnose", *arguments])
 
 
 async def test_old_misconfigurations_are_side_notes_and_no_cause(lab, monkeypatch):

@@ -7,11 +7,11 @@ from botocore.exceptions import NoCredentialsError
 from typer.testing import CliRunner
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.core.aws.sdk.errors import translate
+from incident_commander.core.aws.sdk.errors import convert_to_aws_error
 from incident_commander.platforms.aws.telemetry.permissions import READING
-from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.platforms.aws.telemetry.place import derive_iam_action
 from incident_commander.platforms.aws.telemetry.state import reader as reading
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 
 from .reading import use_credentials_of
 from .test_state import more_resources
@@ -21,7 +21,7 @@ MARKER = "zq7marker"
 
 
 def run(command, *arguments):
-    return CliRunner().invoke(command_line([command]), [command, "--aws", *arguments], catch_exceptions=False)
+    return CliRunner().invoke(build_command_line([command]), [command, "--aws", *arguments], catch_exceptions=False)
 
 
 def with_file_system_alarm(shop):
@@ -38,7 +38,7 @@ def test_an_unexplained_alarm_is_listed_with_everything_that_was_not_read(lab, m
     shop = lab.built(with_file_system_alarm)
     shop.denied = {"kms:DescribeKey", "cloudtrail:LookupEvents"}
     use_credentials_of(shop, monkeypatch)
-    monkeypatch.setattr(reading, "MOST_CALLS_FOR_ALL", 10)
+    monkeypatch.setattr(reading, "MAX_CALLS_PER_ACCOUNT", 10)
     done = run("diagnose")
     text = " ".join(done.stdout.split())
     assert (done.exit_code, done.stdout.splitlines()[0]) == (3, "1 alarm is firing, and its cause is unknown.")
@@ -108,7 +108,7 @@ def test_every_read_is_checked_and_the_report_holds_nothing_from_the_account(lab
     outcomes = {call: read["outcome"] for call, read in reads.items()}
     assert done.exit_code == 0, done.output
     assert "Allow iam:ListAttachedRolePolicies." in done.stdout
-    assert set(map(iam_action, shop.calls)) <= {*READING.actions, "apigateway:GET", "sts:GetCallerIdentity"}
+    assert set(map(derive_iam_action, shop.calls)) <= {*READING.actions, "apigateway:GET", "sts:GetCallerIdentity"}
     assert (outcomes["iam:ListAttachedRolePolicies"], outcomes["logs:StopQuery"]) == ("denied", "skipped")
     for call in ("sqs:GetQueueAttributes", "iam:GetRolePolicy", "cloudtrail:LookupEvents", "logs:FilterLogEvents"):
         assert (outcomes[call], shop.calls[call] <= 3) == ("passed", True), call
@@ -122,7 +122,7 @@ def test_every_read_is_checked_and_the_report_holds_nothing_from_the_account(lab
 
 def test_missing_credentials_are_reported_once(monkeypatch):
     async def without_credentials(self, service, operation, work, **_):
-        raise translate(NoCredentialsError(), service, operation)
+        raise convert_to_aws_error(NoCredentialsError(), service, operation)
 
     monkeypatch.setenv("IC_AWS_REGIONS", '["eu-west-1"]')
     monkeypatch.setattr(Aws, "_in_thread", without_credentials)

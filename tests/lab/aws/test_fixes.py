@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import propose
+from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.fixes.agents.cases import case_of
 
@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.loopback, pytest.mark.full]
 
 
 def plans_for(seen, diagnosis):
-    return [each for each in propose(case_of(seen), diagnosis, load_catalogue()).plans if each.action]
+    return [each for each in propose_plans(case_of(seen), diagnosis, load_catalogue()).plans if each.action]
 
 
 async def test_the_value_from_before_the_outage_is_restored_with_both_warnings(lab, monkeypatch):

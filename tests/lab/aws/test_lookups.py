@@ -12,15 +12,15 @@ from urllib.parse import parse_qs
 import pytest
 
 from incident_commander.core.aws.lookups.ports import MAX_AWS_CALLS
-from incident_commander.core.aws.sdk import Account, Aws
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.sdk import Aws, AwsAccount
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
 from incident_commander.llm.chat import ToolUse
 from incident_commander.platforms.aws.telemetry.lookups.account import AccountLookups
-from incident_commander.platforms.aws.telemetry.lookups.permissions import actions_of
-from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.platforms.aws.telemetry.lookups.permissions import list_lookup_iam_actions
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
 from incident_commander.platforms.aws.tools.lookups import LiveLookups, LookupLog
-from incident_commander.platforms.aws.tools.tools import aws_tools
+from incident_commander.platforms.aws.tools.tools import create_aws_tools
 from tests.llm.model_server import model_server
 from tests.llm.scripted import answer, choosing
 
@@ -40,14 +40,14 @@ def shop(lab):
 @pytest.fixture
 def place(shop, monkeypatch):
     use_credentials_of(shop, monkeypatch)
-    with closing(Place(None, shop.region)) as opened:
+    with closing(AccountRegion(None, shop.region)) as opened:
         yield opened
 
 
 async def looked_up(place, tool="call_aws", log=None, **arguments):
-    now = utc_now()
+    now = get_utc_now()
     lookups = LiveLookups([AccountLookups(place)], (), ("", ""), log or LookupLog())
-    tools = aws_tools(lookups, Window(start=now - timedelta(hours=1), end=now), now - timedelta(minutes=10))
+    tools = create_aws_tools(lookups, Window(start=now - timedelta(hours=1), end=now), now - timedelta(minutes=10))
     section = await next(each for each in tools if each.name == tool).run(arguments)
     return "\n".join(section.lines)
 
@@ -152,20 +152,22 @@ async def test_a_role_is_limited_to_the_called_service_and_a_bucket_to_the_accou
 
     monkeypatch.setattr(lab.emulator, "answer", watched)
     monkeypatch.setattr(lab.emulator, "accounts", AnyKey())
-    account = Account(id=shop.account, region=shop.region, role=f"arn:aws:iam::{shop.account}:role/reader")
-    with closing(Place(account, shop.region, Aws(shop.region, account=account))) as place:
+    account = AwsAccount(id=shop.account, region=shop.region, role=f"arn:aws:iam::{shop.account}:role/reader")
+    with closing(AccountRegion(account, shop.region, Aws(shop.region, account=account))) as place:
         text = await looked_up(place, log=(log := LookupLog()), call="s3:GetBucketPolicy", parameters={"Bucket": "a-b"})
     assert "NoSuchBucket" in text
-    assert [json.loads(policy)["Statement"][0]["Action"] for policy in policies] == [list(actions_of("s3"))]
+    assert [json.loads(policy)["Statement"][0]["Action"] for policy in policies] == [
+        list(list_lookup_iam_actions("s3"))
+    ]
     assert (bucket_owners, log.budget.left) == ([shop.account], MAX_AWS_CALLS - 2)
 
 
 async def test_the_product_reads_up_to_the_time_of_a_clock_that_was_moved_ahead(shop, monkeypatch):
     ahead = timedelta(minutes=15)
     with settable_clock() as clock:
-        clock.set((utc_now() + ahead).timestamp())
+        clock.set((get_utc_now() + ahead).timestamp())
         async with connected(shop, monkeypatch) as sources:
-            now = utc_now()
+            now = get_utc_now()
             metrics = await sources.aws[0].metrics(Window(start=now - timedelta(hours=1), end=now))
     assert max(series.timestamps[-1] for series in metrics) > (now - ahead / 2).timestamp()
 

@@ -8,13 +8,13 @@ from decimal import Decimal
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.risk import CapacityPort
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Window, from_epoch
-from incident_commander.diagnosis.risks import assess
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.diagnosis.risks import assess_capacity_risk
 from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
-from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.platforms.aws.telemetry.place import derive_iam_action
 
 from .reading import connected
 
@@ -34,7 +34,7 @@ def without_pauses(monkeypatch):
 
 
 def two_weeks():
-    return Window(start=utc_now() - timedelta(days=14), end=utc_now())
+    return Window(start=get_utc_now() - timedelta(days=14), end=get_utc_now())
 
 
 def running_out(shop, used=0.5):
@@ -61,7 +61,10 @@ def running_out(shop, used=0.5):
 
 def with_certificate(shop, days):
     arn = shop.client("acm").request_certificate(DomainName="www.shop.example")["CertificateArn"]
-    shop.fields["CertificateArn", arn] = {"Status": "ISSUED", "NotAfter": from_epoch(time.time() + days * 24 * HOUR)}
+    shop.fields["CertificateArn", arn] = {
+        "Status": "ISSUED",
+        "NotAfter": convert_epoch_to_utc(time.time() + days * 24 * HOUR),
+    }
     shop.client("elbv2").create_listener(
         LoadBalancerArn=shop.balancer, Protocol="HTTPS", Port=443, Certificates=[{"CertificateArn": arn}],
         DefaultActions=[{"Type": "forward", "TargetGroupArn": shop.target_group}],
@@ -89,8 +92,8 @@ async def test_storage_credits_a_quota_and_a_certificate_are_reported_with_half_
         assert [call for call in shop.calls if call.startswith("cloudwatch:")] == ["cloudwatch:DescribeAlarms"]
         read = await source.capacities(two_weeks(), 200)
         assert cost == Decimal("0.01") * sum(counts) / 1000
-        now = utc_now()
-        risks = {risk.metric: risk for each in read.found if (risk := assess(each, now))}
+        now = get_utc_now()
+        risks = {risk.metric: risk for each in read.found if (risk := assess_capacity_risk(each, now))}
         again = await source.capacities_of((risks["vcpus"].locator, "AWS/RDS deleted FreeStorageSpace"), two_weeks())
     assert isinstance(source, CapacityPort)
     assert (source.scan_name, read.defects, read.gaps, read.cursor, shop.unanswered) == (name, (), (), "", set())
@@ -108,7 +111,7 @@ async def test_storage_credits_a_quota_and_a_certificate_are_reported_with_half_
     assert (cure.action, cure.resource) == ("grow_storage", shop.arn("rds", "db:shop-prod-orders-db"))
     assert risks["certificate_expiry"].subject == "www.shop.example"
     assert [(each.id, each.limit) for each in again] == [(risks["vcpus"].id, 256)]
-    assert {iam_action(call) for call in shop.calls} - {*READING.actions, *READING_APIS.actions} == {
+    assert {derive_iam_action(call) for call in shop.calls} - {*READING.actions, *READING_APIS.actions} == {
         "sts:GetCallerIdentity"
     }
 
@@ -120,7 +123,7 @@ async def test_storage_is_no_risk_while_autoscaling_has_room(lab, monkeypatch, m
     shop.fields["DBInstanceIdentifier", "shop-prod-orders-db"] = {"MaxAllocatedStorage": most_gib}
     async with connected(shop, monkeypatch) as sources:
         (storage,) = await sources.aws[0].capacities_of(("AWS/RDS shop-prod-orders-db FreeStorageSpace",), two_weeks())
-    assert (storage.is_elastic, assess(storage, utc_now()) is None) == (is_elastic, is_elastic)
+    assert (storage.is_elastic, assess_capacity_risk(storage, get_utc_now()) is None) == (is_elastic, is_elastic)
 
 
 @pytest.mark.full
@@ -129,7 +132,11 @@ async def test_a_healthy_account_with_old_and_harmless_defects_has_no_risk(lab, 
     async with connected(shop, monkeypatch) as sources:
         read = await sources.aws[0].capacities(two_weeks(), 200)
     assert {each.series.metric for each in read.found} >= {"free_storage", "burst_balance", "connections", "vcpus"}
-    assert ([each for each in read.found if assess(each, utc_now())], read.defects, read.gaps) == ([], (), ())
+    assert ([each for each in read.found if assess_capacity_risk(each, get_utc_now())], read.defects, read.gaps) == (
+        [],
+        (),
+        (),
+    )
 
 
 @pytest.mark.full

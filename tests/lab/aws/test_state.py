@@ -7,12 +7,12 @@ from datetime import timedelta
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.collecting.account_state import with_content
+from incident_commander.incidents.collecting.account_state import add_change_content
 from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
-from incident_commander.platforms.aws.telemetry.place import iam_action
-from incident_commander.server.cli import command_line
+from incident_commander.platforms.aws.telemetry.place import derive_iam_action
+from incident_commander.server.cli import build_command_line
 from tests.core.store.databases import opened
 
 from .reading import connected, diagnosed, observed, use_credentials_of
@@ -22,7 +22,7 @@ PASSWORD = "correct-horse-battery"
 
 
 def last_hour():
-    return Window(start=utc_now() - timedelta(hours=1), end=utc_now() + timedelta(seconds=5))
+    return Window(start=get_utc_now() - timedelta(hours=1), end=get_utc_now() + timedelta(seconds=5))
 
 
 def more_resources(shop):
@@ -80,7 +80,7 @@ async def test_every_type_of_resource_is_read_with_its_dependencies_and_without_
     assert (shop.unanswered, topology.gaps, getattr(states, "gaps", ())) == (set(), (), ())
     assert PASSWORD.encode() not in pickle.dumps((topology, state))
     assert not [call for call in shop.calls if "SecretValue" in call or "GetParameter" in call]
-    assert {iam_action(call) for call in shop.calls} - {*READING.actions, *READING_APIS.actions} == {
+    assert {derive_iam_action(call) for call in shop.calls} - {*READING.actions, *READING_APIS.actions} == {
         "sts:GetCallerIdentity"
     }
     function, host = state.find("lambda:signup"), state.find("rds:members").aliases[0]
@@ -120,7 +120,7 @@ async def test_a_setting_that_differs_from_the_last_reading_is_a_change_before_c
         shop.client("lambda").update_function_configuration(FunctionName=name, Timeout=3, Environment=variables)
         await sources.refresh()
         states = await sources.aws[0].resources(["fulfilment"], last_hour())
-    (change,) = [each for each in with_content((), states, last_hour()) if each.service == "fulfilment"]
+    (change,) = [each for each in add_change_content((), states, last_hour()) if each.service == "fulfilment"]
     assert change.summary == "Change on Lambda function shop-prod-fulfilment: Timeout from 30 to 3, API_TOKEN"
     assert states[0].find(f"lambda:{name}").previous("Timeout") == "30"
 
@@ -224,7 +224,7 @@ async def test_a_diagnosis_makes_at_most_150_calls_in_an_account_with_5000_resou
 
 def test_recorded_answers_about_resources_hold_no_names(lab, monkeypatch, tmp_path):
     use_credentials_of(lab.built(more_resources), monkeypatch)
-    CliRunner().invoke(command_line(["doctor"]), ["doctor", "--aws", "--record", str(tmp_path / "answers")])
+    CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--aws", "--record", str(tmp_path / "answers")])
     files = {each.stem: each.read_text() for each in (tmp_path / "answers").iterdir()}
     assert {"iam.GetRolePolicy", "sqs.GetQueueAttributes", "ec2.DescribeSecurityGroups"} <= files.keys()
     assert json.loads(files["iam.GetRolePolicy"])["calls"][0]["answer"]["PolicyDocument"]

@@ -13,7 +13,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Topology
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.server.connections import sources_of
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from .. import recorder
@@ -72,7 +72,7 @@ async def _incidents(settings: Settings) -> list[IncidentRecord]:
 
 async def _topology(settings: Settings) -> Topology:
     """Discover the services as the server does. Their aliases say which component a name means."""
-    sources = sources_of(settings, NoTelemetry())
+    sources = create_telemetry_sources(settings, NoTelemetry())
     try:
         return await sources.live(DenyAll()).topology.topology()
     except SourceUnavailable as error:  # Prometheus may know no calls at all.

@@ -10,13 +10,15 @@ from pathlib import Path
 
 from typer.testing import CliRunner
 
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from tests.lab.eks import CASES
 
 
 def answer_to(case, folder):
     case.write(folder)
-    result = CliRunner().invoke(command_line(["diagnose"]), ["diagnose", str(folder), "--json"], catch_exceptions=False)
+    result = CliRunner().invoke(
+        build_command_line(["diagnose"]), ["diagnose", str(folder), "--json"], catch_exceptions=False
+    )
     return json.loads(result.stdout)
 
 

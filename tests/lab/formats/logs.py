@@ -13,7 +13,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import Window
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import TopologyFile
@@ -76,7 +76,7 @@ def _read(topology: TopologyFile, window: Window):
 
 
 def _mistake(entry, records) -> str:
-    text = redact(entry["contains"])  # log lines are masked as they are read
+    text = redact_text(entry["contains"])  # log lines are masked as they are read
     matching = [each for each in records if text in each.message or any(text in value for _, value in each.attributes)]
     on_time = [each for each in matching if abs(each.at - entry["at"]) <= MAX_TIME_ERROR]
     if not matching:

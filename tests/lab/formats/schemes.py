@@ -14,7 +14,7 @@ from pathlib import Path
 
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.server.connections import sources_of
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.coverage import Coverage, read_coverage
 from tests.loopback.monitoring import prometheus
@@ -59,7 +59,7 @@ def score_scheme(name: str, scratch: Path) -> SchemeScore:
 
 
 async def _discover(settings: Settings) -> Coverage:
-    sources = sources_of(settings, NoTelemetry(), None)
+    sources = create_telemetry_sources(settings, NoTelemetry(), None)
     try:
         return await read_coverage(sources.live(DenyAll()))
     finally:

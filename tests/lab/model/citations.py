@@ -13,15 +13,15 @@ from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.requests import Asked
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.summaries.content.summarising import summarise
+from incident_commander.incidents.summaries.content.summarising import summarise_telemetry
 from incident_commander.llm.chat import ToolUse
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.investigator import Investigator
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.web.views.investigate.citations import cited_item
-from incident_commander.web.views.model.suggestions import citations_of
-from incident_commander.web.views.terminal.case_report import diagnosis_input
+from incident_commander.web.views.model.suggestions import list_model_citations
+from incident_commander.web.views.terminal.case_report import build_diagnosis_input
 from tests.llm.scripted import ScriptedChat
 
 from .sources import lab_case
@@ -34,12 +34,12 @@ def replayed(address: str) -> tuple[ModelInvestigation, TelemetrySummary]:
     """Return the stored conversation about a lab case as an investigation, with the summary of that case."""
     with tempfile.TemporaryDirectory() as folder:
         lab_case(address).write(Path(folder, "case"))
-        seen, alerting, _ = diagnosis_input(read_case(Path(folder, "case")))
-    overview, calls = overview_of(seen, alerting), iter(CONVERSATIONS[address])
+        seen, alerting, _ = build_diagnosis_input(read_case(Path(folder, "case")))
+    overview, calls = build_incident_overview(seen, alerting), iter(CONVERSATIONS[address])
     investigator = Investigator(ScriptedChat(lambda sent: ToolUse(**next(calls)), context=200_000))
-    tools = telemetry_tools(seen, overview.onset)
+    tools = build_telemetry_tools(seen, overview.onset)
     done = asyncio.run(investigator.investigate(Asked("diagnosis", "case"), overview, tools))
-    return done, summarise(seen, alerting, None)
+    return done, summarise_telemetry(seen, alerting, None)
 
 
 def investigations() -> Iterator[tuple[str, ModelInvestigation, TelemetrySummary]]:
@@ -54,7 +54,7 @@ def investigations() -> Iterator[tuple[str, ModelInvestigation, TelemetrySummary
 def main() -> None:
     opened = total = 0
     for name, investigation, summary in investigations():
-        for citation in citations_of(investigation):
+        for citation in list_model_citations(investigation):
             item = cited_item(citation, investigation, summary)
             opened += item is not None
             total += 1

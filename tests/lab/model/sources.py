@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.telemetry import Topology
-from incident_commander.incidents.export.case_secrets import without_any_secret
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder
 from incident_commander.telemetry.case_folder.writing import write_case
 
@@ -108,7 +108,7 @@ async def _read(account: object) -> CaseFolder:
             seen, _ = await reading.observed(account, sources)
     first = seen.alerts[0]
     alert = CaseAlert(service=first.service, fired_at=first.fired_at, summary=first.name)
-    return without_any_secret(CaseFolder(alert, seen, diagnosed_at=seen.window.end))
+    return hide_case_secrets(CaseFolder(alert, seen, diagnosed_at=seen.window.end))
 
 
 def _own_names(short: Callable[[str], str], said: str, topology: Topology) -> frozenset[str]:

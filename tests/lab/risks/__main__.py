@@ -7,8 +7,8 @@ from collections import Counter
 import numpy as np
 
 from incident_commander.core.diagnosis.risk import Capacity
-from incident_commander.core.telemetry import MetricSeries, from_epoch
-from incident_commander.diagnosis.risks import assess
+from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from .series import DAY, STEP, failing, healthy
 
@@ -21,7 +21,9 @@ def risk_at(series, now):
     ages = now - series.timestamps
     read = (ages >= 0) & (ages <= 14 * DAY) & (ages % HOUR == 0)
     history = MetricSeries(series.service, "used", series.unit, MONDAY + series.timestamps[read], series.values[read])
-    return assess(Capacity(history, series.kind, series.limit, series.direction), from_epoch(MONDAY + now))
+    return assess_capacity_risk(
+        Capacity(history, series.kind, series.limit, series.direction), convert_epoch_to_utc(MONDAY + now)
+    )
 
 
 def first_report(series, start, end, step):

@@ -7,10 +7,10 @@ import pytest
 
 from incident_commander.core.settings import Settings
 from incident_commander.llm.chat import ANSWER, ToolUse
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.citations import Section
-from incident_commander.llm.investigation.conversation import MOST_ATTEMPTS, MOST_OPENING_BYTES, MOST_TURNS
-from incident_commander.llm.investigation.investigator import MOST_TOKENS
+from incident_commander.llm.investigation.conversation import MAX_ANSWER_ATTEMPTS, MAX_OPENING_BYTES, MAX_TURNS
+from incident_commander.llm.investigation.investigator import MAX_INVESTIGATION_TOKENS
 from incident_commander.llm.investigation.tools import Tool
 from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, SEARCH, errors
 
@@ -19,7 +19,7 @@ from ..scripted import answer, citing, finding, inventing, looping, misreading, 
 
 WEDGED, UPSTREAM = "spindle wedged, holding all turns", "upstream answered 500"
 REFUSED = "connection to rates.vendor.example:443 refused, see https://fix.example/now or fix.example/now"
-WITH_VENDOR = overview_of(replace(SEEN, logs=(*SEEN.logs, *errors(CHECKOUT, REFUSED))), ALERTING)
+WITH_VENDOR = build_incident_overview(replace(SEEN, logs=(*SEEN.logs, *errors(CHECKOUT, REFUSED))), ALERTING)
 FLOOD = [f"service-{number}: request {number:x}f3a9c failed <{'é' * 100}>" for number in range(400)]
 CROWDED = replace(
     OVERVIEW,
@@ -126,7 +126,7 @@ async def test_a_callers_error_is_evidence_about_its_dependency_but_an_unconnect
 async def test_an_answer_that_fails_a_check_is_dropped_and_counted(script, reason):
     done, chat = await investigated(script)
     assert (done.suggestions, done.conclusion) == ((), None)
-    assert len(done.rejected) == len(chat.requests) == MOST_ATTEMPTS
+    assert len(done.rejected) == len(chat.requests) == MAX_ANSWER_ATTEMPTS
     assert reason in done.rejected[0].title
 
 
@@ -167,7 +167,7 @@ async def test_the_default_budget_allows_ten_turns_with_full_results():
     settings = Settings()
     limits = {"most_tokens": settings.ai_investigation_tokens, "most_seconds": settings.ai_investigation_seconds}
     done, chat = await investigated(script, CROWDED, FLOODING, 200_000, **limits)
-    assert len(chat.sent[0].text.encode()) > MOST_OPENING_BYTES * 0.9
+    assert len(chat.sent[0].text.encode()) > MAX_OPENING_BYTES * 0.9
     assert [each.must_use for each in chat.sent] == [""] * 11
     assert [each.service for each in done.suggestions] == [DATABASE]
 
@@ -191,14 +191,14 @@ async def test_a_small_context_gets_a_shorter_overview_and_the_same_checks():
 )
 async def test_no_model_exceeds_its_context_or_the_tokens_of_an_investigation(script, context):
     done, _ = await investigated(script, CROWDED, FLOODING, context)
-    assert 0 < done.tokens <= MOST_TOKENS
+    assert 0 < done.tokens <= MAX_INVESTIGATION_TOKENS
     assert max(each.input_tokens + each.output_tokens for each in done.usage) <= context
     assert (done.suggestions, done.conclusion) == ((), None)
 
 
 async def test_a_model_that_only_calls_tools_is_reported_as_not_answering():
     done, _ = await investigated(looping)
-    said = f"The model had not answered after {MOST_TURNS + MOST_ATTEMPTS} turns, and was not asked again."
+    said = f"The model had not answered after {MAX_TURNS + MAX_ANSWER_ATTEMPTS} turns, and was not asked again."
     assert said in [step.text for step in done.steps]
 
 

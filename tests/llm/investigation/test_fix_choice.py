@@ -8,7 +8,7 @@ from incident_commander.core.llm.requests import Asked
 from incident_commander.llm.chat import ANSWER, ToolUse
 from incident_commander.llm.investigation.fix_choice import NO_EVIDENCE
 from incident_commander.llm.investigation.investigator import Investigator
-from incident_commander.web.views.terminal.model_report import model_report, model_text
+from incident_commander.web.views.terminal.model_report import build_model_report, format_model_report
 from tests.fixes.agents.shop import DATABASE
 
 from ..incident import OVERVIEW, TELEMETRY_TOOLS
@@ -47,11 +47,11 @@ async def test_a_choice_with_evidence_becomes_the_fix_and_is_reported():
     assert done.suggestions[0].actions == (RESTART.action,)
     assert "spindle wedged" in chat.sent[-1].text, "it is the same conversation"
     assert "anna@example.com" not in chat.sent[-1].text
-    report = model_report(done, "live")
+    report = build_model_report(done, "live")
     dumped = report.model_dump(mode="json")
     assert dumped["fix"] == done.fix.model_dump(mode="json")
     assert [each["name"] for each in dumped["possible_fixes"]] == ["failover", "restart"]
-    assert "Fix proposed by the model: Restart core-db." in model_text(report)
+    assert "Fix proposed by the model: Restart core-db." in format_model_report(report)
 
 
 @pytest.mark.parametrize(("action", "fact"), [("restart", "latency"), ("failover", "stopped")])
@@ -59,7 +59,7 @@ async def test_a_choice_without_evidence_is_returned_once_and_then_withheld(acti
     done, _ = await investigated(choosing(CONCLUDE, action, fact))
     assert (done.fix.plan.action.name, done.fix.withheld, done.fix.evidence) == (action, NO_EVIDENCE, ())
     assert len(done.rejected) == 1
-    assert "but not proposed" in model_text(model_report(done, "live"))
+    assert "but not proposed" in format_model_report(build_model_report(done, "live"))
 
 
 @pytest.mark.parametrize(("second", "expected"), [("restart", RESTART.plan), ("nothing", None)])

@@ -7,11 +7,11 @@ from datetime import timedelta
 import numpy as np
 
 from incident_commander.core.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, Span
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.citations import Shown
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 from incident_commander.llm.masking import Masks
 from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, LEAKING, SEARCH, Shop, deploy, errors
 from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
@@ -23,7 +23,7 @@ TIMES = SEEN.metrics[0].timestamps
 
 
 def lines_of(name, seen=SEEN, alerting=ALERTING):
-    (section,) = (each for each in overview_of(seen, alerting).sections if each.name.startswith(name))
+    (section,) = (each for each in build_incident_overview(seen, alerting).sections if each.name.startswith(name))
     return section.lines
 
 
@@ -82,7 +82,7 @@ def test_a_noisy_component_does_not_crowd_out_the_others():
     late = LogRecord(BROKE + timedelta(minutes=5), DATABASE, "ERROR", "spindle wedged")
     lines = lines_of("errors", replace(SEEN, logs=(*noise, late)))
     assert any("spindle wedged" in line for line in lines[:10])
-    shown = Shown(Masks()).show(overview_of(replace(SEEN, logs=(*noise, late)), ALERTING).sections, 100_000)
+    shown = Shown(Masks()).show(build_incident_overview(replace(SEEN, logs=(*noise, late)), ALERTING).sections, 100_000)
     assert f"[{len(lines) - 45} more lines were left out]" in shown
 
 
@@ -164,11 +164,11 @@ def test_what_is_not_monitored_or_could_not_be_read_is_listed():
 
 async def test_the_model_is_not_told_the_verdict_of_the_rules():
     seen = LEAKING.case().observations
-    cause = diagnose(seen, ALERTING).diagnosis.hypotheses[0]
-    _, chat = await investigated(lambda sent: undecided(), overview_of(seen, ALERTING))
+    cause = diagnose_from_telemetry(seen, ALERTING).diagnosis.hypotheses[0]
+    _, chat = await investigated(lambda sent: undecided(), build_incident_overview(seen, ALERTING))
     (sent,) = chat.sent
     assert "heap 95% full" in sent.text
-    assert cause_phrase(cause.fault, cause.service) not in sent.text
+    assert format_fault_phrase(cause.fault, cause.service) not in sent.text
     assert not re.search(rf"{cause.fault}|verdict|confirmed|likely|inconclusive|suspect|hypothes", sent.text, re.I)
 
 
@@ -183,8 +183,8 @@ async def test_the_overview_and_all_tools_split_the_data_at_the_same_onset():
         traces=tuple(Span(str(at), "1", None, SEARCH, "edge", at, 10, at >= onset) for at in moments),
         instances=(MetricSeries(SEARCH, "edge", "count", *steps, instance="a"),),
     )
-    overview = overview_of(seen, ALERTING)
-    tools = {each.name: each for each in telemetry_tools(seen, overview.onset)}
+    overview = build_incident_overview(seen, ALERTING)
+    tools = {each.name: each for each in build_telemetry_tools(seen, overview.onset)}
     text = "\n".join(line for section in overview.sections for line in section.lines)
     assert f"the estimated onset, {onset:%H:%M:%S}." in text
     for name in ("search_logs", "read_traces", "list_metrics"):
@@ -199,4 +199,4 @@ def test_without_metrics_the_onset_is_before_the_errors_that_began_long_before_t
 
     routine = (*logged("INFO", "served", range(-3000, 120, 60)), *logged("WARN", "slow client", range(-3000, 120, 90)))
     seen = replace(SEEN, metrics=(), logs=(*routine, *logged("ERROR", "index is gone", range(-420, 120, 5))))
-    assert overview_of(seen, ALERTING).onset == BROKE - timedelta(seconds=430)
+    assert build_incident_overview(seen, ALERTING).onset == BROKE - timedelta(seconds=430)

@@ -6,13 +6,21 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Edit, Grant, Link, Report, Resource, Rule
+from incident_commander.core.aws.account import (
+    AccountSnapshot,
+    Edit,
+    Grant,
+    Link,
+    NetworkRule,
+    Resource,
+    ResourceReport,
+)
 from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.kubernetes import KINDS
 from incident_commander.core.telemetry import Change, LogRecord, Span
 from incident_commander.llm.chat import ToolUse
-from incident_commander.llm.investigation.conversation import MOST_RESULT_BYTES
-from incident_commander.llm.investigation.telemetry_tools import READERS, telemetry_tools
+from incident_commander.llm.investigation.conversation import MAX_TOOL_RESULT_BYTES
+from incident_commander.llm.investigation.telemetry_tools import READERS, build_telemetry_tools
 from incident_commander.llm.investigation.tools import ToolError
 from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, deploy, errors
 from tests.platforms.kubernetes.defects.shop import Shop as ClusterShop
@@ -26,7 +34,7 @@ SHARED = Resource(
     noun="security group",
     id="sg-1",
     name="shared-firewall",
-    rules=(Rule(direction="in", peer="sg-2", ports=(5432, 5432)),),
+    rules=(NetworkRule(direction="in", peer="sg-2", ports=(5432, 5432)),),
 )
 UNASSIGNED = Change(at=BROKE, service=None, kind="commit", reference="c0ffee", summary="unassigned commit")
 
@@ -38,7 +46,7 @@ def function(service, *uses, **fields):
 
 
 def account(*resources):
-    return (AccountState("123456789012", "eu-west-1", NOW, resources),)
+    return (AccountSnapshot("123456789012", "eu-west-1", NOW, resources),)
 
 
 def host(name, *services):
@@ -80,7 +88,7 @@ TWO_TEAMS = two_teams()
 
 
 async def section(name, seen=SEEN, within=None, **arguments):
-    (tool,) = (each for each in telemetry_tools(seen, OVERVIEW.onset, within) if each.name == name)
+    (tool,) = (each for each in build_telemetry_tools(seen, OVERVIEW.onset, within) if each.name == name)
     return await tool.run(arguments)
 
 
@@ -93,7 +101,7 @@ def components(lines):
 
 
 def test_only_tools_that_have_data_are_offered():
-    offered = {each.name for each in telemetry_tools(SEEN, OVERVIEW.onset)}
+    offered = {each.name for each in build_telemetry_tools(SEEN, OVERVIEW.onset)}
     assert offered == {"search_logs", "list_metrics", "read_metric", "read_traces"}
 
 
@@ -170,7 +178,7 @@ async def test_the_fields_and_events_of_a_cluster_can_be_read():
 async def test_an_aws_resource_is_read_with_the_shared_resources_that_it_uses():
     facts = {
         "earlier": (Edit(setting="Timeout", before="30", after="3", at=BROKE),),
-        "reports": (Report(text="Task timed\nout"),),
+        "reports": (ResourceReport(text="Task timed\nout"),),
         "grants": (Grant(policy="basic", allows=False, actions=("s3:GetObject",), resources=("*",)),),
     }
     seen = replace(SEEN, accounts=account(function("cart", SHARED.id, **facts), SHARED))
@@ -216,11 +224,11 @@ async def test_a_long_result_is_cut_and_says_so(name):
         hosts=(host("node-1", *names),),
     )
     turns = iter([ToolUse(name=name, input={"kind": "Pod"}), undecided()])
-    done, _ = await investigated(lambda sent: next(turns), tools=telemetry_tools(seen, OVERVIEW.onset))
+    done, _ = await investigated(lambda sent: next(turns), tools=build_telemetry_tools(seen, OVERVIEW.onset))
     (result,) = (step.text for step in done.steps if step.kind == "tool")
     shown = [line for line in result.splitlines()[1:-1] if not line.startswith("[")]
     note = [line for line in result.splitlines() if line.startswith("[")][-1]
-    assert len(result.encode()) <= MOST_RESULT_BYTES
+    assert len(result.encode()) <= MAX_TOOL_RESULT_BYTES
     assert note.endswith(" were left out]")
     total = len(names) + (name == "read_host")  # One more line describes the host.
     if name not in ("read_metric", "read_cluster_objects"):
@@ -263,5 +271,5 @@ async def test_a_limited_person_can_read_the_revisions_of_their_own_deployment()
 )
 async def test_a_masked_value_cannot_be_guessed_letter_by_letter(containing, is_found):
     seen = replace(SEEN, logs=errors(DATABASE, "login of anna@example.com with password=hunter2secret", 1))
-    search = next(each for each in telemetry_tools(seen, BROKE) if each.name == "search_logs")
+    search = next(each for each in build_telemetry_tools(seen, BROKE) if each.name == "search_logs")
     assert bool((await search.run({"containing": containing})).lines) == is_found

@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.llm.chat import ANSWER, ToolUse
-from incident_commander.llm.investigation.briefing.overview import overview_of
-from incident_commander.llm.investigation.transcript import AnsweredQuestion, answered_question
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
+from incident_commander.llm.investigation.transcript import AnsweredQuestion, build_answered_question
 from tests.fixes.agents.shop import CHECKOUT, DATABASE, GATEWAY, errors
 
 from ..incident import ALERTING, SEEN, investigated
@@ -15,7 +15,7 @@ from ..scripted import citing, finding
 
 WEDGED, UPSTREAM = "spindle wedged, holding all turns", "upstream answered 500"
 FAILED = "This fix did not end the incident: restart the database."
-LATER = overview_of(replace(SEEN, logs=errors(CHECKOUT, "no voucher left for bob@example.com")), ALERTING)
+LATER = build_incident_overview(replace(SEEN, logs=errors(CHECKOUT, "no voucher left for bob@example.com")), ALERTING)
 
 
 def concluding(*findings, **fields):
@@ -30,7 +30,9 @@ def searching_first(sent):
 
 async def test_the_model_sees_what_it_read_and_said_before_and_what_has_happened_since():
     first, before = await investigated(searching_first)
-    done, chat = await investigated(citing("no voucher"), LATER, earlier=[answered_question(first)], happened=[FAILED])
+    done, chat = await investigated(
+        citing("no voucher"), LATER, earlier=[build_answered_question(first)], happened=[FAILED]
+    )
     read, said, asked = (message["content"][0]["text"] for message in chat.requests[0].messages)
     assert read.startswith(before.sent[0].text)
     assert "spindle speed is set to 7200" in read
@@ -44,7 +46,7 @@ async def test_the_model_sees_what_it_read_and_said_before_and_what_has_happened
 async def test_data_that_the_model_read_earlier_is_no_evidence_of_the_present_state():
     first, _ = await investigated(citing("spindle wedged"))
     script = concluding(finding(WEDGED, component=DATABASE))
-    done, _ = await investigated(script, LATER, earlier=[answered_question(first)], happened=[FAILED])
+    done, _ = await investigated(script, LATER, earlier=[build_answered_question(first)], happened=[FAILED])
     assert done.conclusion is None
     assert done.rejected[0].title.startswith(f"No quotation is evidence about {DATABASE}")
 

@@ -8,10 +8,10 @@ import pytest
 
 from incident_commander.core.aws.account import ApiCall
 from incident_commander.core.provenance import Provenance
-from incident_commander.core.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, as_sample
-from incident_commander.llm.investigation.briefing.overview import overview_of
+from incident_commander.core.telemetry import AlertSignal, Change, Gap, LogRecord, MetricSeries, mark_logs_as_sample
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
 from incident_commander.llm.investigation.citations import Section, Shown
-from incident_commander.llm.investigation.telemetry_tools import telemetry_tools
+from incident_commander.llm.investigation.telemetry_tools import build_telemetry_tools
 from incident_commander.llm.investigation.tools import ToolError
 from incident_commander.llm.masking import Masks
 from tests.fixes.agents.shop import BROKE, CHECKOUT, GATEWAY, SEARCH, deploy
@@ -33,7 +33,7 @@ def stepping(metric, unit, before, since, service=SEARCH, **more):
 
 
 async def result(name, seen, room=3500, **arguments):
-    (tool,) = (each for each in telemetry_tools(seen, OVERVIEW.onset) if each.name == name)
+    (tool,) = (each for each in build_telemetry_tools(seen, OVERVIEW.onset) if each.name == name)
     return Shown(Masks()).show([await tool.run(arguments)], room)
 
 
@@ -43,7 +43,7 @@ def test_the_onset_is_after_an_earlier_episode_of_the_alerts_metric():
     fired = BROKE + timedelta(minutes=1)
     alert = AlertSignal("Errors", GATEWAY, fired, series=series, threshold=0.05, direction="above")
     seen = replace(SEEN, alerts=(alert,), metrics=(series,), logs=())
-    assert BROKE - timedelta(seconds=60) <= overview_of(seen, {GATEWAY: fired}).onset <= BROKE
+    assert BROKE - timedelta(seconds=60) <= build_incident_overview(seen, {GATEWAY: fired}).onset <= BROKE
     assert lines_of("earlier episodes", seen, {GATEWAY: fired}) == [
         "gateway: error_ratio was abnormal from 09:45:00 to 09:50:45, and reached 40%."
     ]
@@ -58,7 +58,7 @@ def test_errors_of_an_earlier_episode_are_named_as_such_and_do_not_hide_their_re
         *logged("ERROR", "index is gone", (*earlier, *range(0, 470, 20))),
     )
     seen = replace(SEEN, logs=logs, metrics=())
-    assert overview_of(seen, ALERTING).onset > BROKE - timedelta(minutes=3)
+    assert build_incident_overview(seen, ALERTING).onset > BROKE - timedelta(minutes=3)
     (stale,) = lines_of("earlier episodes", seen)
     assert "(150 before, all in an earlier episode that ended at 09:46:58, 0 since;" in stale
     (current,) = lines_of("errors", seen)
@@ -110,7 +110,7 @@ async def test_a_search_shows_the_part_of_a_long_diff_that_matched():
 async def test_sampled_and_incomplete_results_say_so_even_if_they_are_cut():
     lines = [line for each in range(60) for line in logged("INFO", "served", range(-50, 50, 25), f"service-{each}")]
     gap = Gap(signal="logs", reason="Loki answered in part", remedy="")
-    text = await result("search_logs", replace(SEEN, logs=tuple(as_sample(lines)), gaps=(gap,)), room=1000)
+    text = await result("search_logs", replace(SEEN, logs=tuple(mark_logs_as_sample(lines)), gaps=(gap,)), room=1000)
     assert "[Counts marked 'in a sample' are lower than the true counts" in text
     assert "[Incomplete: Loki answered in part.]" in text
     assert "INFO (in a sample: " in text
@@ -150,7 +150,7 @@ def test_logs_are_not_said_to_be_missing_if_another_source_has_provided_some(rea
 @pytest.mark.parametrize(("started", "has_restarted"), [(BROKE.timestamp(), True), (1.7e9 + 1, False)])
 def test_only_a_start_time_that_moved_to_the_present_is_a_restart(started, has_restarted):
     seen = replace(SEEN, discovered=(stepping("process_start_time_seconds", "seconds", 1.7e9, started),))
-    text = "\n".join(line for section in overview_of(seen, ALERTING).sections for line in section.lines)
+    text = "\n".join(line for section in build_incident_overview(seen, ALERTING).sections for line in section.lines)
     assert "2023-11-14 22:13:20 before" in text
     assert ("restarted at 09:52:00" in text, "restarted" in text) == (has_restarted, has_restarted)
 
@@ -195,7 +195,7 @@ def test_a_call_that_failed_ranks_below_a_deployment():
 async def test_a_recorded_case_says_that_it_has_nothing_beyond_its_window():
     seen = replace(SEEN, provenance=Provenance(kind="recorded", source="local"))
     assert "This is a recorded case, and the tools have nothing beyond its data." in lines_of("times", seen)[0]
-    assert not any("minutes" in each.schema["properties"] for each in telemetry_tools(seen, BROKE))
+    assert not any("minutes" in each.schema["properties"] for each in build_telemetry_tools(seen, BROKE))
     assert "UTC, and no more can be read.]" in await result("search_logs", seen, minutes=600)
     with pytest.raises(ToolError, match="says nothing about its health"):
         await result("search_logs", seen, component=CHECKOUT)

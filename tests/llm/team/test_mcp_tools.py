@@ -25,10 +25,10 @@ from incident_commander.core.store import Database
 from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.investigation.investigator import Investigator
 from incident_commander.llm.investigation.mcp_tools import offering, session
-from incident_commander.llm.investigation.mcp_tools.schemas import TooLarge, plain_schema
-from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.investigation.mcp_tools.schemas import SchemaTooLarge, simplify_tool_schema
+from incident_commander.llm.investigation.team_knowledge import IncidentKnowledge, TeamKnowledge
 from incident_commander.llm.investigation.tools import ToolError
-from incident_commander.server.cli.checks.knowledge import knowledge_rows
+from incident_commander.server.cli.checks.knowledge import check_knowledge_sources
 from incident_commander.server.operating.preflight import CHECKS
 from tests.llm.endpoints import services_of
 from tests.llm.incident import overview_with
@@ -86,7 +86,9 @@ def settings_with(folder: Path, entry: str, *tools: str, seconds: float = 60) ->
     return Settings(ai="aws", mcp_servers_file=folder / "mcp.toml")
 
 
-def connected(folder: Path, entry: str, *tools: str, seconds: float = 60) -> AbstractAsyncContextManager[Knowledge]:
+def connected(
+    folder: Path, entry: str, *tools: str, seconds: float = 60
+) -> AbstractAsyncContextManager[IncidentKnowledge]:
     return TeamKnowledge.of(settings_with(folder, entry, *tools, seconds=seconds)).about(ASKED, ())
 
 
@@ -132,10 +134,10 @@ async def test_a_model_cites_an_allowed_tool_and_cannot_call_the_others(tmp_path
 async def test_an_operator_can_declare_a_tool_read_only_unless_the_server_disagrees(tmp_path, served) -> None:
     entry = f"{served.entry}\nread_only = ['history', 'toggle', 'purge']"
     settings = settings_with(tmp_path, entry, "history", "toggle", "purge", "undeclared")
-    async with offering.offered(TeamKnowledge.of(settings).servers) as (offer,):
+    async with offering.open_mcp_tools(TeamKnowledge.of(settings).servers) as (offer,):
         (history,) = offer.tools
         assert (await history.run({})).lines == ["new-pricing was switched on"]
-    (row,) = await asyncio.to_thread(knowledge_rows, settings)
+    (row,) = await asyncio.to_thread(check_knowledge_sources, settings)
     assert row.state == "degraded"
     assert row.detail.count("is destructive or not read-only") == 2
     assert 'add read_only = ["undeclared"] to [servers.flags] in IC_MCP_SERVERS_FILE' in row.detail
@@ -229,7 +231,7 @@ async def test_a_flood_over_http_is_cut_off(tmp_path: Path, served: Served) -> N
 async def test_tools_beyond_the_limit_for_specifications_are_left_out(
     tmp_path: Path, served: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(offering, "MOST_BYTES", 500)
+    monkeypatch.setattr(offering, "MAX_TOTAL_TOOL_BYTES", 500)
     async with connected(tmp_path, served.entry, "flags.list", "refuse") as known:
         assert [tool.name for tool in known.tools] == ["mcp_flags_refuse"]
         assert "would have more than 500 bytes" in known.problems[0]
@@ -245,7 +247,7 @@ async def test_a_practice_incident_starts_no_server(tmp_path: Path, monkeypatch:
 @pytest.mark.usefixtures("processes")
 def test_doctor_says_what_a_model_can_call_and_what_is_wrong(tmp_path: Path, served: Served) -> None:
     def row(entry: str, *tools: str) -> str:
-        (found,) = knowledge_rows(settings_with(tmp_path, entry, *tools))
+        (found,) = check_knowledge_sources(settings_with(tmp_path, entry, *tools))
         return f"{found.name} {found.state}: {found.detail}"
 
     assert row(served.entry, "refuse").startswith("MCP flags ok: The model can call mcp_flags_refuse.")
@@ -288,5 +290,5 @@ def test_the_file_in_the_docs_is_valid_with_secrets_in_a_dotenv_file(
 
 
 def test_a_schema_that_multiplies_itself_is_refused() -> None:
-    with pytest.raises(TooLarge):
-        plain_schema({"type": "object", "properties": {name: {"$ref": "#"} for name in "abcdefgh"}})
+    with pytest.raises(SchemaTooLarge):
+        simplify_tool_schema({"type": "object", "properties": {name: {"$ref": "#"} for name in "abcdefgh"}})

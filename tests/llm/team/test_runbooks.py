@@ -10,15 +10,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.llm.requests import Answered, Asked, Passage
+from incident_commander.core.llm.requests import Asked, MeteredAnswer, Passage
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.llm.investigation.runbooks import links
 from incident_commander.llm.investigation.runbooks.links import RunbookSites
-from incident_commander.llm.investigation.runbooks.pages import page_lines
-from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.investigation.runbooks.pages import extract_page_lines
+from incident_commander.llm.investigation.team_knowledge import IncidentKnowledge, TeamKnowledge
 from incident_commander.llm.reasoner import LOCAL
-from incident_commander.server.cli.checks.knowledge import knowledge_rows
+from incident_commander.server.cli.checks.knowledge import check_knowledge_sources
 from tests.http_server import QuietHandler, http_server
 
 MARKDOWN = """---
@@ -48,7 +48,7 @@ PAGES = {
     "/ops/latin": ("text/html; charset=ISO-8859-1", "<p>Café €</p>".encode("cp1252")),
     "/ops/app": ("text/html", b"<div></div><script>render()</script>"),
     "/ops/a.pdf": ("application/pdf", b"%PDF"),
-    "/ops/huge": ("text/plain", b"x" * (links.MOST_BYTES + 1)),
+    "/ops/huge": ("text/plain", b"x" * (links.MAX_RUNBOOK_BYTES + 1)),
     "/open/a": ("text/plain", b"Public."),
 }
 
@@ -90,7 +90,7 @@ def alert(name: str = "QueueStuck", service: str = "mailer", **annotations: str)
     )
 
 
-async def known(team: TeamKnowledge, *alerts: Alert) -> Knowledge:
+async def known(team: TeamKnowledge, *alerts: Alert) -> IncidentKnowledge:
     async with team.about(Asked("diagnosis"), alerts) as found:
         assert not any(each.is_evidence for each in found.runbooks)
         return found
@@ -178,7 +178,7 @@ async def test_reading_a_slow_wiki_times_out(wiki: Wiki, monkeypatch: pytest.Mon
 @given(st.lists(st.sampled_from(["<![x", "<h1>", "</main>", "<main>", "<pre>", "<a id=a>", "&#0;", "<", "a", "\n"])))
 def test_malformed_pages_give_no_empty_lines(parts: list[str]) -> None:
     for kind in ("text/html", "text/markdown"):
-        assert all(page_lines("".join(parts).encode(), kind, "no-such-charset", "a")[0])
+        assert all(extract_page_lines("".join(parts).encode(), kind, "no-such-charset", "a")[0])
 
 
 @pytest.mark.parametrize(
@@ -235,9 +235,9 @@ async def test_a_model_can_search_the_runbooks_but_not_cite_them_as_evidence(fol
 class Base:
     provenance: Provenance
 
-    async def retrieve(self, asked: Asked, query: str, limit: int) -> Answered[tuple[Passage, ...]]:
+    async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
         passages = (Passage(title="Holidays", text="Ask HR."), Passage(title="Mail", text="Drain the queue."))
-        return Answered(passages, self.provenance)
+        return MeteredAnswer(passages, self.provenance)
 
 
 async def test_the_knowledge_base_adds_related_passages_and_its_failure_is_a_problem() -> None:
@@ -250,8 +250,8 @@ async def test_the_knowledge_base_adds_related_passages_and_its_failure_is_a_pro
 
 def test_doctor_shows_the_sources_of_runbooks(folder: Path) -> None:
     settings = Settings(ai="aws", runbooks_dir=folder, runbook_urls=["https://wiki.invalid/ops/"])
-    assert [(row.name, row.result) for row in knowledge_rows(settings)] == [
+    assert [(row.name, row.result) for row in check_knowledge_sources(settings)] == [
         ("runbooks", "valid"),
         ("runbook links", "untested"),
     ]
-    assert knowledge_rows(Settings()) == ()
+    assert check_knowledge_sources(Settings()) == ()

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.telemetry import Window
-from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
+from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
 from incident_commander.platforms.aws.telemetry.permissions import READING
-from incident_commander.platforms.aws.telemetry.place import iam_action
+from incident_commander.platforms.aws.telemetry.place import derive_iam_action
 from tests.forked import run_command
 
 from ..aws.client import REGION
@@ -70,7 +70,7 @@ def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
     assert (episode["services"], episode["cause"]["service"]) == (["checkout"], "accounts")
     assert episode["action"]["target"] == "accounts"
     assert datetime.fromisoformat(episode["ended_at"]) == changes[1][0]
-    called = set(map(iam_action, cloud.front.calls))
+    called = set(map(derive_iam_action, cloud.front.calls))
     assert "cloudwatch:GetMetricData" in called
     assert called <= {*READING.actions, "apigateway:GET", "sts:GetCallerIdentity"}
     live = json.loads(run_command(["shadow", "--json"], settings, tmp_path).stdout)
@@ -81,7 +81,7 @@ def test_it_rebuilds_an_alarm_and_makes_read_only_calls_alone(
 async def test_old_metrics_are_asked_for_in_the_period_that_cloudwatch_still_has(front: Front, days, period) -> None:
     account, end = Cloud(front), datetime.now(UTC) - timedelta(days=days)
     account.metrics = [metric("AWS/RDS", "CPUUtilization", DBInstanceIdentifier="orders")]
-    (source,) = aws_sources(AwsAt(regions=(REGION,)))
+    (source,) = create_aws_sources(AwsAt(regions=(REGION,)))
     (series,) = await source.metrics(Window(start=end - timedelta(hours=3), end=end))
     await source.close()
     assert series.timestamps[1] - series.timestamps[0] == period

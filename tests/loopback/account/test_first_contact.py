@@ -7,7 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.platforms.aws.telemetry import place
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 
 from ..aws.cases import ACCOUNT
 from ..aws.client import REGION
@@ -20,7 +20,7 @@ MARKER = "Zq7Marker"
 
 def run(command, *arguments, **env):
     env = {"AWS_DEFAULT_REGION": REGION} | env
-    return CliRunner().invoke(command_line([command]), [command, *arguments], env=env, catch_exceptions=False)
+    return CliRunner().invoke(build_command_line([command]), [command, *arguments], env=env, catch_exceptions=False)
 
 
 def firing(name, **fields):
@@ -78,8 +78,10 @@ def test_both_commands_fail_if_aws_does_not_answer_properly(front, monkeypatch, 
     else:
         front.trouble("sts:GetCallerIdentity", trouble, times=100)
     if trouble == "stall_before":
-        defaults = tuple(0.2 if value == place.CALL_SECONDS else value for value in place.Place.__init__.__defaults__)
-        monkeypatch.setattr(place.Place.__init__, "__defaults__", defaults)
+        defaults = tuple(
+            0.2 if value == place.CALL_SECONDS else value for value in place.AccountRegion.__init__.__defaults__
+        )
+        monkeypatch.setattr(place.AccountRegion.__init__, "__defaults__", defaults)
     diagnosed, checked = run("diagnose", "--aws"), run("doctor", "--aws")
     assert (diagnosed.exit_code, diagnosed.stdout, "sts:GetCallerIdentity" in diagnosed.stderr) == (2, "", True)
     assert (checked.exit_code, "Nothing could be read" in checked.stdout) == (1, True)

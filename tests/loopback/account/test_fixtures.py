@@ -7,7 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.platforms.aws.telemetry.permissions import READING
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 
 from ..aws.ai.test_practice_with_services import APPLICATION, EVERY_SERVICE
 from ..aws.cases import ACCOUNT
@@ -22,7 +22,7 @@ PRIVATE = (ACCOUNT, "billing", "invoices", "grace", "QWERTZUIOP", "hunter2", "Um
 
 
 def doctor(*arguments, **env):
-    return CliRunner().invoke(command_line(["doctor"]), ["doctor", *arguments], env=env)
+    return CliRunner().invoke(build_command_line(["doctor"]), ["doctor", *arguments], env=env)
 
 
 def recorded(folder):

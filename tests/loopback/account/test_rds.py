@@ -8,9 +8,9 @@ import pytest
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.telemetry import Observations, Topology
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.platforms.aws.telemetry.estate import DbInstance, Inventory
-from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.platforms.aws.telemetry.estate import AwsInventory, DbInstance
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
 from incident_commander.platforms.aws.telemetry.rds import RdsFindings
 from incident_commander.platforms.aws.telemetry.rds.load import without_literals
 
@@ -26,9 +26,9 @@ BEGAN = NOON - timedelta(minutes=10)
 async def observed(cloud):
     class Listed:
         async def inventory(self):
-            return Inventory(databases=tuple(map(DbInstance.model_validate, cloud.databases)))
+            return AwsInventory(databases=tuple(map(DbInstance.model_validate, cloud.databases)))
 
-    place = Place(None, REGION, Aws(REGION))
+    place = AccountRegion(None, REGION, Aws(REGION))
     try:
         logs = await RdsFindings(place, Listed()).logs(HOUR)
     finally:
@@ -37,7 +37,7 @@ async def observed(cloud):
 
 
 def suspect(seen, alerting="billing"):
-    lead = diagnose(seen, {alerting: BEGAN}).diagnosis.hypotheses[0]
+    lead = diagnose_from_telemetry(seen, {alerting: BEGAN}).diagnosis.hypotheses[0]
     return lead, "\n".join(each.what for each in lead.evidence)
 
 
@@ -61,14 +61,14 @@ async def test_an_alert_on_a_caller_leads_to_the_locked_database_with_all_its_fi
 async def test_words_in_sql_are_not_taken_for_an_error_message(front, monkeypatch):
     sql = "SELECT quota, timeout FROM x509 certificate WHERE certificate.expired AND oomkilled"
     monkeypatch.setitem(LOADS, "db.sql_tokenized", [({"statement": sql}, 0, 40)])
-    found = diagnose(await observed(locked_database(front, NOON)), {"billing": BEGAN}).diagnosis
+    found = diagnose_from_telemetry(await observed(locked_database(front, NOON)), {"billing": BEGAN}).diagnosis
     assert [each.fault for each in found.hypotheses] == ["lock_contention", "unknown"]
 
 
 async def test_usual_lock_waits_do_not_make_a_database_a_suspect(front):
     seen = await observed(locked_database(front, NOON, locked_minutes=600))
     assert {record.level for record in seen.logs} == {"INFO"}
-    assert "billing" not in diagnose(seen, {"checkout": BEGAN}).diagnosis.model_dump_json()
+    assert "billing" not in diagnose_from_telemetry(seen, {"checkout": BEGAN}).diagnosis.model_dump_json()
 
 
 async def test_a_failover_event_is_the_cause_and_missing_insights_are_stated(front):

@@ -7,7 +7,7 @@ import pytest
 
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.llm.chat import ANSWER, ToolUse
-from incident_commander.web.views.recording.services import services_view
+from incident_commander.web.views.recording.services import build_ai_services_view
 from tests.forked import run_command
 from tests.llm.model_server import model_server
 
@@ -29,7 +29,7 @@ def test_saved_answers_are_replayed_only_for_the_requests_that_the_model_saw(tmp
     with model_server(searching_once) as server:
         done = record(CONFIRMED, *folder, endpoint=server.variables, answers=answers)
     assert done.returncode == 0, done.stderr
-    view = services_view(load_recording(file))
+    view = build_ai_services_view(load_recording(file))
     assert [(each.kind, each.source) for each in view.traces] == [("recorded", "OpenAI-compatible endpoint")]
     assert [each.by for each in view.calls if each.task == "Investigation"] == ["OpenAI-compatible"] * 2
     assert len({each.service for each in view.requests}) == 7

@@ -17,8 +17,8 @@ from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.telemetry.json_api import ApiError
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
 from incident_commander.telemetry.prometheus.client import PrometheusClient
-from incident_commander.telemetry.prometheus.cloudwatch import with_resource_names
-from incident_commander.telemetry.prometheus.readings import MetricDefinition
+from incident_commander.telemetry.prometheus.cloudwatch import add_service_name_fallback
+from incident_commander.telemetry.prometheus.readings import PrometheusMetricDefinition
 from incident_commander.telemetry.prometheus.sigv4 import Signing, SigV4
 from incident_commander.telemetry.source import SourceMisconfigured
 from tests import http_client
@@ -132,11 +132,11 @@ async def test_a_role_without_a_further_action_is_told_which_one_and_can_still_q
 
 
 def test_a_reading_can_use_names_with_dots():
-    reading = MetricDefinition(
+    reading = PrometheusMetricDefinition(
         metric="active", unit="count", exporter="otel", sum='{$match,__name__="http.server.active"}'
     )
     assert reading.names == {"http.server.active"}
-    assert '"@resource.service.name"' in reading.promql(with_resource_names(load_queries(None)).naming)
+    assert '"@resource.service.name"' in reading.promql(add_service_name_fallback(load_queries(None)).naming)
 
 
 def test_the_endpoints_that_botocore_knows_are_recognised_and_no_others():

@@ -11,7 +11,7 @@ from typing import Literal
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.fixes.plan import ActionName, Argument
 from incident_commander.fixes.catalogue import Means, ResourceType, load_catalogue
-from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.aws.actions import ResourcesFile
 from incident_commander.platforms.aws.actions.operations.systems import Automation
 
 from .client import REGION, Client, client_of
@@ -56,14 +56,14 @@ class Prepared:
     undoes: str = ""
 
     @property
-    def resources(self) -> Resources:
+    def resources(self) -> ResourcesFile:
         """The resources file."""
         account: JsonObject = {"id": ACCOUNT, "region": REGION}
         document: JsonObject = {
             "accounts": {"shop": account},
             "resources": [{"service": SERVICE, **self.resource}],
         }
-        return Resources.model_validate(document)
+        return ResourcesFile.model_validate(document)
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.core.aws.sdk import Account, Aws
+from incident_commander.core.aws.sdk import Aws, AwsAccount
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Window
 from incident_commander.core.utilities.breaker import Breaker
@@ -13,7 +13,7 @@ from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
 from incident_commander.platforms.aws.telemetry.metrics.listing import Lister
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
-from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
 
 from .cases import ACCOUNT
 from .client import REGION
@@ -306,13 +306,13 @@ class Cloud:
 class Reader:
     """What the readers of a place need, at a time that stands still."""
 
-    place: Place
+    place: AccountRegion
     stock: InventoryCache
     lister: Lister
 
 
 def reader(aws: Aws, services: dict[str, ServiceName] | None = None, call_seconds: float = 20.0) -> Reader:
     """A place in the account, as telemetry reads it."""
-    account = Account(id=ACCOUNT, region=REGION)
-    place = Place(account, REGION, aws, call_seconds, lambda: Breaker(rest_seconds=3600))
+    account = AwsAccount(id=ACCOUNT, region=REGION)
+    place = AccountRegion(account, REGION, aws, call_seconds, lambda: Breaker(rest_seconds=3600))
     return Reader(place, InventoryCache(place, services or {}), Lister(place, load_readings()))

@@ -11,12 +11,12 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.core.aws.sdk import Aws, Limits
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.core.incident import ClockKind
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.aws.actions import Accounts, AwsExecutor, Resources
+from incident_commander.platforms.aws.actions import AwsClients, AwsExecutor, ResourcesFile
 from tests import http_client
 from tests.core.store.databases import sqlite_home
 
@@ -27,7 +27,7 @@ from .front import Front, front_of
 from .minds import Minds
 from .thinking import ONCE
 
-LIMITS = Limits(connect_seconds=10, read_seconds=20, reads=3, writes=3, pause_seconds=0.01)
+LIMITS = AwsCallLimits(connect_seconds=10, read_seconds=20, reads=3, writes=3, pause_seconds=0.01)
 HASTY = replace(LIMITS, read_seconds=0.3)
 """For what never gets an answer."""
 TASKS_THAT_RUN = "4"
@@ -87,13 +87,13 @@ def served(moto: str) -> Iterator[Front]:
 
 
 @pytest.fixture(scope="package")
-def clients() -> dict[Drained, Limits]:
+def clients() -> dict[Drained, AwsCallLimits]:
     """Those that tests share."""
     return {}
 
 
 @pytest.fixture
-def front(served: Front, clients: dict[Drained, Limits]) -> Iterator[Front]:
+def front(served: Front, clients: dict[Drained, AwsCallLimits]) -> Iterator[Front]:
     """As new for each test: calls that an earlier one gave up are over."""
     yield served
     served.reset()
@@ -108,7 +108,7 @@ def world(front: Front, request: pytest.FixtureRequest) -> World:
 
 
 @pytest.fixture(scope="package")
-def aws(served: Front, clients: dict[Drained, Limits]) -> Iterator[Aws]:
+def aws(served: Front, clients: dict[Drained, AwsCallLimits]) -> Iterator[Aws]:
     """The clients, made once as in the product."""
     aws = Drained(REGION, LIMITS)
     clients[aws] = LIMITS
@@ -127,7 +127,7 @@ async def database(tmp_path: Path) -> AsyncIterator[Database]:
 
 
 @pytest.fixture(scope="package")
-def hasty(served: Front, clients: dict[Drained, Limits]) -> Iterator[Aws]:
+def hasty(served: Front, clients: dict[Drained, AwsCallLimits]) -> Iterator[Aws]:
     """Clients that do not wait long."""
     aws = Drained(REGION, HASTY)
     clients[aws] = HASTY
@@ -144,7 +144,7 @@ async def executor_for(aws: Aws, database: Database) -> AsyncIterator[MakeExecut
     """Makes executors for a resources file, all on one journal."""
     async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as http:
 
-        def make(resources: Resources, *, live: bool = True, by: Aws = aws) -> AwsExecutor:
+        def make(resources: ResourcesFile, *, live: bool = True, by: Aws = aws) -> AwsExecutor:
             def switched_on(action: ActionName) -> bool:
                 return live
 
@@ -153,7 +153,7 @@ async def executor_for(aws: Aws, database: Database) -> AsyncIterator[MakeExecut
                 load_catalogue(),
                 database,
                 StillClock(),
-                Accounts(lambda account: by),
+                AwsClients(lambda account: by),
                 switched_on,
                 http,
                 {"ops": SecretStr("a secret that both sides share")},
@@ -164,7 +164,7 @@ async def executor_for(aws: Aws, database: Database) -> AsyncIterator[MakeExecut
 
 
 @pytest.fixture(scope="package")
-def once(served: Front, clients: dict[Drained, Limits]) -> Iterator[Aws]:
+def once(served: Front, clients: dict[Drained, AwsCallLimits]) -> Iterator[Aws]:
     """Clients that send no call again."""
     aws = Drained(REGION, ONCE)
     clients[aws] = ONCE

@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from incident_commander.alerts import Intake
-from incident_commander.alerts.queue_messages import Queue
+from incident_commander.alerts.queue_messages import SqsQueue
 from incident_commander.alerts.sqs import SqsConsumer
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import IncidentId
@@ -24,7 +24,7 @@ async def read(folder: Path, url: str) -> None:
 
     async with opened(folder) as database:
         intake = Intake(database, Worlds(), nothing)
-        consumer = SqsConsumer(Queue.at(url), intake, Aws(REGION, LIMITS), visibility_seconds=2, extend_seconds=0.5)
+        consumer = SqsConsumer(SqsQueue.at(url), intake, Aws(REGION, LIMITS), visibility_seconds=2, extend_seconds=0.5)
         await consumer.run()
 
 

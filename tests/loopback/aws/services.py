@@ -7,14 +7,14 @@ from pathlib import Path
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import IncidentId
-from incident_commander.core.llm.requests import Answered, Asked, Outcome, Passage
+from incident_commander.core.llm.requests import Asked, MeteredAnswer, Outcome, Passage
 from incident_commander.core.llm.usage import AiService, ReasoningTask
 from incident_commander.llm.converse import Guardrail
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.guarding import Guarding
 from incident_commander.llm.retrieval.embedding import Embedding
 from incident_commander.llm.retrieval.knowledge import AskOrganisation, KnowledgeBase
-from incident_commander.llm.retrieval.library import runbooks
+from incident_commander.llm.retrieval.library import load_runbook_passages
 from incident_commander.llm.retrieval.remembering import AgentCore, BedrockAgent, Remembering
 
 from .front import Front
@@ -182,7 +182,7 @@ class Asking:
     async def documents(self, asked: Asked) -> tuple[Passage, ...]:
         """What there is here."""
         (self.folder / "pools.md").write_text(RUNBOOK)
-        return runbooks(self.folder)
+        return load_runbook_passages(self.folder)
 
     def embedding(self) -> Embedding:
         """Titan."""
@@ -222,7 +222,7 @@ class Case:
     call: str
     service: AiService
     task: ReasoningTask
-    ask: Callable[[Asking], Awaitable[Answered[object]]]
+    ask: Callable[[Asking], Awaitable[MeteredAnswer[object]]]
 
 
 CASES = (

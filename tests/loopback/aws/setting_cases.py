@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 from incident_commander.core.diagnosis.findings import Cure
-from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.aws.actions import ResourcesFile
 
 from .cases import ACCOUNT, CATALOGUE, SERVICE, World, ecs, function, group, scalable_target
 from .client import REGION
@@ -41,7 +41,9 @@ class SettingCase:
 
 def listing(*listed):
     resources = [{"service": SERVICE, **each} for each in listed]
-    return Resources.model_validate({"accounts": {"shop": {"id": ACCOUNT, "region": REGION}}, "resources": resources})
+    return ResourcesFile.model_validate(
+        {"accounts": {"shop": {"id": ACCOUNT, "region": REGION}}, "resources": resources}
+    )
 
 
 def arn(service, path):

@@ -5,11 +5,11 @@ from pydantic import BaseModel, Field
 
 from incident_commander.core.aws.sdk import (
     Aws,
+    AwsCallLimits,
     AwsError,
+    AwsIdentity,
     BadAnswer,
     Denied,
-    Identity,
-    Limits,
     NoAnswer,
     NoCredentials,
     NotFound,
@@ -56,7 +56,7 @@ async def read(aws: Aws, world: World) -> list[str]:
 
 async def test_one_cheap_call_says_who_we_are(world: World, aws: Aws) -> None:
     identity = await aws.identity()
-    assert isinstance(identity, Identity)
+    assert isinstance(identity, AwsIdentity)
     assert identity.account == ACCOUNT
     assert world.front.calls == ["sts:GetCallerIdentity"]
 
@@ -202,7 +202,7 @@ async def test_an_environment_that_makes_no_sense_is_said_to_be(
 
 async def test_where_nobody_listens_nothing_was_asked(world: World, port: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_ENDPOINT_URL", f"http://127.0.0.1:{port}")
-    alone = Aws(REGION, Limits(connect_seconds=1, read_seconds=1, reads=1))
+    alone = Aws(REGION, AwsCallLimits(connect_seconds=1, read_seconds=1, reads=1))
     with pytest.raises(Unreachable, match="check the network") as caught:
         await alone.write("ssm", "PutParameter", put(world))
     assert caught.value.nothing_done

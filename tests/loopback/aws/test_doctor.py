@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.web.setup.checks import account_rows
+from incident_commander.web.setup.checks import check_aws_accounts
 
 from .cases import ACCOUNT
 from .front import Front
@@ -45,7 +45,7 @@ def written(folder: Path, account: str = ACCOUNT) -> Path:
 
 
 def test_an_account_that_is_ours_is_ok_and_says_what_it_needs(front: Front, tmp_path: Path) -> None:
-    (row,) = asyncio.run(account_rows(written(tmp_path)))
+    (row,) = asyncio.run(check_aws_accounts(written(tmp_path)))
     assert (row.name, row.state, row.result) == ("aws shop", "ok", "untested")
     assert row.detail == (
         f"the credentials work for {ACCOUNT}, eu-west-1; it needs ecs:DescribeServices, ecs:UpdateService, "
@@ -56,7 +56,7 @@ def test_an_account_that_is_ours_is_ok_and_says_what_it_needs(front: Front, tmp_
 
 
 def test_credentials_of_another_account_are_found_before_anything_goes_wrong(front: Front, tmp_path: Path) -> None:
-    (row,) = asyncio.run(account_rows(written(tmp_path, "999988887777")))
+    (row,) = asyncio.run(check_aws_accounts(written(tmp_path, "999988887777")))
     assert row.state == "down"
     assert f"credentials are for account {ACCOUNT}" in row.detail
     assert "says 999988887777" in row.detail
@@ -67,14 +67,14 @@ def test_an_aws_that_cannot_be_asked_is_down_with_the_remedy(
 ) -> None:
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
-    (row,) = asyncio.run(account_rows(written(tmp_path)))
+    (row,) = asyncio.run(check_aws_accounts(written(tmp_path)))
     assert row.state == "down"
     assert "set credentials and a region" in row.detail
 
 
 def test_without_a_file_or_with_a_wrong_one_no_account_is_asked(front: Front, tmp_path: Path) -> None:
-    assert asyncio.run(account_rows(None)) == ()
+    assert asyncio.run(check_aws_accounts(None)) == ()
     path = written(tmp_path)
     path.write_text("resources = 1")
-    assert asyncio.run(account_rows(path)) == ()
+    assert asyncio.run(check_aws_accounts(path)) == ()
     assert front.calls == []

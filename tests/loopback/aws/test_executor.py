@@ -11,8 +11,8 @@ from incident_commander.core.fixes.plan import Action, ActionName, Argument
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.policy.kill_switch import throw_kill_switch
-from incident_commander.platforms.aws.actions import UNDO, Resources
+from incident_commander.fixes.policy.kill_switch import set_kill_switch
+from incident_commander.platforms.aws.actions import UNDO, ResourcesFile
 from incident_commander.platforms.aws.actions.operations.firewall import KEPT
 
 from .cases import ACCOUNT, SERVICE, Prepared, World, deployment, ecs_tasks, parameter, rule, shard, web_acl
@@ -36,7 +36,7 @@ def back(done: Action) -> Action:
     return undo
 
 
-def one(resource: JsonObject) -> Resources:
+def one(resource: JsonObject) -> ResourcesFile:
     return Prepared(resource, "", lambda: None, None).resources
 
 
@@ -135,7 +135,7 @@ async def test_another_account_than_the_files_is_never_touched(world: World, exe
     prepared = parameter(world)
     document = prepared.resources.model_dump(mode="json")
     document["accounts"]["shop"]["id"] = "999988887777"
-    given = executor_for(Resources.model_validate(document))
+    given = executor_for(ResourcesFile.model_validate(document))
     with pytest.raises(ActionFailed, match=f"credentials are for account {ACCOUNT} .* says 999988887777"):
         await given.execute(action("raise_pool", factor=2.0), KEY)
     assert prepared.look() == "10"
@@ -310,7 +310,7 @@ async def test_what_was_begun_on_a_resource_that_the_file_lost_stays_open(
     world.front.trouble(prepared.writes, "drop_before")
     with pytest.raises(OutcomeUnknown, match="may have been carried out"):
         await executor_for(prepared.resources).execute(raised, KEY)
-    emptied = executor_for(Resources())
+    emptied = executor_for(ResourcesFile())
     with pytest.raises(OutcomeUnknown, match="is no longer in the resources file"):
         await emptied.received(KEY)
     with pytest.raises(OutcomeUnknown, match="is no longer in the resources file"):
@@ -332,7 +332,7 @@ async def test_a_kill_switch_thrown_behind_the_gate_stops_the_call(
 ) -> None:
     prepared = parameter(world)
     async with database.write() as unit:
-        await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
+        await set_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
     executor = executor_for(prepared.resources)
     with pytest.raises(ActionFailed, match=r"nothing was changed: the kill switch is on \(ana: the region is failing"):
         await executor.execute(action("raise_pool", factor=2.0), KEY)
@@ -349,12 +349,12 @@ async def test_what_left_no_trace_when_the_kill_switch_was_thrown_is_not_called_
     with pytest.raises(OutcomeUnknown, match="may have been carried out"):
         await executor.execute(raised, KEY)
     async with database.write() as unit:
-        await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
+        await set_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
     with pytest.raises(OutcomeUnknown, match="will not be retried, because the kill switch is on"):
         await executor.execute(raised, KEY)
     assert world.front.calls.count(prepared.writes) == 1
     async with database.write() as unit:
-        await throw_kill_switch(unit, False, "ana", "the region is back", datetime.now(UTC))
+        await set_kill_switch(unit, False, "ana", "the region is back", datetime.now(UTC))
     assert (await executor.execute(raised, KEY)).applied
 
 
@@ -368,7 +368,7 @@ async def test_what_was_called_before_the_kill_switch_was_thrown_is_read_to_its_
     # What the lost call would have left behind, had it arrived.
     world.client("ssm").put_parameter(Name=f"/{world.name}/pool", Value="20", Type="String", Overwrite=True)
     async with database.write() as unit:
-        await throw_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
+        await set_kill_switch(unit, True, "ana", "the region is failing over", datetime.now(UTC))
     called = world.front.calls.count(prepared.writes)
     receipt = await executor_for(prepared.resources).received(KEY)
     assert receipt is not None

@@ -14,8 +14,8 @@ import pytest
 from pydantic import JsonValue
 
 from incident_commander.alerts import Intake
-from incident_commander.alerts.queue_messages import BadQueue, Queue
-from incident_commander.alerts.sqs import QueueState, SqsConsumer, SqsConsumers, look_at
+from incident_commander.alerts.queue_messages import BadQueue, SqsQueue
+from incident_commander.alerts.sqs import QueueState, SqsConsumer, SqsConsumers, check_queue_health
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.store import Database
@@ -41,7 +41,7 @@ class Desk:
     world: World
     database: Database
     aws: Aws
-    queue: Queue
+    queue: SqsQueue
     dead: str
     called: list[IncidentId] = field(default_factory=list)
 
@@ -94,7 +94,7 @@ async def context(world: World, aws: Aws, tmp_path: Path) -> AsyncIterator[Desk]
     dead = str(sqs.create_queue(QueueName=f"{world.name}-dead")["QueueUrl"])
     made = sqs.create_queue(QueueName=world.name, Attributes={"RedrivePolicy": redrive(world, 2)})
     async with opened(tmp_path) as database:
-        yield Desk(world, database, aws, Queue.at(str(made["QueueUrl"])), dead)
+        yield Desk(world, database, aws, SqsQueue.at(str(made["QueueUrl"])), dead)
 
 
 def redrive(world: World, receives: int) -> str:
@@ -260,7 +260,7 @@ async def test_without_a_dead_letter_queue_what_cannot_be_read_is_dropped_after_
 ) -> None:
     monkeypatch.setattr("incident_commander.alerts.sqs._AGAIN_SECONDS", 0)
     url = context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-plain")["QueueUrl"]
-    context.queue = Queue.at(str(url))
+    context.queue = SqsQueue.at(str(url))
     context.send("poison")
     consumer, reported = context.consumer(), []
     consumer.report_refusal = lambda *refusal: reported.append(refusal)
@@ -351,16 +351,16 @@ async def test_a_topic_that_is_not_named_may_not_send(context: Desk) -> None:
 
 async def test_a_queue_tells_what_waits_and_whether_dead_letters_go_anywhere(context: Desk) -> None:
     context.send(message("waiting"))
-    state, has_dead_letters = await look_at(context.queue, context.aws)
+    state, has_dead_letters = await check_queue_health(context.queue, context.aws)
     assert (state.state, state.detail, has_dead_letters) == ("ok", "1 waiting", True)
     plain = context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-plain")["QueueUrl"]
-    state, has_dead_letters = await look_at(Queue.at(str(plain)), context.aws)
+    state, has_dead_letters = await check_queue_health(SqsQueue.at(str(plain)), context.aws)
     assert (state.state, has_dead_letters) == ("degraded", False)
     assert "redrive policy" in state.detail
 
 
 async def test_every_queue_is_read_by_itself(context: Desk) -> None:
-    other = Queue.at(str(context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-b")["QueueUrl"]))
+    other = SqsQueue.at(str(context.world.client("sqs").create_queue(QueueName=f"{context.world.name}-b")["QueueUrl"]))
     consumers = SqsConsumers([(context.queue, context.aws), (other, context.aws)], context.intake)
     task = asyncio.create_task(consumers.run())
     context.send(message("one"))
@@ -410,11 +410,11 @@ async def test_a_reader_that_is_killed_over_and_over_loses_nothing(context: Desk
     ],
 )
 def test_a_queues_address_says_its_region_and_account(url: str, region: str, name: str) -> None:
-    queue = Queue.at(url)
+    queue = SqsQueue.at(url)
     assert (queue.account, queue.region, queue.name) == ("111122223333", region, name)
 
 
 @pytest.mark.parametrize("url", ["incidents", "arn:aws:sqs:eu-west-1:1:q", "https://x/y", "ftp://x/111122223333/q", ""])
 def test_what_is_no_address_of_a_queue_is_said(url: str) -> None:
     with pytest.raises(BadQueue, match="IC_SQS_QUEUE_URLS"):
-        Queue.at(url)
+        SqsQueue.at(url)

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
-from incident_commander.fixes.settings import permission_for, setting_groups, setting_named
-from incident_commander.platforms.aws.actions import UNDO, permissions_in, statements_in
+from incident_commander.fixes.settings import find_restorable_setting, get_iam_permission, load_setting_groups
+from incident_commander.platforms.aws.actions import UNDO, build_action_statements, list_action_permissions
 
 from .cases import CATALOGUE
 from .setting_cases import SETTING_CASES, listed_function, listed_service, listing
@@ -14,14 +14,18 @@ from .setting_cases import SETTING_CASES, listed_function, listed_service, listi
 pytestmark = pytest.mark.loopback
 KEY = "inc-1/1/0123456789abcdef"
 BY_SETTING = {case.setting: case for case in reversed(SETTING_CASES)}
-ONE_OF_EACH_GROUP = {setting_named(case.setting).group.value + case.prepare.__name__: case for case in SETTING_CASES}
+ONE_OF_EACH_GROUP = {
+    find_restorable_setting(case.setting).group.value + case.prepare.__name__: case for case in SETTING_CASES
+}
 EVERY = pytest.mark.parametrize("case", SETTING_CASES, ids=lambda case: case.name)
 EACH_GROUP = pytest.mark.parametrize("case", ONE_OF_EACH_GROUP.values(), ids=lambda case: case.name)
 
 
 def test_every_setting_has_a_case():
-    tested = {(each.group.value, each.name) for each in (setting_named(case.setting) for case in SETTING_CASES)}
-    assert tested == {(group.value, name) for group in setting_groups().values() for name in group.settings}
+    tested = {
+        (each.group.value, each.name) for each in (find_restorable_setting(case.setting) for case in SETTING_CASES)
+    }
+    assert tested == {(group.value, name) for group in load_setting_groups().values() for name in group.settings}
 
 
 @EVERY
@@ -40,17 +44,17 @@ async def test_a_setting_is_restored_once_and_undone_with_the_listed_permissions
     undone = await executor.execute(CATALOGUE.undo(action), KEY + UNDO)
     assert undone.applied, undone.detail
     assert str(changed.look()) == case.current
-    made = {permission_for(call) for call in world.front.calls} - {"sts:GetCallerIdentity"}
-    statements = statements_in(resources.updated({"live": ("restore_setting",)}), "shop", CATALOGUE)
+    made = {get_iam_permission(call) for call in world.front.calls} - {"sts:GetCallerIdentity"}
+    statements = build_action_statements(resources.updated({"live": ("restore_setting",)}), "shop", CATALOGUE)
     assert made <= {permission for each in statements for permission in each.actions}
-    assert made <= set(permissions_in(resources, "shop", CATALOGUE))
+    assert made <= set(list_action_permissions(resources, "shop", CATALOGUE))
 
 
 @EACH_GROUP
 async def test_a_dry_run_a_denied_call_and_a_lost_request_change_nothing(case, world, executor_for):
     changed = case.made(world)
     resources, action = listing(changed.listed), case.action(changed.resource)
-    permission = permission_for(changed.writes)
+    permission = get_iam_permission(changed.writes)
     receipt = await executor_for(resources, live=False).execute(action, "dry")
     assert receipt.detail.startswith(f"dry run: {permission} would be called")
     assert changed.writes not in world.front.calls

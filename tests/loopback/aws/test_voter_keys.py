@@ -13,12 +13,12 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.fixes.consensus.aws_keys import SIGNING_ALGORITHM, KmsKeys, SecretKeys
-from incident_commander.fixes.consensus.ballots import BallotTooLong, ForeignBallot, signature_is_valid
+from incident_commander.fixes.consensus.ballots import BallotTooLong, ForeignBallot, has_valid_ballot_signature
 from incident_commander.fixes.consensus.certificate import verify_certificate
 from incident_commander.fixes.consensus.keys import Keyring
-from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent
 
 from .cases import World
@@ -80,9 +80,9 @@ def kms(front: Front) -> Kms:
 async def test_keys_in_kms_certify_a_plan_like_any_others(kms: Kms, aws: Aws, tmp_path: Path) -> None:
     keys = await asyncio.to_thread(Keyring.load, KmsKeys("ops/voters", aws), tmp_path)
     cast = [await asyncio.to_thread(keys.signer(v).sign, ballot(v, RIGHT.digest)) for v in VOTERS]
-    certificate = tally(poll(), sent(cast), rule(), known_keys(tmp_path), NOW).certificate
+    certificate = tally_ballots(poll(), sent(cast), load_quorum_rule(), read_public_keys(tmp_path), NOW).certificate
     assert certificate is not None
-    assert verify_certificate(certificate, RIGHT.digest, INCIDENT, known_keys(tmp_path)) == VOTERS
+    assert verify_certificate(certificate, RIGHT.digest, INCIDENT, read_public_keys(tmp_path)) == VOTERS
     assert suffixes(tmp_path) == {".pub"}
     assert kms.front.carried_out.count("kms:Sign") == 5
 
@@ -128,17 +128,17 @@ async def test_a_signature_that_kms_denies_is_told_with_the_permission(kms: Kms,
 async def test_a_signature_is_asked_for_again_where_kms_is_busy(kms: Kms, aws: Aws) -> None:
     key = await asyncio.to_thread(KmsKeys("ops/voters", aws).load, "detection")
     kms.front.trouble("kms:Sign", "throttle", 2)
-    assert signature_is_valid(await asyncio.to_thread(key.signer.sign, ballot("detection", RIGHT.digest)))
+    assert has_valid_ballot_signature(await asyncio.to_thread(key.signer.sign, ballot("detection", RIGHT.digest)))
 
 
 async def test_keys_in_secrets_manager_are_made_once_and_shared(world: World, aws: Aws, tmp_path: Path) -> None:
     here, there = tmp_path / "here", tmp_path / "there"
     one = await asyncio.to_thread(Keyring.load, SecretKeys(world.name, aws), here)
     other = await asyncio.to_thread(Keyring.load, SecretKeys(world.name, aws), there)
-    assert one.public_keys == other.public_keys == known_keys(here) == known_keys(there)
+    assert one.public_keys == other.public_keys == read_public_keys(here) == read_public_keys(there)
     assert world.front.carried_out.count("secretsmanager:CreateSecret") == 5
     assert suffixes(here) == {".pub"}
-    assert signature_is_valid(other.signer("detection").sign(ballot("detection", RIGHT.digest)))
+    assert has_valid_ballot_signature(other.signer("detection").sign(ballot("detection", RIGHT.digest)))
 
 
 async def test_many_that_make_a_secret_at_once_get_the_same_key(world: World, aws: Aws) -> None:

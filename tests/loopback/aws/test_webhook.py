@@ -15,8 +15,8 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.plan import ActionName, Argument
 from incident_commander.core.ports import ActionFailed, OutcomeUnknown
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.aws.actions import UNDO, BadSignature, Resources, verify
-from incident_commander.platforms.aws.actions.webhook import Webhook, sign
+from incident_commander.platforms.aws.actions import UNDO, BadSignature, ResourcesFile, verify_webhook_signature
+from incident_commander.platforms.aws.actions.webhook import RunbookWebhook, sign
 from tests import http_client
 from tests.http_server import QuietHandler, http_server
 
@@ -51,7 +51,7 @@ class Receiver:
 
     def answer(self, method: str, key: str, body: bytes, signature: str) -> tuple[int, bytes]:
         try:
-            verify(SECRET, method, key, body, signature, time.time())
+            verify_webhook_signature(SECRET, method, key, body, signature, time.time())
         except BadSignature as error:
             return 401, str(error).encode()
         if self.body is not None:
@@ -95,7 +95,7 @@ def receiver() -> Iterator[Receiver]:
         yield receiver
 
 
-def resources(receiver: Receiver, secret: str = "ops", action: ActionName = "runbook") -> Resources:
+def resources(receiver: Receiver, secret: str = "ops", action: ActionName = "runbook") -> ResourcesFile:
     webhook: JsonObject = {
         "service": SERVICE,
         "type": "webhook",
@@ -103,13 +103,13 @@ def resources(receiver: Receiver, secret: str = "ops", action: ActionName = "run
         "secret": secret,
         "actions": [action],
     }
-    return Resources.model_validate({"resources": [webhook]})
+    return ResourcesFile.model_validate({"resources": [webhook]})
 
 
 NEEDED: dict[ActionName, dict[str, Argument]] = {"rollback": {"reference": "v7"}, "cordon": {"node": "a"}}
 
 
-@pytest.mark.parametrize("name", Webhook.operations())
+@pytest.mark.parametrize("name", RunbookWebhook.operations())
 async def test_a_signed_request_is_run_once_and_followed_to_its_end(
     receiver: Receiver, executor_for: MakeExecutor, name: ActionName
 ) -> None:
@@ -212,21 +212,21 @@ TEXT = st.text(st.characters(codec="ascii", exclude_categories=["C"]), max_size=
 @given(TEXT, st.binary(max_size=50), st.binary(max_size=50), st.integers(-300, 300))
 def test_a_signature_holds_for_its_request_and_no_other(key: str, body: bytes, other: bytes, skew: int) -> None:
     header = sign(SECRET, "POST", key, body, NOW)
-    verify(SECRET, "POST", key, body, header, NOW + skew)
+    verify_webhook_signature(SECRET, "POST", key, body, header, NOW + skew)
     for method, named, sent in (("GET", key, body), ("POST", key + "x", body), ("POST", key, body + other + b"!")):
         with pytest.raises(BadSignature, match="another secret or for another request"):
-            verify(SECRET, method, named, sent, header, NOW)
+            verify_webhook_signature(SECRET, method, named, sent, header, NOW)
     with pytest.raises(BadSignature):
-        verify(SecretStr("guessed"), "POST", key, body, header, NOW)
+        verify_webhook_signature(SecretStr("guessed"), "POST", key, body, header, NOW)
 
 
 @pytest.mark.parametrize("late", [-301, 301, 10**9])
 def test_an_old_signature_is_a_replay(late: int) -> None:
     with pytest.raises(BadSignature, match="or it is a replay"):
-        verify(SECRET, "POST", "k", b"{}", sign(SECRET, "POST", "k", b"{}", NOW), NOW + late)
+        verify_webhook_signature(SECRET, "POST", "k", b"{}", sign(SECRET, "POST", "k", b"{}", NOW), NOW + late)
 
 
 @given(st.text(max_size=60))
 def test_nonsense_is_no_signature(header: str) -> None:
     with pytest.raises(BadSignature):
-        verify(SECRET, "POST", "k", b"{}", header, NOW)
+        verify_webhook_signature(SECRET, "POST", "k", b"{}", header, NOW)

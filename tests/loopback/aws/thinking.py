@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
-from incident_commander.core.aws.sdk import Aws, Limits
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.llm.requests import Asked, Situation, Suspicion
 from incident_commander.core.llm.usage import Usage
@@ -12,7 +12,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.llm.converse import Converse, Guardrail
 from incident_commander.llm.costs.budget import Budget
-from incident_commander.llm.costs.budget import Limits as Spendable
+from incident_commander.llm.costs.budget import BudgetLimits as Spendable
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.costs.usage_ledger import UsageLedger
 from incident_commander.llm.model_tasks import ModelTasks
@@ -20,7 +20,7 @@ from incident_commander.llm.models import load_models
 from incident_commander.llm.reasoner import Reasoner
 from incident_commander.llm.router import Latencies
 
-ONCE = Limits(connect_seconds=10, read_seconds=20, reads=1, writes=1, threads=64)
+ONCE = AwsCallLimits(connect_seconds=10, read_seconds=20, reads=1, writes=1, threads=64)
 """No call is sent again: the next model is asked instead."""
 INCIDENT = IncidentId("inc-1")
 ASKED = Asked("detection", INCIDENT)

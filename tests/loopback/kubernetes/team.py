@@ -10,8 +10,8 @@ import pytest
 
 from incident_commander.core.kubernetes import Workload
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.actions.roles import roles_for
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+from incident_commander.platforms.kubernetes.actions.roles import build_cluster_roles
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 from incident_commander.platforms.kubernetes.client.rights import NOT_NAMESPACED, READ
 from tests.running import wait_until
 
@@ -71,12 +71,12 @@ class Team:
         path.write_text("[clusters.prod]\n" + "".join(f"{k} = {_toml(v)}\n" for k, v in (usual | keys).items()))
         return path
 
-    def cluster(self, **keys: object) -> Cluster:
+    def cluster(self, **keys: object) -> ClusterSettings:
         return load_clusters(self.file(**keys))["prod"]
 
     def grant(self, without: tuple[str, ...] = (), **keys: object) -> None:
         """Apply the roles that `doctor --kubernetes` prints, under names of this team's own."""
-        text = json.dumps(roles_for(self.cluster(**keys), CATALOGUE, self.account))
+        text = json.dumps(build_cluster_roles(self.cluster(**keys), CATALOGUE, self.account))
         roles = json.loads(text.replace("incident-commander", self.namespace))
         for each in roles:
             each["rules"] = [rule for rule in each.get("rules", ()) if rule["resources"][0] not in without]

@@ -8,7 +8,7 @@ import boto3
 import httpx
 import pytest
 
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
 
 from .cluster import SECONDS, ControlPlane
 from .kubelet import Handler, serving
@@ -39,7 +39,7 @@ async def test_the_token_is_the_url_that_boto3_presigns_for_this_cluster(plane: 
             self.answer(200 if self.path == "/clusters/shop" else 404, json.dumps({"cluster": cluster}).encode())
 
     async def state(account: str) -> str:
-        cluster = Cluster(eks="shop", account={"id": account, "region": "eu-west-1"}, timeout_seconds=SECONDS)
+        cluster = ClusterSettings(eks="shop", account={"id": account, "region": "eu-west-1"}, timeout_seconds=SECONDS)
         async with reading(cluster) as source:
             return (await source.check()).detail
 

@@ -11,9 +11,9 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.kubernetes import Event
+from incident_commander.core.kubernetes import KubernetesEvent
 from incident_commander.platforms.kubernetes.client.rights import NOT_NAMESPACED
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 
 from . import faults
 from .cluster import SECONDS
@@ -31,7 +31,7 @@ LATER = timedelta(minutes=1)
 async def defects(team: Team, later: timedelta = LATER) -> tuple[Defect, ...]:
     async with reading(team.cluster()) as source:
         (state,), logs = await source.cluster(), await source.logs(hour())
-    return defects_in(replace(state, at=state.at + later), logs)
+    return find_cluster_defects(replace(state, at=state.at + later), logs)
 
 
 async def the_defect(team: Team, fault: Fault, later: timedelta = LATER) -> Defect:
@@ -84,7 +84,7 @@ async def test_a_stopped_scheduler_is_one_cause_for_all_pending_pods(team: Team)
 @pytest.mark.full
 async def test_warnings_whose_problems_have_cleared_are_no_defect(team: Team) -> None:
     def warnings() -> set[str]:
-        found = map(Event.model_validate, team.get("events", "")["items"])
+        found = map(KubernetesEvent.model_validate, team.get("events", "")["items"])
         return {each.reason for each in found if each.type == "Warning"}
 
     faults.node_is_cordoned(team)

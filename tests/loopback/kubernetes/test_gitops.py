@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.changes.reverting import revert_text
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.diagnosis.changes.reverting import describe_gitops_revert
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.platforms.kubernetes.client.rights import GITOPS
 
 from .team import Team, container, until
@@ -54,7 +54,7 @@ async def test_the_next_step_names_the_commit_that_argo_cd_synced_with_a_failed_
     async with reading(team.cluster()) as cluster:
         changes, logs, states = await cluster.changes(hour()), await cluster.logs(hour()), await cluster.cluster()
     seen = Observations(hour(), datetime.now(UTC), logs=logs, changes=changes, clusters=states)
-    step = diagnose(seen, {"checkout": seen.onset_hint}).diagnosis.next_question
+    step = diagnose_from_telemetry(seen, {"checkout": seen.onset_hint}).diagnosis.next_question
     assert step.endswith(
         f"Argo CD manages checkout through Application {team.namespace}/shop and may undo a manual fix. "
         "Revert commit 222222222222 in https://git.example/shop.git."
@@ -98,6 +98,6 @@ async def test_a_rollout_has_its_pods_and_its_images_commit_if_the_application_i
         changes = await cluster.changes(hour())
     assert changes.gaps == ()
     assert {name for step in changes[-1].steps for name in step.started_instances} == new != set()
-    assert revert_text(changes[-1].gitops, "checkout").endswith(
+    assert describe_gitops_revert(changes[-1].gitops, "checkout").endswith(
         "Revert commit 4f2a91c, from which the release was built."
     )

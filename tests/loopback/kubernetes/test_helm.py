@@ -14,9 +14,9 @@ import pytest
 
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import Settings
-from incident_commander.platforms.kubernetes.actions.roles import roles_for
-from incident_commander.web.ui.hosting.build import built_pages
-from incident_commander.web.ui.hosting.cache import cache_folder
+from incident_commander.platforms.kubernetes.actions.roles import build_cluster_roles
+from incident_commander.web.ui.hosting.build import ensure_pages_built
+from incident_commander.web.ui.hosting.cache import get_cache_folder
 from tests.running import REPOSITORY, ProcessGroup
 from tests.server.operating.commands import run
 
@@ -130,7 +130,10 @@ def test_the_service_account_has_no_rights_but_those_that_doctor_prints(release,
     assert sorted(rights("ic").splitlines()) == sorted(rights("default").splitlines())
     actions = {"actions": ["rollback"], "live": ["rollback"]}
     release.kubectl(
-        "apply", "-f", "-", text="\n".join(map(json.dumps, roles_for(team.cluster(**actions), CATALOGUE, team.account)))
+        "apply",
+        "-f",
+        "-",
+        text="\n".join(map(json.dumps, build_cluster_roles(team.cluster(**actions), CATALOGUE, team.account))),
     )
     team.cleanup.callback(release.kubectl, "delete", "clusterrole,clusterrolebinding", "incident-commander-read")
     until(lambda: team.may("patch", "deployments") and team.may("list", "nodes"), "the roles to take effect")
@@ -149,7 +152,7 @@ def test_a_pod_as_it_is_rendered_starts_the_product_and_passes_its_probes(releas
     release.helm("install", "ic", CHART, values=VALUES)
     (container,) = release.rolled_out("incident-commander:0.2.0", 3)["spec"]["containers"]
     command, variables = _as_process(release, container, tmp_path / "root")
-    built_pages(cache := cache_folder(Settings()))  # as the image has them
+    ensure_pages_built(cache := get_cache_folder(Settings()))  # as the image has them
     local = {"IC_HOST": "127.0.0.1", "IC_PORT": str(port), "IC_CACHE_DIR": str(cache), "PYTHONPATH": str(REPOSITORY)}
     local["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.defpath}"
     with (

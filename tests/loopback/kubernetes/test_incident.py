@@ -21,7 +21,7 @@ from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.platforms.kubernetes.telemetry.source import KubernetesSource
 from incident_commander.server.composition import Commander
-from incident_commander.telemetry.unconfigured import WallClock, live_environment
+from incident_commander.telemetry.unconfigured import WallClock, build_live_environment
 from tests.core.store.databases import sqlite_home
 from tests.incidents.serving import commander, first, handed_over
 
@@ -120,8 +120,8 @@ async def connected(team: Team, **ports: object) -> AsyncIterator[tuple[Commande
     settings = {"kubernetes_file": team.file(), "policy_file": policy, "operator_token": SecretStr(TOKEN)}
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(
-            "incident_commander.telemetry.sources.live_environment",
-            lambda *given, **named: replace(live_environment(*given, **named), **ports),
+            "incident_commander.telemetry.sources.build_live_environment",
+            lambda *given, **named: replace(build_live_environment(*given, **named), **ports),
         )
         patch.setattr(KubernetesSource.__init__, "__defaults__", (0.0,))
         async with commander(sqlite_home(team.folder), analysis_processes=1, **settings) as serving:

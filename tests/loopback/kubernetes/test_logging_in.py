@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from incident_commander.web.setup.checks import cluster_action_rows
+from incident_commander.web.setup.checks import check_cluster_actions
 
 from .cluster import ADMIN
 from .team import Team
@@ -27,16 +27,16 @@ async def test_only_the_rights_of_the_impersonated_user_count(stranger: Team) ->
     nobody = {"token": ADMIN, "as": "zoë", "as-uid": "7", "as-user-extra": {"acme.test/team": ["shop"]}}
     state, detail = await check(stranger, nobody)
     assert (state, "the role does not allow listing" in detail) == ("down", True)
-    (row,) = await cluster_action_rows(stranger.file())
+    (row,) = await check_cluster_actions(stranger.file())
     assert (row.state, f"deployments in {stranger.namespace}" in row.detail) == ("degraded", True)
     assert (await check(stranger, nobody | {"as-groups": ["readers", "system:masters"]}))[0] == "ok"
-    assert [row.result for row in await cluster_action_rows(stranger.file())] == ["ok"]
+    assert [row.result for row in await check_cluster_actions(stranger.file())] == ["ok"]
     assert "user to impersonate" in (await check(stranger, {"token": stranger.token, "as": "admin"}))[1]
 
 
 @pytest.mark.full
 async def test_the_printed_role_allows_the_actions(team: Team) -> None:
-    assert [row.result for row in await cluster_action_rows(team.file())] == ["ok"]
+    assert [row.result for row in await check_cluster_actions(team.file())] == ["ok"]
 
 
 @pytest.mark.full

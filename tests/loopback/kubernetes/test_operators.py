@@ -4,7 +4,7 @@ import pytest
 
 from incident_commander.core.kubernetes import Custom
 from incident_commander.platforms.kubernetes.client.clusters_file import ClustersError
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 
 from .team import SECRET, until
 from .test_reading import reading
@@ -40,7 +40,7 @@ async def test_a_common_operator_is_read_and_its_failure_is_quoted(team):
     create(team, "nodepools.karpenter.sh", "NodePool", "general", "Cluster")
     async with reading(team.cluster()) as source:
         found = await source.cluster()
-    (state,), (defect,) = found, defects_in(found[0])
+    (state,), (defect,) = found, find_cluster_defects(found[0])
     assert found.gaps == ()
     assert {"ScaledObject", "NodePool"} <= {each.kind for each in state.of(Custom)}
     assert (defect.service, defect.what) == ("checkout", 'ScaledObject orders reports "the queue does not exist".')

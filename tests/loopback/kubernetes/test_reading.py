@@ -15,20 +15,20 @@ from joserfc import jwt
 from joserfc.jwk import ECKey
 from typer.testing import CliRunner
 
-from incident_commander.core.kubernetes import KINDS, Pod, Service
+from incident_commander.core.kubernetes import KINDS, KubernetesService, Pod
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import LAST_WORDS, Window
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.kubernetes.client.client import Kube
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
-from incident_commander.platforms.kubernetes.client.mirror import Mirror
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
+from incident_commander.platforms.kubernetes.client.mirror import ObjectMirror
 from incident_commander.platforms.kubernetes.client.rights import READ
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.merging import MergedChanges
-from incident_commander.telemetry.sources import Sources, with_kubernetes
+from incident_commander.telemetry.sources import Sources, add_kubernetes_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from .cluster import SECONDS
@@ -45,7 +45,7 @@ def hour() -> Window:
 
 
 @asynccontextmanager
-async def reading(cluster: Cluster, name: str = "prod") -> AsyncIterator[KubernetesSource]:
+async def reading(cluster: ClusterSettings, name: str = "prod") -> AsyncIterator[KubernetesSource]:
     source = KubernetesSource(Kube(name, cluster), fresh_seconds=0)
     try:
         yield source
@@ -73,7 +73,7 @@ async def test_a_crash_shows_with_its_object_last_words_and_rollout(team: Team, 
     assert {(each.service, each.source) for each in logs} == {("checkout", "loopback Kubernetes prod")}
     assert [each.message for each in logs if (LAST_WORDS, f"container helper of {pod}") in each.attributes] == [words]
     assert {dict(each.attributes)["object"].split()[0] for each in logs} == {"container"}
-    (defect,) = defects_in(state, logs)
+    (defect,) = find_cluster_defects(state, logs)
     for part in ("helper of checkout crashes with exit code 2", "restarted 3 times", words):
         assert part in defect.what
     assert "INFO listening" in {each.message for each in logs}
@@ -149,7 +149,7 @@ async def test_an_autoscaler_at_its_maximum_and_a_node_under_pressure_are_defect
             assert (source.scan_name, await source.scan_cost(100)) == ("Kubernetes prod", None)
     finally:
         team.patch("nodes", "node-a/status", status={"conditions": [pressure | {"status": "False"}]})
-    found = {each.service: each for each in defects_in(replace(state, at=state.at + timedelta(hours=1)))}
+    found = {each.service: each for each in find_cluster_defects(replace(state, at=state.at + timedelta(hours=1)))}
     assert "low on disk space" in found["node-a"].what
     assert found["node-a"].since == datetime(2020, 1, 2, 3, 4, 5, tzinfo=UTC)
     assert "at its maximum of 2 replicas" in found["checkout"].what
@@ -164,7 +164,7 @@ async def test_the_log_of_a_crash_loop_from_before_the_window_does_not_look_new(
         name = next(each["metadata"]["name"] for each in team.get("events", "")["items"] if each["reason"] == "BackOff")
         team.patch("events", name, firstTimestamp="2020-01-02T03:04:05Z", lastTimestamp=now(), count=9000)
         assert "panic:" not in repr(await source.logs(hour()))
-        assert [each.fault for each in defects_in(*await source.cluster())] == ["bad_deploy"]
+        assert [each.fault for each in find_cluster_defects(*await source.cluster())] == ["bad_deploy"]
 
 
 @pytest.mark.full
@@ -186,7 +186,7 @@ async def test_a_denied_right_is_a_gap_whose_rule_closes_it(stranger: Team) -> N
         state, logs = await source.check(), await source.logs(hour())
         assert state.state == "degraded"
         assert "1 more problem" in state.detail
-        assert [each.fault for each in defects_in(*await source.cluster())] == ["bad_deploy"]
+        assert [each.fault for each in find_cluster_defects(*await source.cluster())] == ["bad_deploy"]
         rules = [json.JSONDecoder().raw_decode(gap.remedy.removeprefix("grant "))[0] for gap in logs.gaps]
         patch = json.dumps([{"op": "add", "path": "/rules/-", "value": rule} for rule in rules])
         stranger.plane.kubectl(
@@ -200,8 +200,8 @@ async def test_the_state_has_every_kind_and_no_secret_and_is_reused_while_nothin
     team.deploy()
     began = datetime.now(UTC)
     async with reading(team.cluster()) as source:
-        environment = with_kubernetes(Sources(changes=(NoTelemetry(),)), [source]).live(DenyAll())
-        seen, _ = await observe(environment, began, began)
+        environment = add_kubernetes_sources(Sources(changes=(NoTelemetry(),)), [source]).live(DenyAll())
+        seen, _ = await collect_telemetry(environment, began, began)
         async with asyncio.timeout(SECONDS):
             while (await source.cluster())[0].objects is not (await source.cluster())[0].objects:
                 pass
@@ -286,7 +286,7 @@ async def test_a_long_list_is_followed_by_watches_and_read_again_when_one_expire
 
     with team.disturbed(disturb):
         kube = Kube("prod", team.cluster())
-        mirror = Mirror(kube, Service, "services", team.namespace)
+        mirror = ObjectMirror(kube, KubernetesService, "services", team.namespace)
         assert await after_adding("abcd") == "abcd"
         requests.clear()
         team.plane.http.delete(f"{team.path('services')}/a")
@@ -304,7 +304,7 @@ async def test_the_printed_roles_serve_a_pod_and_cannot_delete(stranger: Team, m
     file, token, plane = stranger.folder / "own.toml", stranger.folder / "token", stranger.plane
     file.write_text(f'[clusters.own]\nin_cluster = true\nact_in = ["{stranger.namespace}"]\n')
     arguments = ["doctor", "--kubernetes", "--service-account", stranger.account]
-    printed = CliRunner().invoke(command_line(["doctor"]), arguments, env={"IC_KUBERNETES_FILE": str(file)})
+    printed = CliRunner().invoke(build_command_line(["doctor"]), arguments, env={"IC_KUBERNETES_FILE": str(file)})
     plane.kubectl("create", "--validate=false", "-f", "-", text=printed.stdout)
     until(lambda: stranger.may("patch", "deployments") and stranger.may("list", "pods"), "the roles")
     forbidden = [(verb, resource) for verb in ("delete", "deletecollection", "create") for resource in READ]
@@ -315,7 +315,7 @@ async def test_the_printed_roles_serve_a_pod_and_cannot_delete(stranger: Team, m
     monkeypatch.setenv("KUBERNETES_SERVICE_PORT", plane.url.rpartition(":")[2])
     monkeypatch.setattr("kubernetes.config.incluster_config.SERVICE_TOKEN_FILENAME", str(token))
     monkeypatch.setattr("kubernetes.config.incluster_config.SERVICE_CERT_FILENAME", str(plane.folder / "tls.crt"))
-    async with reading(Cluster(in_cluster=True, timeout_seconds=SECONDS)) as source:
+    async with reading(ClusterSettings(in_cluster=True, timeout_seconds=SECONDS)) as source:
         assert (await source.check()).detail.startswith("reads all namespaces")
 
 

@@ -14,12 +14,12 @@ from typer.testing import CliRunner
 from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.backtest.past import Past, PastClock, Patience
-from incident_commander.incidents.export.incident_case import NotExportable, incident_case
-from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.export.incident_case import NotExportable, collect_incident_case
+from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.server.composition import Commander
-from incident_commander.telemetry.sources import Sources, with_kubernetes
+from incident_commander.telemetry.sources import Sources, add_kubernetes_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry, WallClock
 from tests import http_client
 from tests.incidents.serving import first, handed_over
@@ -112,7 +112,7 @@ async def test_a_rollout_whose_pods_cannot_start_is_undone(team: Team, pod: dict
     assert [plan.action.name for plan in record.plans if plan.action] == ["rollback"]
     assert [each.ballot.judgement.choice for each in record.ballots] == [record.chosen.digest] * 5
     assert [each.met for each in record.check_outcomes] == [True, True]
-    assert "2 of 2 checks passed" in postmortem(record.incident, record.events)
+    assert "2 of 2 checks passed" in write_postmortem(record.incident, record.events)
     assert team.get()["spec"] == good
     assert SECRET not in repr(record.events)
 
@@ -219,7 +219,9 @@ async def test_the_role_of_an_earlier_release_is_a_gap_that_stops_no_action(stra
     assert record.incident.status == "resolved", record.status_reason
     (gap,) = (each for each in record.diagnosis.gaps if each.signal == "cluster")
     settings = {"IC_KUBERNETES_FILE": str(stranger.file()), "IC_DATA_DIR": str(stranger.folder / "doctor")}
-    printed = await asyncio.to_thread(CliRunner().invoke, command_line(["doctor"]), ["doctor", "--json"], env=settings)
+    printed = await asyncio.to_thread(
+        CliRunner().invoke, build_command_line(["doctor"]), ["doctor", "--json"], env=settings
+    )
     (row,) = (each for each in json.loads(printed.stdout)["checks"] if each["name"] == "kubernetes prod")
     assert row["state"] == "degraded"
     assert row["detail"].startswith(f"{gap.reason}; {gap.remedy}")
@@ -231,16 +233,16 @@ async def test_the_present_state_is_not_given_as_that_of_an_earlier_time(team: T
     async with alerted(team) as incident:
         record = await incident.settled()
     async with reading(team.cluster()) as source:
-        live = with_kubernetes(Sources(changes=(NoTelemetry(),)), [source]).live(DenyAll(), incident)
-        prompt = (await incident_case(record, live, await incident.now())).observations
-        assert (await incident_case(record, live)).observations.clusters
+        live = add_kubernetes_sources(Sources(changes=(NoTelemetry(),)), [source]).live(DenyAll(), incident)
+        prompt = (await collect_incident_case(record, live, await incident.now())).observations
+        assert (await collect_incident_case(record, live)).observations.clusters
         incident.ahead += timedelta(minutes=30)
-        late = (await incident_case(record, live)).observations
+        late = (await collect_incident_case(record, live)).observations
         incident.ahead -= timedelta(minutes=30)
         team.patch(spec={"replicas": 0})
         until(lambda: not team.failing(), "the end of the OOM kills")
         with pytest.raises(NotExportable, match="no earlier states"):
-            await incident_case(record, live)
+            await collect_incident_case(record, live)
         past = await Past(live, PastClock(incident.began), Patience()).environment()
     assert (len(prompt.clusters), late.clusters, past.clusters) == (1, (), ())
     assert ["no earlier states" in gap.reason for gap in late.gaps if gap.signal == "cluster"] == [True]

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from incident_commander.core.event import Update
-from incident_commander.oncall.channels import AppriseNotifier, BadChannel, channels_of
+from incident_commander.oncall.channels import AppriseNotifier, BadChannel, create_channels
 from tests.http_server import QuietHandler, http_server
 
 # Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
@@ -97,7 +97,7 @@ async def test_secrets_of_a_url_appear_nowhere(receiver: Receiver, caplog: pytes
 
 
 def test_a_token_in_the_place_of_the_host_is_not_named() -> None:
-    (channel,) = channels_of(["slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ/#general"], "")
+    (channel,) = create_channels(["slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ/#general"], "")
     assert channel.name == "slack (1)"
 
 

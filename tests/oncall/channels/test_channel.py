@@ -15,7 +15,7 @@ from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP
 from pydantic import JsonValue
 
 from incident_commander.oncall.channels import Channel, Message
-from incident_commander.oncall.channels.answers import RateLimit, Refusal
+from incident_commander.oncall.channels.answers import MessageRefusal, RateLimit
 from tests.loopback.receiver import Receiver, receiving
 from tests.telemetry.json_server import Reply, json_server
 
@@ -81,7 +81,7 @@ async def test_an_alert_is_closed_by_its_alias_even_after_a_restart(monkeypatch,
     assert closed.headers["authorization"] == raised.headers["authorization"]
 
 
-@pytest.mark.parametrize(("code", "kind"), [(250, str), (451, str), (554, Refusal)])
+@pytest.mark.parametrize(("code", "kind"), [(250, str), (451, str), (554, MessageRefusal)])
 async def test_a_mail_is_delivered_only_if_the_server_accepts_its_text(code, kind):
     class Smtp(StreamRequestHandler):
         def handle(self):
@@ -111,8 +111,8 @@ async def test_a_message_for_which_no_request_is_sent_is_not_delivered(sent):
     ("reply", "kind"),
     [
         (Reply("s3cret", 401), str),
-        (Reply(status=413), Refusal),
-        (Reply(status=403, headers={"Content-Type": "text/html"}), Refusal),
+        (Reply(status=413), MessageRefusal),
+        (Reply(status=403, headers={"Content-Type": "text/html"}), MessageRefusal),
         (Reply(status=429, headers={"Retry-After": "Fri, 01 Jan 2100 00:00:00 GMT"}), RateLimit),
         (Reply(status=429, headers={"Retry-After": "soon"}), str),
         (Reply(status=301, headers={"Location": "/moved"}), str),

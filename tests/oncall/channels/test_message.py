@@ -8,7 +8,7 @@ from apprise import Apprise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.oncall.channels.message import Message, fitted
+from incident_commander.oncall.channels.message import Message, fit_message_to_service
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
@@ -20,17 +20,17 @@ LONG = Message(
 
 
 def test_an_sms_has_the_subject_and_the_link_in_160_characters():
-    title, body = fitted(LONG, Apprise.instantiate(TWILIO))
+    title, body = fit_message_to_service(LONG, Apprise.instantiate(TWILIO))
     assert (title, len(body), body[:16], body.splitlines()[-1]) == ("", 160, "CRITICAL: Errors", LINK)
 
 
 def test_a_call_reads_out_the_subject_and_no_address():
-    title, body = fitted(LONG, Apprise.instantiate(f"{TWILIO}?method=call"))
+    title, body = fit_message_to_service(LONG, Apprise.instantiate(f"{TWILIO}?method=call"))
     assert (title, "http" in body) == (LONG.subject, False)
 
 
 def test_a_push_service_gets_whole_lines_and_the_link_within_its_limit():
-    _, body = fitted(LONG, Apprise.instantiate(f"pover://{'u' * 30}@{'t' * 30}"))
+    _, body = fit_message_to_service(LONG, Apprise.instantiate(f"pover://{'u' * 30}@{'t' * 30}"))
     assert len(body) <= 1024
     assert body.splitlines()[-3:] == ["A line of the body.", "...", LONG.footer]
 
@@ -53,7 +53,9 @@ words = st.builds(lambda word, count: word * count, st.sampled_from(["a", "ж", 
     st.lists(words | st.sampled_from(["\n", f" {RUNBOOK} ", f"\n{COMMAND}\n"]), max_size=20),
 )
 def test_any_text_fits_in_the_unit_that_the_service_counts_and_no_link_or_command_is_cut(url, subject, parts):
-    title, body = fitted(replace(LONG, subject=subject[:300], body="".join(parts)), Apprise.instantiate(url))
+    title, body = fit_message_to_service(
+        replace(LONG, subject=subject[:300], body="".join(parts)), Apprise.instantiate(url)
+    )
     assert LIMITS[url](title, body)
     assert LONG.footer in body.splitlines()
     assert next(word for word in body.split() if word.startswith("http")) == LINK
@@ -62,4 +64,7 @@ def test_any_text_fits_in_the_unit_that_the_service_counts_and_no_link_or_comman
 
 
 def test_a_message_that_fits_is_not_changed():
-    assert fitted(LONG, Apprise.instantiate("json://localhost")) == (LONG.subject, f"{LONG.body}\n{LONG.footer}")
+    assert fit_message_to_service(LONG, Apprise.instantiate("json://localhost")) == (
+        LONG.subject,
+        f"{LONG.body}\n{LONG.footer}",
+    )

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.fixes.plan import ApprovalRequest
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 
 from ..outage import SCALE
 from ..team import team
@@ -28,7 +28,7 @@ async def request_approval(shop):
             ("approval.requested", request.model_dump(mode="json")),
             ("incident.status_changed", {"from": incident.status, "to": "awaiting_approval", "reason": "so"}),
         ):
-            await append(unit, incident.id, kind, "response", payload)
+            await record_manual_change(unit, incident.id, kind, "response", payload)
     return await shop.settle()
 
 

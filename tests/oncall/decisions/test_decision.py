@@ -93,7 +93,7 @@ def test_another_service_and_another_cause_are_told() -> None:
 def test_rewording_a_cause_sends_no_update(monkeypatch: pytest.MonkeyPatch) -> None:
     outage = escalated()
     assert len(outage.hear(4)) == 1
-    monkeypatch.setattr(history, "cause_words", lambda _: "the same cause in other words")
+    monkeypatch.setattr(history, "format_cause_label", lambda _: "the same cause in other words")
     outage.is_diagnosed(120, diagnosis())
     assert outage.hear(200) == []
 

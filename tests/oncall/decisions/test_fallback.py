@@ -4,11 +4,11 @@ import pytest
 
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.settings import Settings
-from incident_commander.oncall.decisions.due_pages import page
-from incident_commander.oncall.decisions.histories import paging_inputs
+from incident_commander.oncall.decisions.due_pages import compute_paging_plan
+from incident_commander.oncall.decisions.histories import load_paging_inputs
 from incident_commander.oncall.personal.service import PersonalChannels
-from incident_commander.oncall.reachability import REACHES_NOBODY, has_fallback, lost_routes
-from incident_commander.web.views.dashboard.health import health_summary
+from incident_commander.oncall.reachability import REACHES_NOBODY, find_lost_routes, has_fallback
+from incident_commander.web.views.dashboard.health import build_health_summary
 
 from ..team import team
 
@@ -60,7 +60,7 @@ async def test_without_anybody_to_page_the_chat_is_told_once_and_the_heartbeat_s
         tmp_path, '[[routes]]\nseverities = "medium"\nnotify = "chat"\n[[routes]]\nnotify = "ana"', people=ONLY_ANA
     ) as shop:
         row = await notifications_row(shop)
-        assert (row.state, health_summary([row]).emergency) == ("down", REACHES_NOBODY)
+        assert (row.state, build_health_summary([row]).emergency) == ("down", REACHES_NOBODY)
         assert "nobody else on call can be reached either" in await shop.notifications.problem()
         assert await shop.fire("Secret", service="payroll") == [TOLD]
         message = shop.attempts[-1].message
@@ -128,8 +128,8 @@ async def test_an_admin_who_is_not_in_the_routes_gets_updates_after_acknowledgin
         incident = await shop.incident("Errors")
         routing = shop.notifications.routing
         async with shop.database.read() as unit:
-            incident, history, known, silences, _ = await paging_inputs(unit, routing, incident.id, shop.now)
-        plan = page(incident, history, known, routing, silences, shop.now)
+            incident, history, known, silences, _ = await load_paging_inputs(unit, routing, incident.id, shop.now)
+        plan = compute_paging_plan(incident, history, known, routing, silences, shop.now)
         (channel,) = routing.directory.unlisted["Zoe"].channels
         assert channel in plan.audience
 
@@ -142,6 +142,6 @@ async def test_the_fallback_must_work_for_every_lost_route(tmp_path):
         routing = shop.notifications.routing
         failing = {*routing.named["ana"].channels, *routing.named["ben"].channels}
         assert not has_fallback(routing, failing, shop.now)
-        description = lost_routes(routing, failing, shop.now).description
+        description = find_lost_routes(routing, failing, shop.now).description
         assert "They page cy instead, but on route 2 nobody else can be reached." in description
         assert has_fallback(routing, routing.named["ana"].channels, shop.now)

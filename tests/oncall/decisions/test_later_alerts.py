@@ -5,9 +5,9 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.alert import DECLARED_SOURCE
-from incident_commander.core.oncall.slack_names import slack_name
+from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.incidents.people import edits
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.requests import SnoozeAsked
 from incident_commander.oncall.silences import IncidentSilenceAsked, is_silenced, silence_incident
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
@@ -81,7 +81,7 @@ async def test_a_later_alert_pages_the_holder_again_if_it_gets_worse_but_not_if_
 
 
 async def test_a_holder_who_acknowledged_in_slack_is_paged_on_their_own_channel(shop):
-    await acknowledged(shop, slack_name("cy", "U0CY"))
+    await acknowledged(shop, format_slack_name("cy", "U0CY"))
     assert await shop.fire("Latency") == new_alert("cy")
 
 
@@ -142,7 +142,7 @@ async def test_an_answer_to_a_page_that_is_older_than_an_alert_pages_the_holder_
         seen = await unit.paging.newest_sequence()
     await shop.fire("Latency")
     await shop.wait(30)
-    await take(shop.database, (await shop.incident("Errors")).id, "ana", "ana", seen=seen)
+    await record_acknowledgement(shop.database, (await shop.incident("Errors")).id, "ana", "ana", seen=seen)
     assert await shop.settle() == new_alert("ana")
 
 
@@ -245,7 +245,7 @@ async def test_a_real_alert_starts_at_the_first_step_although_it_joins_an_escala
     assert "Latency" in last_message(shop, "ana").subject
     await shop.resolve("Latency")
     snooze = SnoozeAsked.model_construct(until=shop.now + timedelta(days=1))
-    await edits.snooze(shop.database, (await shop.incident("Drill")).id, "cy", snooze)
+    await edits.snooze_incident(shop.database, (await shop.incident("Drill")).id, "cy", snooze)
     await shop.wait(3600)
     assert await shop.fire("Disk") == PAGED
 

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.incidents.people.assignees import UnknownPerson
-from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.incidents.people.assignment import acknowledge_own_share
 from incident_commander.incidents.people.manual import NotPossible
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
@@ -98,7 +98,9 @@ async def test_a_responder_can_choose_to_take_over(on_call):
     await on_call.fire("errors")
     await on_call.add_responder("errors", "cy")
     routing, incident = on_call.notifications.routing, await on_call.incident("errors")
-    await acknowledge(on_call.database, routing, incident.id, Responder.person(routing, "cy"), takes_over=True)
+    await acknowledge_own_share(
+        on_call.database, routing, incident.id, Responder.person(routing, "cy"), takes_over=True
+    )
     assert await on_call.wait(3600) == []
     assert (await on_call.incident("errors")).taken_by == "cy"
 

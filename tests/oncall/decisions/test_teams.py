@@ -1,7 +1,7 @@
 """A handover pages the new holder, and one team's acknowledgement does not stop another team's escalation."""
 
-from incident_commander.incidents.people.assignment import acknowledge, take
-from incident_commander.incidents.people.edits import edit
+from incident_commander.incidents.people.assignment import acknowledge_own_share, record_acknowledgement
+from incident_commander.incidents.people.edits import edit_incident
 from incident_commander.incidents.people.requests import EditAsked
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.oncall.routes.routing_file import load_routing
@@ -59,7 +59,7 @@ async def test_the_new_holder_is_paged_even_for_a_low_or_silenced_incident(tmp_p
 async def test_a_person_is_notified_once_when_somebody_acknowledges_in_their_name(tmp_path):
     async with team(tmp_path, CHAIN) as shop:
         await shop.fire("Errors")
-        await take(shop.database, (await shop.incident("Errors")).id, "ben", "ana", "I must leave")
+        await record_acknowledgement(shop.database, (await shop.incident("Errors")).id, "ben", "ana", "I must leave")
         assert await shop.settle() == ["ben: CRITICAL, assigned to ben"]
         assert (shop.attempts[-1].message.urgent, "I must leave" in shop.attempts[-1].message.body) == (True, True)
         shop.start()
@@ -82,7 +82,7 @@ async def test_anybody_else_acknowledges_for_the_services_of_their_role(tmp_path
     async with team(tmp_path, TWO_TEAMS) as shop:
         await both_teams_are_paged(shop)
         arguments = shop.database, shop.notifications.routing, (await shop.incident("Errors")).id
-        assert (await acknowledge(*arguments, Responder("bot", services=("orders-db",)))).others == ("ana",)
+        assert (await acknowledge_own_share(*arguments, Responder("bot", services=("orders-db",)))).others == ("ana",)
         assert await shop.wait(60) == repeated("ben")
         assert await shop.acknowledge_for_team("Errors", "manager") == await shop.wait(3600) == []
 
@@ -158,7 +158,7 @@ async def test_changing_the_severity_does_not_extend_an_acknowledgement_to_anoth
         await shop.fire("Errors", "high")
         await shop.acknowledge_for_team("Errors", "ana")
         await shop.fire("Locks", "high", team="db")
-        await edit(shop.database, (await shop.incident("Errors")).id, "ana", EditAsked(severity="critical"))
+        await edit_incident(shop.database, (await shop.incident("Errors")).id, "ana", EditAsked(severity="critical"))
         await shop.settle()
         assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("dba")]
 

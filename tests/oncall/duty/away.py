@@ -5,9 +5,9 @@ from datetime import timedelta
 from incident_commander.core.oncall.override import Override
 from incident_commander.oncall.duty.absences.requests import AbsenceAsked, Actor, CoverAsked
 from incident_commander.oncall.duty.absences.service import Absences
-from incident_commander.oncall.duty.absences.shifts import shifts_in
+from incident_commander.oncall.duty.absences.shifts import list_absence_shifts
 from incident_commander.oncall.duty.overrides import Overrides
-from incident_commander.oncall.duty.stored_overrides import new_override_id, store_overrides, stored_overrides
+from incident_commander.oncall.duty.stored_overrides import generate_override_id, load_stored_overrides, store_overrides
 from incident_commander.oncall.routes.routing_file import load_routing
 from tests.oncall.team import MONDAY_NOON, PEOPLE, Team
 
@@ -46,7 +46,7 @@ class AwayTeam(Team):
     def shifts(self, absence):
         """Each shift as its schedule, its first day and who covers it."""
         (stored,) = (each for each in self.on_call.away if each.id == absence)
-        found = shifts_in(self.on_call, stored, self.now)
+        found = list_absence_shifts(self.on_call, stored, self.now)
         return [(each.schedule, (each.start - MONDAY_NOON).days, " ".join(each.covered_by)) for each in found]
 
     async def go_away(self, person, first, last, confirmed=None, **fields):
@@ -59,9 +59,11 @@ class AwayTeam(Team):
 
     async def override(self, person, schedule, first, last, replaces=None):
         period = {"starts_at": day(first), "ends_at": day(last)}
-        added = Override(id=new_override_id(), schedule=schedule, person=person, replaces=replaces, by="Ada", **period)
+        added = Override(
+            id=generate_override_id(), schedule=schedule, person=person, replaces=replaces, by="Ada", **period
+        )
         async with self.database.write() as unit:
-            await store_overrides(unit, [*await stored_overrides(unit), added], self.now)
+            await store_overrides(unit, [*await load_stored_overrides(unit), added], self.now)
         await self.overrides.load()
 
     def edit(self, text, people=PEOPLE):

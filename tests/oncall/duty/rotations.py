@@ -4,11 +4,11 @@ import contextlib
 from dataclasses import dataclass
 from datetime import timedelta
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.overrides import OverrideAsked
 from incident_commander.oncall.routes.editor import RoutesEditor
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import Team, team_in
 
 PATH = "/api/on-call/routes"
@@ -17,7 +17,7 @@ PEOPLE = ("ana", "ben", "cleo", "dev")
 
 def layer(*people):
     """A weekly rotation in which the third person is on call, for another five days or so."""
-    start = utc_now() - timedelta(days=15, hours=12)
+    start = get_utc_now() - timedelta(days=15, hours=12)
     return {"time_zone": "UTC", "layers": [{"people": [*people], "start": f"{start:%F}", "handover": f"{start:%H:%M}"}]}
 
 
@@ -49,10 +49,10 @@ class Page:
         return RoutesEditor(self.team.commander.database, self.team.commander.notifications)
 
     def on_call(self, schedule, days=0):
-        return " ".join(self.routing.on_call.people_of(schedule, utc_now() + timedelta(days)))
+        return " ".join(self.routing.on_call.people_of(schedule, get_utc_now() + timedelta(days)))
 
     async def draft(self, kind, subject="", **answers):
-        draft = Draft((await self.editor.current()).routes or {}, [], utc_now())
+        draft = RoutesDraft((await self.editor.current()).routes or {}, [], get_utc_now())
         form = FORMS[kind](draft, subject)
         form.submit({each.name: each.value for each in form.fields} | answers)
         return draft
@@ -65,7 +65,7 @@ class Page:
         await self.save((await self.draft(kind, subject, **answers)).routes, confirmed)
 
     async def override(self, person, replaces=None, days=(0, 14), schedule="primary", confirmed=()):
-        starts_at, ends_at = (utc_now() + timedelta(each) for each in days)
+        starts_at, ends_at = (get_utc_now() + timedelta(each) for each in days)
         asked = OverrideAsked(schedule=schedule, person=person, replaces=replaces, starts_at=starts_at, ends_at=ends_at)
         return await self.team.commander.overrides.add("Ada", asked, confirmed)
 

@@ -11,8 +11,8 @@ import pytest
 from incident_commander.core.access.rights import Forbidden
 from incident_commander.oncall.duty.absences.requests import AbsenceAsked, AlreadyCovered, BadAbsence
 from incident_commander.oncall.duty.changes import Unconfirmed
-from incident_commander.web.views.card.cover import cover_page
-from incident_commander.web.views.on_call.absences import decided_overview
+from incident_commander.web.views.card.cover import render_cover_page
+from incident_commander.web.views.on_call.absences import build_decided_absence_overview
 from tests.core.store.databases import sqlite_home
 from tests.oncall.team import PEOPLE, team
 
@@ -258,10 +258,12 @@ async def test_each_person_reads_what_has_changed_for_them(crew):
     assert subjects["ana"].startswith("ben covers for ana in shop")
     assert subjects["ben"].startswith("You gain shifts in shop and lose shifts in backup, because ana is away")
     assert subjects["cy"].startswith("You are on call for backup from now until Mon 8 Jan 12:00 UTC, because ana is")
-    assert "You are covering for ana in shop." in cover_page(decided_overview(decision, own("ben")), "ben")
+    assert "You are covering for ana in shop." in render_cover_page(
+        build_decided_absence_overview(decision, own("ben")), "ben"
+    )
 
 
 async def test_the_card_does_not_say_that_the_next_backup_has_agreed_to_cover(crew):
     decision = await crew.accept("cy", await crew.go_away("ana", 0, 21))
-    card = cover_page(decided_overview(decision, own("ben")), "ben")
+    card = render_cover_page(build_decided_absence_overview(decision, own("ben")), "ben")
     assert ("You are covering" in card, "you are on call for backup as listed" in card) == (False, True)

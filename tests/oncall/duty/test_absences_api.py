@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.absences import decisions
 from incident_commander.oncall.duty.changes import Unconfirmed
 from tests.web.api.served import assert_refused
@@ -19,7 +19,7 @@ PATH = "/api/on-call/absences"
 
 
 def days(number):
-    return (utc_now() + timedelta(number)).isoformat()
+    return (get_utc_now() + timedelta(number)).isoformat()
 
 
 @pytest.fixture
@@ -84,9 +84,9 @@ async def test_a_colleague_from_another_team_covers_only_while_they_agree(page):
     assert (accepted["reason"], page.on_call("primary")) == ("", "eve")
     assert "eve is not a responder for all services" in accepted["warnings"][0]
     incident = await page.team.incident("checkout")
-    page.team.commander.database.now = lambda: utc_now() + timedelta(seconds=5)  # the first page is then due
+    page.team.commander.database.now = lambda: get_utc_now() + timedelta(seconds=5)  # the first page is then due
     await page.team.commander.notifications.watcher.look()
-    link = page.team.commander.notifications.links.link(incident, "eve", utc_now())
+    link = page.team.commander.notifications.links.link(incident, "eve", get_utc_now())
     assert (await eve.post(link)).status_code == 200
     assert (await cleo.get(f"/api/incidents/{incident}")).json()["incident"]["taken_by"] == "eve"
     assert (await ana.delete(at, params={"person": "eve"})).status_code == 403

@@ -6,21 +6,21 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes import review as routes_review
-from incident_commander.oncall.routes.documents import routes_of
-from incident_commander.oncall.routes.preview import escalation_for, escalations
+from incident_commander.oncall.routes.documents import parse_routes_document
+from incident_commander.oncall.routes.preview import preview_alert_routes, preview_escalations
 from incident_commander.oncall.routes.reloading import RETURNED, Reloader
 from incident_commander.oncall.routes.routing_file import RoutingError
-from incident_commander.server.cli.checks.notifications import notifications as doctor
+from incident_commander.server.cli.checks.notifications import check_notifications as doctor
 from incident_commander.web.setup.saved import load_saved_with_routes
-from incident_commander.web.ui.on_call.route_rows import route_row
+from incident_commander.web.ui.on_call.route_rows import build_route_row
 from incident_commander.web.views.on_call import overview
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import team_in
 from tests.oncall.schedules.teams import routes_file
 
@@ -76,7 +76,7 @@ async def test_an_override_cannot_make_the_person_on_call_the_rotations_own_back
 @pytest.mark.parametrize("rotation", ["nosuch", "secondary"])
 def test_a_backup_needs_a_rotation(rotation):
     with pytest.raises(RoutingError, match=r"secondary\.backup_of: .* is not a schedule with 'layers'"):
-        routes_of(routes({"backup_of": rotation}))
+        parse_routes_document(routes({"backup_of": rotation}))
 
 
 async def test_an_override_that_spoils_a_separate_backup_is_confirmed_on_the_page_and_a_warning_in_the_api(old_page):
@@ -85,7 +85,7 @@ async def test_an_override_that_spoils_a_separate_backup_is_confirmed_on_the_pag
     (away,) = await reasons(old_page.override("eve", "dev", days=(0, 12)))
     assert "dev would be the backup from now until" in away
     assert (old_page.on_call("primary"), old_page.routing.on_call.overrides) == ("cleo", ())
-    asked = {"schedule": "primary", "person": "dev", "ends_at": (utc_now() + timedelta(3)).isoformat()}
+    asked = {"schedule": "primary", "person": "dev", "ends_at": (get_utc_now() + timedelta(3)).isoformat()}
     added = await old_page.team.operator.post("/api/on-call/overrides", json=asked)
     assert "dev would be both on call and the backup" in added.json()["warnings"][0]
     shown = (await old_page.team.operator.get("/api/on-call")).json()
@@ -105,7 +105,10 @@ async def test_a_rotation_without_a_backup_gets_one(tmp_path):
     del document["schedules"]["secondary"]
     async with page_with(tmp_path, document) as page:
         await page.edit("backup", "primary")
-        assert [step.paged for step in escalations(page.routing, utc_now())[0].steps] == [("cleo",), ("dev",)]
+        assert [step.paged for step in preview_escalations(page.routing, get_utc_now())[0].steps] == [
+            ("cleo",),
+            ("dev",),
+        ]
 
 
 async def test_people_join_and_leave_without_changing_the_current_turn_and_those_affected_are_told(page):
@@ -115,7 +118,7 @@ async def test_people_join_and_leave_without_changing_the_current_turn_and_those
     draft = await page.draft("layer", "1 primary", people="ben, cleo, dev, eve")
     shifts = (await page.editor.review(draft.routes)).shifts
     assert next((each.before, each.after) for each in shifts if each.schedule == "primary") == (("ben",), ("eve",))
-    assert shifts[-1].end - utc_now() > timedelta(weeks=7)
+    assert shifts[-1].end - get_utc_now() > timedelta(weeks=7)
     await page.save(draft.routes)
     assert [page.on_call("primary", days) for days in (0, 7, 14)] == ["cleo", "dev", "eve"]
     told = await new_messages(page.team)
@@ -141,11 +144,11 @@ def test_the_current_turn_of_a_daily_rotation_on_working_days_goes_on(tmp_path, 
     }  # fmt: skip
 
     def current_turn():
-        file = routes_of(document)
+        file = parse_routes_document(document)
         return OnCall(file.schedules, file.people, tmp_path).turns("primary", now, now + timedelta(hours=20))
 
     before = current_turn()
-    form = FORMS["layer"](Draft(document, [], now), "1 primary")
+    form = FORMS["layer"](RoutesDraft(document, [], now), "1 primary")
     form.submit({each.name: each.value for each in form.fields} | {"people": ", ".join(("eve", *PEOPLE))})
     assert current_turn() == before
 
@@ -202,9 +205,11 @@ async def test_in_a_new_rotation_warnings_wait_for_working_hours_also_those_of_a
             assert (paged("high", night), paged("low", night)) == (("primary",), ("primary",))
         assert (paged("medium", "04T09:00"), paged("medium", "08T16:59", "db")) == (("primary",), ("ben",))
         night = datetime(2027, 1, 5, 2, tzinfo=UTC)
-        found = [escalation_for(page.routing, {"severity": each}, night)[0] for each in ("warning", "wakeup")]
+        found = [preview_alert_routes(page.routing, {"severity": each}, night)[0] for each in ("warning", "wakeup")]
         assert [each.waits for each in found] == [True, False]
-        assert "wait until these hours end" in route_row(escalations(page.routing, utc_now())[0]).ending
+        assert (
+            "wait until these hours end" in build_route_row(preview_escalations(page.routing, get_utc_now())[0]).ending
+        )
 
 
 async def test_saved_routes_that_return_when_the_file_is_unset_warn_until_they_are_saved_again(page, tmp_path):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 
 SMS, CALL, EMAIL, URL = "sms:+14155550123", "call:+14155550123", "ana@example.com", "saved:ntfy:0123"
 USUAL = {
@@ -23,7 +23,7 @@ UNUSUAL = {
 
 def edited(person, **answers):
     """Return a person's contacts after their form was sent, and the values that the form showed."""
-    draft = Draft({"people": {"ana": dict(person)}}, [], utc_now())
+    draft = RoutesDraft({"people": {"ana": dict(person)}}, [], get_utc_now())
     form = FORMS["person"](draft, "ana")
     shown = {each.name: each.value for each in form.fields}
     form.submit(shown | answers)
@@ -32,7 +32,7 @@ def edited(person, **answers):
 
 def test_both_forms_offer_a_text_after_two_minutes_and_a_call_after_five():
     assert edited({"notify": []}, phone="+1 (415) 555-0123", email=EMAIL)[0] == USUAL
-    draft = Draft({}, [], utc_now())
+    draft = RoutesDraft({}, [], get_utc_now())
     answers = {"name-1": "ana", "phone-1": "+1 415 555 0123", "email-1": EMAIL, "zone": "UTC", "order": "usual"}
     FORMS["start"](draft, "").submit(answers)
     assert draft.routes["people"]["ana"] == USUAL | {"account": ""}

@@ -10,7 +10,7 @@ import pytest
 from fastapi import FastAPI
 
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
-from incident_commander.web.api.on_call.cover_links import cover_links_router
+from incident_commander.web.api.on_call.cover_links import build_cover_links_router
 from tests.oncall.team import team
 
 from .away import AwayTeam, own, rotation, routes
@@ -28,7 +28,7 @@ async def crew(tmp_path):
         made.links = {name: link[0] for name, link in found.items() if link}
         app = FastAPI()
         operations = SimpleNamespace(database=made.database, notifications=made.notifications, absences=made.absences)
-        app.include_router(cover_links_router(operations))
+        app.include_router(build_cover_links_router(operations))
         async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://test") as made.client:
             yield made
 

@@ -3,8 +3,8 @@
 import pytest
 
 from incident_commander.alerts.sources.alertmanager import parse_alertmanager
-from incident_commander.oncall.decisions.explaining import explain
-from incident_commander.oncall.decisions.outlook import outlook_of_new
+from incident_commander.oncall.decisions.explaining import simulate_alert_paging
+from incident_commander.oncall.decisions.outlook import predict_new_alert_paging
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.routes.routing import RouteCriteria
 from tests.oncall.team import team
@@ -56,9 +56,9 @@ async def test_predictions_name_the_cover_and_a_test_page_still_reaches_the_abse
     await crew.accept("dba", await crew.go_away("cy", 0, 3))
     routing, labels = crew.notifications.routing, {"alertname": "Down", "severity": "critical"}
     (alert,) = parse_alertmanager({"alerts": [{"status": "firing", "labels": labels}]}, crew.now).alerts
-    _, (period,) = explain(alert, routing, (), crew.now)
+    _, (period,) = simulate_alert_paging(alert, routing, (), crew.now)
     assert {routing.channels[due.channel].person for _, due in period.pages} == {"dba"}
-    assert outlook_of_new(alert, routing, (), crew.now).sentence == "This pages dba."
+    assert predict_new_alert_paging(alert, routing, (), crew.now).sentence == "This pages dba."
     assert [routing.resolve_chosen_name(name, crew.now) for name in ("cy", "leads")] == [("cy",), ("dba",)]
 
 

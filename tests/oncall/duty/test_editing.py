@@ -7,15 +7,15 @@ from datetime import UTC, datetime
 import pytest
 
 from incident_commander.core.access.overview import Person
-from incident_commander.core.base import utc_now
-from incident_commander.oncall.routes.documents import document_of, toml_of
+from incident_commander.core.base import get_utc_now
+from incident_commander.oncall.routes.documents import build_routes_document, format_routes_toml
 from incident_commander.oncall.routes.routing_file import RoutingFile
 from incident_commander.oncall.routes.stored import UNREADABLE
 from incident_commander.oncall.service import Notifications
-from incident_commander.server.connections import routing_of
+from incident_commander.server.connections import create_routing
 from incident_commander.web.setup.saved import NOTHING_SAVED, load_saved_with_routes
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import team_in
 
 from .conftest import APPRISE
@@ -81,9 +81,9 @@ def refusal(answer):
 
 async def test_saved_routes_reach_other_workers_and_commands_and_their_urls_stay_secret(team):
     commander, expected = team.commander, RoutingFile.model_validate(tomllib.loads(FILE))
-    other = Notifications(commander.database, routing_of(commander.settings, NOTHING_SAVED), "http://127.0.0.1/ops")
+    other = Notifications(commander.database, create_routing(commander.settings, NOTHING_SAVED), "http://127.0.0.1/ops")
     await other.load_saved_routes(read_calendars=False)
-    command = routing_of(commander.settings, await load_saved_with_routes(commander.database, commander.settings))
+    command = create_routing(commander.settings, await load_saved_with_routes(commander.database, commander.settings))
     assert commander.notifications.routing.file == other.routing.file == command.file == expected
     assert other.routing.person("Ana@example.com").name == "ana"
 
@@ -149,7 +149,7 @@ async def test_conflicting_invalid_and_risky_changes_are_not_saved(team):
     assert "ana would have no channel left" in (await put(team, now)).text
     assert (await put(team, now, confirm=True)).is_success
     routing = team.commander.notifications.routing
-    assert [each.name for each in routing.chain(routing.file.routes[-1], utc_now()).steps[0]] == ["Bén B."]
+    assert [each.name for each in routing.chain(routing.file.routes[-1], get_utc_now()).steps[0]] == ["Bén B."]
 
 
 async def test_a_configured_file_takes_precedence_and_is_read_only(tmp_path):
@@ -162,7 +162,7 @@ async def test_a_configured_file_takes_precedence_and_is_read_only(tmp_path):
 
 def submitted(kind, subject, **answers):
     """The routes of FILE after a form was sent with the values that it shows, apart from `answers`."""
-    draft = Draft(document_of(RoutingFile.model_validate(tomllib.loads(FILE))), [], utc_now())
+    draft = RoutesDraft(build_routes_document(RoutingFile.model_validate(tomllib.loads(FILE))), [], get_utc_now())
     form = FORMS[kind](draft, subject)
     form.submit({each.name: each.value for each in form.fields} | answers)
     return RoutingFile.model_validate(draft.routes)
@@ -170,7 +170,7 @@ def submitted(kind, subject, **answers):
 
 def test_an_export_and_an_unchanged_form_lose_nothing():
     file = RoutingFile.model_validate(tomllib.loads(FILE))
-    assert RoutingFile.model_validate(tomllib.loads(toml_of(document_of(file)))) == file
+    assert RoutingFile.model_validate(tomllib.loads(format_routes_toml(build_routes_document(file)))) == file
     subjects = {"person": file.people, "channel": file.channels, "schedule": file.schedules, "route": "12"}
     for kind, names in (subjects | {"layer": ("1 shop", "2 shop")}).items():
         assert [submitted(kind, name) for name in names] == [file] * len(names)
@@ -204,7 +204,7 @@ def test_forms_add_and_remove_entries():
 @pytest.mark.parametrize(("rotation", "start"), [("weekly", "2026-12-28"), ("daily", "2027-01-03")])
 def test_the_first_rotation_has_begun_and_the_next_in_turn_is_the_backup(rotation, start):
     accounts = [Person(name="Ana", status="password", roles=("admin",), group_roles=())]
-    draft = Draft({}, accounts, datetime(2027, 1, 4, 7, 59, tzinfo=UTC))  # one minute before Monday's handover
+    draft = RoutesDraft({}, accounts, datetime(2027, 1, 4, 7, 59, tzinfo=UTC))  # one minute before Monday's handover
     people = {"name-1": "ana", "url-1": "json://127.0.0.1:9", "name-2": "ben", "url-2": "json://127.0.0.1:9"}
     FORMS["start"](draft, "").submit(people | {"invite": "on", "rotation": rotation, "zone": "Europe/Berlin"})
     file = RoutingFile.model_validate(draft.routes)

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Outbox
 from incident_commander.oncall.duty.notices import send_notices
@@ -24,7 +24,7 @@ async def new_messages(team: Team, at: str = "") -> dict[str, str]:
     database = team.commander.database
     async with database.read() as unit:
         before = await unit.outbox.waiting()
-    await send_notices(database, team.commander.notifications, utc(at) if at else utc_now())
+    await send_notices(database, team.commander.notifications, utc(at) if at else get_utc_now())
     async with database.read() as unit:
         new = [each for number, each in (await unit.outbox.waiting()).items() if number not in before]
     assert not any(each.urgent for each in new)
@@ -78,7 +78,7 @@ async def test_a_calendar_is_not_reported_before_it_was_read_and_its_first_shift
             assert (told.keys(), "answered 503" in told["ben"]) == ({"ana", "ben", "cleo"}, True)
             there.down = False
             await on_call.refresh()
-            assert await new_messages(team, f"{utc_now() + timedelta(days=2):%F}") == {}
+            assert await new_messages(team, f"{get_utc_now() + timedelta(days=2):%F}") == {}
 
 
 async def test_an_override_for_one_of_a_pair_does_not_concern_the_other(tmp_path: Path) -> None:

@@ -7,11 +7,11 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.core.base import utc_now
-from incident_commander.incidents.event_text import event_text
+from incident_commander.core.base import get_utc_now
+from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.oncall.duty import stored_overrides
 from incident_commander.oncall.duty.overrides import load_overrides
-from incident_commander.server.cli.checks.notifications import notifications
+from incident_commander.server.cli.checks.notifications import check_notifications
 from tests.core.access.team import Team, team_in
 from tests.oncall.schedules.teams import on_call_of, routes_file
 from tests.web.api.served import assert_refused
@@ -23,7 +23,7 @@ PATH = "/api/on-call/overrides"
 
 
 def hours(number: float) -> str:
-    return (utc_now() + timedelta(hours=number)).isoformat()
+    return (get_utc_now() + timedelta(hours=number)).isoformat()
 
 
 async def add(client: httpx.AsyncClient, **fields: str) -> httpx.Response:
@@ -35,7 +35,7 @@ async def test_the_newest_override_is_used_by_every_worker_until_it_is_removed(t
     first = (await add(team.operator, person="CLEO")).json()
     await add(team.operator, person="ben", starts_at=hours(1), ends_at=hours(2))
     await load_overrides(team.commander.database, other)
-    now, revision = utc_now(), other.revision
+    now, revision = get_utc_now(), other.revision
     assert [turn.people[0] for turn in other.turns("shop", now, now + timedelta(1))] == ["cleo", "ben", "cleo", "ana"]
     removed = (await team.operator.delete(f"{PATH}/{first['id']}")).json()
     assert removed | {"warnings": []} == first | {"warnings": []}
@@ -49,7 +49,7 @@ async def test_adding_and_removing_are_recorded_in_the_ledger(team: Team) -> Non
     await client.delete(f"{PATH}/{(await add(client, reason='Ana is ill')).json()['id']}")
     async with team.commander.database.read() as unit:
         events = await unit.ledger.of_kinds(("override.set", "override.removed"))
-    texts = [event_text(event) for event in events]
+    texts = [describe_ledger_event(event) for event in events]
     assert [text.title for text in texts] == ["Grace added an override", "Grace removed an override"]
     assert texts[1].detail.startswith("cleo is on call for shop from ")
     assert texts[1].detail.endswith("UTC: Ana is ill")
@@ -57,7 +57,7 @@ async def test_adding_and_removing_are_recorded_in_the_ledger(team: Team) -> Non
 
 async def test_doctor_and_health_follow_an_override(team: Team) -> None:
     await add(team.operator)
-    doctor = await asyncio.to_thread(notifications, team.commander.settings)
+    doctor = await asyncio.to_thread(check_notifications, team.commander.settings)
     for rows in (doctor, await team.commander.notifications.state()):
         assert "would notify cleo" in next(row.detail for row in rows if row.name == "on call")
 
@@ -67,8 +67,8 @@ async def test_an_override_of_somebody_who_has_left_is_ignored_and_reported(team
     on_call = on_call_of(tmp_path, ROTATION)
     await load_overrides(team.commander.database, on_call)
     on_call.configure(on_call.schedules, {name: each for name, each in on_call.people.items() if name != "cleo"})
-    assert on_call.people_of("shop", utc_now()) in (("ana",), ("ben",))
-    assert "'cleo' is no longer in the routes file" in on_call.problems("shop", utc_now())[0]
+    assert on_call.people_of("shop", get_utc_now()) in (("ana",), ("ben",))
+    assert "'cleo' is no longer in the routes file" in on_call.problems("shop", get_utc_now())[0]
 
 
 async def test_a_bad_override_is_refused_with_the_field_and_a_remedy(team: Team, monkeypatch: pytest.MonkeyPatch):
@@ -108,5 +108,7 @@ async def test_an_override_can_replace_one_of_a_pair(tmp_path: Path) -> None:
 
 async def test_an_override_for_one_person_applies_only_to_their_shifts(team: Team) -> None:
     await add(team.operator, replaces="ana", ends_at=hours(24 * 30))
-    turns = team.commander.notifications.routing.on_call.turns("shop", utc_now(), utc_now() + timedelta(days=29))
+    turns = team.commander.notifications.routing.on_call.turns(
+        "shop", get_utc_now(), get_utc_now() + timedelta(days=29)
+    )
     assert {(turn.people, turn.overridden) for turn in turns} == {(("cleo",), True), (("ben",), False)}

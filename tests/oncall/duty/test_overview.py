@@ -6,13 +6,13 @@ from pathlib import Path
 import icalendar
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, revocation_reminder
-from incident_commander.oncall.schedules.ical_events import shifts_in
+from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, write_revocation_reminder
+from incident_commander.oncall.schedules.ical_events import read_calendar_shifts
 from incident_commander.oncall.schedules.ical_text import split_calendar
-from incident_commander.oncall.schedules.matching import matched
-from incident_commander.web.views.on_call.export import calendar_of
+from incident_commander.oncall.schedules.matching import match_shifts_to_people
+from incident_commander.web.views.on_call.export import export_shift_calendar
 from tests.core.access.team import Team, team_in
 from tests.oncall.schedules.on_call_sites import calendar, site
 from tests.oncall.schedules.teams import on_call_of, utc
@@ -55,9 +55,9 @@ async def test_a_subscription_opens_one_calendar_without_a_sign_in_until_it_is_r
 
 
 async def test_an_exported_schedule_is_read_back_as_the_same_shifts(team: Team) -> None:
-    answer, now = await team.operator.get("/api/on-call/calendar.ics?schedule=shop"), utc_now()
-    reading = shifts_in(split_calendar(answer.content, None, "host"), None, now)
-    covers = matched(reading.shifts, {"ana": (), "ben": ()}, "shop").covers
+    answer, now = await team.operator.get("/api/on-call/calendar.ics?schedule=shop"), get_utc_now()
+    reading = read_calendar_shifts(split_calendar(answer.content, None, "host"), None, now)
+    covers = match_shifts_to_people(reading.shifts, {"ana": (), "ben": ()}, "shop").covers
     turns = team.commander.notifications.routing.on_call.turns("shop", now, now + timedelta(days=30))[1:-1]
     assert {(each.start, each.end, each.people) for each in turns} < {(c.start, c.end, c.people) for c in covers}
     assert_refused(await team.operator.get("/api/on-call/calendar.ics?schedule=shpo"), 404, "schedule")
@@ -72,7 +72,7 @@ async def test_without_a_routes_file_there_is_nothing_to_show_or_override(tmp_pa
 
 def running_shift(on_call: OnCall, person: str, now: datetime) -> tuple[str, datetime]:
     """The UID and the start of the shift that is running at `now`, as a calendar app reads them."""
-    events = icalendar.Calendar.from_ical(calendar_of(on_call, "shop", person, now)).events
+    events = icalendar.Calendar.from_ical(export_shift_calendar(on_call, "shop", person, now)).events
     assert all(each.end > now - timedelta(days=2) for each in events)
     return next((str(each["UID"]), each.start) for each in events if each.start <= now < each.end)
 
@@ -85,7 +85,7 @@ def test_a_running_shift_keeps_its_uid_and_start(tmp_path: Path, schedule: str, 
 
 
 async def test_a_running_shift_keeps_its_uid_when_the_event_before_it_is_no_longer_read(tmp_path: Path) -> None:
-    now, seen = utc_now(), set()
+    now, seen = get_utc_now(), set()
     shifts = [("ana", now - timedelta(hours=hours)) for hours in (25, 1)]
     with site() as there:
         on_call = on_call_of(tmp_path, f'[schedules.shop]\nical = "{there.url}/shop"')
@@ -97,7 +97,7 @@ async def test_a_running_shift_keeps_its_uid_when_the_event_before_it_is_no_long
 
 async def test_the_secret_of_an_earlier_version_is_encrypted_and_its_addresses_keep_working(team: Team) -> None:
     database, name, secret = team.commander.database, "on-call subscriptions", "5e" * 32
-    assert await revocation_reminder(database) == ""
+    assert await write_revocation_reminder(database) == ""
     async with database.write() as unit:
         await unit.values.put(name, {"secret": secret})
     url = f"/api/on-call/subscription.ics?schedule=shop&key={SubscriptionKeys(secret).of('shop', '')}"

@@ -4,14 +4,14 @@ import asyncio
 
 import pytest
 
-from incident_commander.core.base import utc_now
-from incident_commander.oncall.decisions.rerouting import rerouting_warnings
-from incident_commander.oncall.routes.documents import routes_of
-from incident_commander.oncall.routes.preview import escalations, risks
+from incident_commander.core.base import get_utc_now
+from incident_commander.oncall.decisions.rerouting import list_rerouting_warnings
+from incident_commander.oncall.routes.documents import parse_routes_document
+from incident_commander.oncall.routes.preview import list_routing_risks, preview_escalations
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import Route
-from incident_commander.web.ui.on_call.route_rows import route_row
-from incident_commander.web.views.on_call.listing import Listing
+from incident_commander.web.ui.on_call.route_rows import build_route_row
+from incident_commander.web.views.on_call.listing import OnCallListing
 from tests.e2e.test_pages import alert_body
 from tests.oncall.team import team
 
@@ -29,7 +29,7 @@ def paging(shop, *names):
 
 async def warnings_of(shop, file):
     routing = shop.notifications.routing
-    return await rerouting_warnings(shop.database, routing, routing.draft(file))
+    return await list_rerouting_warnings(shop.database, routing, routing.draft(file))
 
 
 async def test_the_preview_names_the_people_whom_saving_then_pages(tmp_path):
@@ -92,8 +92,8 @@ def test_routes_that_wait_for_a_mail_server_share_one_sentence_and_each_mute_has
         *({"services": name, "notify": "ana"} for name in ("shop", "db")),
         {"notify": "ana"},
     ]
-    after = Routing((), routes_of({"people": {"ana": {"notify": "ana@example.com"}}, "routes": listed}))
-    shared, named, unnamed = risks(Routing(()), after, utc_now())
+    after = Routing((), parse_routes_document({"people": {"ana": {"notify": "ana@example.com"}}, "routes": listed}))
+    shared, named, unnamed = list_routing_risks(Routing(()), after, get_utc_now())
     assert shared == "3 routes would page nobody for critical alerts until you connect Twilio or a mail server."
     assert named == "Route 1 (Staging) would page nobody for critical alerts."
     assert unnamed.endswith("…) would page nobody for critical alerts.")
@@ -107,7 +107,7 @@ async def test_a_name_is_saved_and_shown_and_does_not_affect_paging(tmp_path):
         await page.edit("route", "1", name="Platform")
         after = page.routing.file.routes[0]
         assert (after.name, after.key, repr(after)) == ("Platform", before.key, repr(before))
-        row = route_row(escalations(page.routing, utc_now())[0])
+        row = build_route_row(preview_escalations(page.routing, get_utc_now())[0])
         assert (row.title, row.is_folded, LONG_MATCHER in row.conditions) == ("Platform", True, True)
         assert "because route 1 (Platform) matches all its alerts" in page.routing.file.warnings[0]
 
@@ -116,12 +116,12 @@ def test_a_search_filters_only_its_own_tab_and_never_finds_an_address():
     document = routes()
     document["people"] |= {f"Colleague {number}": {"notify": "secret@example.com"} for number in range(25)}
     document["teams"] = {"leads": ["ana", "Colleague 24"]}
-    file = routes_of(document)
-    listing = Listing.of({"tab": "people", "q": " 24 colleague"}, file)
+    file = parse_routes_document(document)
+    listing = OnCallListing.of({"tab": "people", "q": " 24 colleague"}, file)
     assert [listing.shown(file, each) for each in ("people", "teams")] == [["Colleague 24"], ["leads"]]
     assert listing.shown(file, "schedules") == ["primary", "secondary"]
-    last = Listing.of({"tab": "people", "q": "colleague", "page": "99"}, file)
+    last = OnCallListing.of({"tab": "people", "q": "colleague", "page": "99"}, file)
     assert (last.page, len(last.shown(file, "people"))) == (3, 5)
-    assert Listing.of({"tab": "people", "q": "secret"}, file).finds_nothing(file)
-    assert Listing.of({"tab": "nosuch", "q": "cleo", "page": "x"}, file).shown(file, "schedules") == ["primary"]
-    assert Listing.of({"tab": "escalation", "q": "secondary"}, file).shown(file, "routes") == ["1"]
+    assert OnCallListing.of({"tab": "people", "q": "secret"}, file).finds_nothing(file)
+    assert OnCallListing.of({"tab": "nosuch", "q": "cleo", "page": "x"}, file).shown(file, "schedules") == ["primary"]
+    assert OnCallListing.of({"tab": "escalation", "q": "secondary"}, file).shown(file, "routes") == ["1"]

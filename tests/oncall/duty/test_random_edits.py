@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.overrides import BadOverride
 from incident_commander.oncall.routes.routing_file import RoutingError
@@ -36,7 +36,7 @@ def random_change(page, random):
         partial(layer, people=", ".join(joined)),
         partial(layer, people=", ".join(random.sample(order, random.randint(min(2, len(order)), len(order))))),
         partial(layer, rotation=random.choice(("daily", "weekly"))),
-        partial(layer, start=f"{utc_now() - timedelta(random.randint(2, 60)):%F}"),
+        partial(layer, start=f"{get_utc_now() - timedelta(random.randint(2, 60)):%F}"),
         partial(page.edit, "route", "1", **{"then-2": random.choice(("secondary", "secondary", person, ""))}),
         partial(page.edit, "person", person, **{"remove-1": "on"}) if random.random() < 0.3 else override,
         partial(page.edit, "remove-person", person) if len(people) > 3 else override,
@@ -79,7 +79,7 @@ def times_with_a_backup(page, times):
 @pytest.mark.parametrize("seed", [1, 8, *(pytest.param(each, marks=pytest.mark.full) for each in range(2, 8))])
 async def test_nothing_changes_the_current_shift_or_removes_a_backup_without_a_confirmation(tmp_path, seed):
     random, outcomes = Random(seed), Counter()
-    times = [utc_now() + timedelta(hours=hours) for hours in range(1, 8 * 7 * 24, 23)]
+    times = [get_utc_now() + timedelta(hours=hours) for hours in range(1, 8 * 7 * 24, 23)]
     async with page_with(tmp_path, routes() if seed % 2 else with_two_rotations()) as page:
         for step in range(STEPS):
             change, asked_for = random_change(page, random)

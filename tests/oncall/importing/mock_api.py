@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
 
-from incident_commander.oncall.importing.client import connected
+from incident_commander.oncall.importing.client import open_import_client
 
 KEY = "read-only-key-5d0c1b9e7a43"
 NOW = datetime(2027, 2, 1, 12, tzinfo=UTC)
@@ -78,7 +78,7 @@ def serving(api: MockApi) -> Iterator[MockApi]:
 async def imported(source, api, *, key=KEY, report=lambda _: None):
     """Return the organisation that an importer reads from a mock."""
     with serving(api):
-        async with connected(source.title, api.address, source.headers(key)) as client:
+        async with open_import_client(source.title, api.address, source.headers(key)) as client:
             return await source.read(client, NOW, report)
 
 

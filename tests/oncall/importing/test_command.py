@@ -5,7 +5,7 @@ from typer.testing import CliRunner
 
 from incident_commander.core.settings import read_settings
 from incident_commander.server.cli.operations.notify import app
-from incident_commander.server.operating.keys import database_of
+from incident_commander.server.operating.keys import build_database
 from tests.core.store.databases import migrate_from_template
 
 from .mock_api import KEY, Reply, serving
@@ -15,7 +15,7 @@ from .mock_pagerduty import pagerduty
 @pytest.fixture
 def api(tmp_path, monkeypatch):
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path))
-    database_of(read_settings())
+    build_database(read_settings())
     migrate_from_template(read_settings().resolved_database_url())
     with serving(pagerduty()) as served:
         yield served

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.routes.documents import document_of, routes_of
+from incident_commander.oncall.routes.documents import build_routes_document, parse_routes_document
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 
 NOW = datetime(2027, 3, 10, 12, tzinfo=UTC)
 TURN = timedelta(hours=8)
@@ -37,7 +37,7 @@ def draft():
         },
         "routes": [{"notify": "shop"}],
     }
-    return Draft(document_of(routes_of(document)), [], NOW)
+    return RoutesDraft(build_routes_document(parse_routes_document(document)), [], NOW)
 
 
 def submit(draft, form, subject, **changes):
@@ -46,14 +46,14 @@ def submit(draft, form, subject, **changes):
 
 
 def on_call(draft, moment=NOW, schedule="shop"):
-    routes = routes_of(draft.routes)
+    routes = parse_routes_document(draft.routes)
     return OnCall(routes.schedules, routes.people, Path()).people_of(schedule, moment)
 
 
 def test_saving_a_layer_unchanged_loses_nothing(draft):
-    before = routes_of(copy.deepcopy(draft.routes))
+    before = parse_routes_document(copy.deepcopy(draft.routes))
     submit(draft, "layer", "3 shop")
-    assert routes_of(draft.routes).schedules == before.schedules
+    assert parse_routes_document(draft.routes).schedules == before.schedules
 
 
 def test_the_current_turn_goes_on_when_somebody_joins_an_hourly_layer(draft):
@@ -73,6 +73,6 @@ def test_a_joined_layer_still_replaces_lower_layers_when_its_partner_is_removed(
 
 def test_the_end_is_typed_in_the_time_zone_of_the_layer(draft):
     with pytest.raises(RoutingError, match="not a date and a time"):
-        submit(Draft(copy.deepcopy(draft.routes), [], NOW), "layer", "3 shop", active_until="soon")
+        submit(RoutesDraft(copy.deepcopy(draft.routes), [], NOW), "layer", "3 shop", active_until="soon")
     submit(draft, "layer", "3 shop", active_until="2027-03-10 13:00")
     assert (on_call(draft, NOW - timedelta(minutes=1)), on_call(draft)) == (("ben", "dev"), ("dev",))

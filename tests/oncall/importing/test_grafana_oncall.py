@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.core.oncall.matchers import expression
+from incident_commander.core.oncall.matchers import compile_full_match
 from incident_commander.oncall.importing.client import ImportFailed
 from incident_commander.oncall.importing.conversion.schedules import convert_schedule
 
@@ -246,7 +246,7 @@ async def test_only_routes_that_are_understood_become_conditions(kind, term, exp
         return " ".join(known + ["?"] * len(rule.unknown_conditions))
 
     assert list(map(written, rules)) == expected
-    assert all(expression(each.value) for rule in rules for each in rule.conditions)
+    assert all(compile_full_match(each.value) for rule in rules for each in rule.conditions)
 
 
 async def test_several_integrations_are_told_apart_by_a_label_and_their_secrets_are_not_kept():

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.oncall.importing.conversion.plan import plan_import
-from incident_commander.oncall.importing.model import Contact, Finding, Rule, Team
+from incident_commander.oncall.importing.model import ImportedContact, ImportedRule, ImportedTeam, ImportFinding
 
 from .test_plan import NOW, PEOPLE, SHOP, organisation, problems
 
@@ -27,7 +27,7 @@ class Again:
 def with_rules(*names):
     """Return an organisation with a rule for each name. The rule `a=b` is called `a`, and matches the team `b`."""
     scopes = ((name[0], SHOP[0].updated({"value": name[-1]})) for name in names)
-    return organisation(rules=tuple(Rule(name=name, scope=(scope,), escalation="e") for name, scope in scopes))
+    return organisation(rules=tuple(ImportedRule(name=name, scope=(scope,), escalation="e") for name, scope in scopes))
 
 
 def order(plan):
@@ -35,7 +35,9 @@ def order(plan):
 
 
 def with_phone(number):
-    return organisation(people=(PEOPLE[0].updated({"contacts": (Contact(method="sms", address=number),)}), *PEOPLE[1:]))
+    return organisation(
+        people=(PEOPLE[0].updated({"contacts": (ImportedContact(method="sms", address=number),)}), *PEOPLE[1:])
+    )
 
 
 @pytest.mark.parametrize(
@@ -111,7 +113,7 @@ def test_a_new_phone_number_applies_and_needs_a_confirmation_only_after_a_local_
 
 
 def test_a_blocked_user_is_removed_unless_something_here_still_uses_them():
-    left_out = Finding(kind="person", subject="Ben", problem="Not imported.", advice="Add them.", left_out="ben")
+    left_out = ImportFinding(kind="person", subject="Ben", problem="Not imported.", advice="Add them.", left_out="ben")
     blocked, again = organisation(people=PEOPLE[::2], findings=(left_out,)), Again(organisation())
     plan = again.plan(blocked)
     assert (list(plan.routes["people"]), plan.overwrites) == (["Ana", "Cy"], ())
@@ -140,7 +142,7 @@ def test_teams_and_routes_follow_a_rename_and_people_and_schedules_keep_their_na
     plan = again.plan(
         organisation(
             people=(PEOPLE[0].updated({"name": "Ana Lopez"}), *PEOPLE[1:]),
-            teams=(Team(id="t", name="Store", members=("ana", "ben")),),
+            teams=(ImportedTeam(id="t", name="Store", members=("ana", "ben")),),
             schedules=(source.schedules[0].updated({"name": "First line"}),),
             escalations=(source.escalations[0].updated({"name": "Store"}),),
             rules=(source.rules[0].updated({"name": "Store"}),),

@@ -11,13 +11,13 @@ import pytest
 
 from incident_commander.core.alert import Alert
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.importing.client import connected
+from incident_commander.oncall.importing.client import open_import_client
 from incident_commander.oncall.importing.comparison import compare_schedule
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.sources import grafana_oncall, opsgenie, pagerduty
 from incident_commander.oncall.matching import RouteCriteria
-from incident_commander.oncall.routes.choosing import routes_for
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.choosing import choose_routes
+from incident_commander.oncall.routes.documents import parse_routes_document
 from tests.core.access.team import team_in
 
 from . import organisations
@@ -37,7 +37,7 @@ class Moved:
     def __init__(self, mock, organisation):
         self.mock, self.organisation = mock, organisation
         self.plan = plan_import(organisation, None, DESIGN_TIME)
-        self.routes = routes_of(self.plan.routes)
+        self.routes = parse_routes_document(self.plan.routes)
         self.name_of = {each.email.lower(): self.plan.people[each.id] for each in organisation.people}
         self.name_of |= {each.name.lower(): self.plan.schedules.get(each.id) for each in organisation.schedules}
         self.on_call = OnCall(self.routes.schedules, self.routes.people, Path())
@@ -74,7 +74,7 @@ class Moved:
 async def moved(request):
     source, tool = TOOLS[request.param]
     with tool.serve(DESIGN_TIME) as mock:
-        async with connected(source.title, mock.url, source.headers(mock.key)) as client:
+        async with open_import_client(source.title, mock.url, source.headers(mock.key)) as client:
             organisation = await source.read(client, DESIGN_TIME, lambda progress: None)
     assert {each.method for each in mock.requests} == {"GET"}
     return Moved(mock, organisation)
@@ -117,7 +117,7 @@ async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved
     missed, exact = [], 0
     for number, page in enumerate(moved.mock.expected_pages):
         alert = await received(page, tmp_path / str(number))
-        routes = routes_for(moved.routes.routes, RouteCriteria.of(alert), page.at)
+        routes = choose_routes(moved.routes.routes, RouteCriteria.of(alert), page.at)
         here = moved.members(name for route in routes for name in route.notify)
         there = moved.members(moved.name_of.get(each.lower(), each) for each in page.targets)
         exact += here == there

@@ -8,7 +8,7 @@ import pytest
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.sources.pagerduty import SOURCE
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.documents import parse_routes_document
 
 from .mock_api import NOW, Reply, imported, problems
 from .mock_pagerduty import ROUTING_KEY, layer, paged, pagerduty, person, user
@@ -100,7 +100,7 @@ def with_second_service():
 
 async def paged_by_key(api):
     """Return the further matchers and the first recipients of each route for a routing key."""
-    routes = routes_of(plan_import(await imported(SOURCE, api), None, NOW).routes)
+    routes = parse_routes_document(plan_import(await imported(SOURCE, api), None, NOW).routes)
     keyed = [each for each in routes.routes if "pagerduty:key" in each.conditions]
     return [([*map(str, each.matchers[1:])], set(routes.members(*each.notify))) for each in keyed]
 
@@ -225,7 +225,7 @@ async def test_a_shift_based_schedule_keeps_its_turns_and_overrides(rule, hours,
     }
     organisation = await imported(SOURCE, api)
     plan = plan_import(organisation, None, NOW)
-    routes = routes_of(plan.routes)
+    routes = parse_routes_document(plan.routes)
     on_call = OnCall(routes.schedules, routes.people, Path())
     on_call.set_overrides(plan.overrides)
     assert {day: "".join(name[-1] for name in on_call.people_of("Newer", on_day(day))) for day in expected} == expected

@@ -10,36 +10,38 @@ import pytest
 from incident_commander.core.access.rights import Rights
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.model import (
-    Condition,
-    Contact,
-    Escalation,
+    ImportedCondition,
+    ImportedContact,
+    ImportedEscalation,
+    ImportedPerson,
+    ImportedRotation,
+    ImportedRule,
+    ImportedSchedule,
+    ImportedStep,
+    ImportedTarget,
+    ImportedTeam,
     Organisation,
-    Person,
-    Rotation,
-    Rule,
-    Schedule,
-    Step,
-    Target,
-    Team,
-    Window,
+    WeeklyWindow,
 )
-from incident_commander.oncall.routes.directory import Account, Directory
-from incident_commander.oncall.routes.documents import routes_of, with_urls
+from incident_commander.oncall.routes.directory import Directory, PagingAccount
+from incident_commander.oncall.routes.documents import parse_routes_document, replace_urls
 from incident_commander.oncall.routes.routing_file import RoutingError
 
 NOW = datetime(2027, 1, 4, 12, tzinfo=UTC)
 MINUTE = timedelta(minutes=1)
-SHOP = (Condition(label="team", operator="=", value="shop"),)
-PEOPLE = tuple(Person(id=name, name=name.title(), email=f"{name}@example.com") for name in ("ana", "ben", "cy"))
+SHOP = (ImportedCondition(label="team", operator="=", value="shop"),)
+PEOPLE = tuple(ImportedPerson(id=name, name=name.title(), email=f"{name}@example.com") for name in ("ana", "ben", "cy"))
 
 
 def step(minutes, *targets):
     pairs = (each.split() for each in targets)
-    return Step(after=minutes * MINUTE, targets=tuple(Target(kind=kind, id=old_id) for kind, old_id in pairs))
+    return ImportedStep(
+        after=minutes * MINUTE, targets=tuple(ImportedTarget(kind=kind, id=old_id) for kind, old_id in pairs)
+    )
 
 
 def organisation(**changes):
-    weekly = Rotation(
+    weekly = ImportedRotation(
         name="Weekly", turns=(("ana",), ("ben",)), turn_length=timedelta(weeks=1), first_turn_at=NOW, time_zone="UTC"
     )
     steps = (step(0, "schedule s"), step(5, "next_on_call s"), step(20, "team t", "person cy", "person deleted"))
@@ -48,10 +50,10 @@ def organisation(**changes):
         compared_from=NOW,
         compared_until=NOW,
         people=PEOPLE,
-        teams=(Team(id="t", name="Shop", members=("ana", "ben")),),
-        schedules=(Schedule(id="s", name="Primary", time_zone="UTC", rotations=(weekly,)),),
-        escalations=(Escalation(id="e", name="Shop", steps=steps, repeats=2, repeats_after=30 * MINUTE),),
-        rules=(Rule(name="Shop", scope=SHOP, escalation="e"),),
+        teams=(ImportedTeam(id="t", name="Shop", members=("ana", "ben")),),
+        schedules=(ImportedSchedule(id="s", name="Primary", time_zone="UTC", rotations=(weekly,)),),
+        escalations=(ImportedEscalation(id="e", name="Shop", steps=steps, repeats=2, repeats_after=30 * MINUTE),),
+        rules=(ImportedRule(name="Shop", scope=SHOP, escalation="e"),),
     ).updated(changes)
 
 
@@ -88,10 +90,12 @@ def test_the_report_says_when_an_escalation_stops(repeats, when):
 
 
 def test_an_alert_that_names_no_team_pages_the_first_step_of_every_escalation():
-    people = tuple(Person(id=f"p{number}", name=f"p{number}") for number in range(12))
-    escalations = tuple(Escalation(id=each.id, name=each.id, steps=(step(0, f"person {each.id}"),)) for each in people)
+    people = tuple(ImportedPerson(id=f"p{number}", name=f"p{number}") for number in range(12))
+    escalations = tuple(
+        ImportedEscalation(id=each.id, name=each.id, steps=(step(0, f"person {each.id}"),)) for each in people
+    )
     rules = tuple(
-        Rule(name=each.id, scope=(SHOP[0].updated({"value": each.id}),), escalation=each.id) for each in people
+        ImportedRule(name=each.id, scope=(SHOP[0].updated({"value": each.id}),), escalation=each.id) for each in people
     )
     plan = plan_import(organisation(people=people, escalations=escalations, rules=rules), None, NOW)
 
@@ -101,15 +105,17 @@ def test_an_alert_that_names_no_team_pages_the_first_step_of_every_escalation():
 
 
 def test_hours_that_span_the_end_of_the_week_are_kept():
-    weekend = Window(start_minute=4 * 1440 + 1080, end_minute=7 * 1440 + 540, time_zone="Europe/Berlin")
-    plan = plan_import(organisation(rules=(Rule(name="Weekend", windows=(weekend,), escalation="e"),)), None, NOW)
+    weekend = WeeklyWindow(start_minute=4 * 1440 + 1080, end_minute=7 * 1440 + 540, time_zone="Europe/Berlin")
+    plan = plan_import(
+        organisation(rules=(ImportedRule(name="Weekend", windows=(weekend,), escalation="e"),)), None, NOW
+    )
 
     assert plan.routes["routes"][0]["hours"] == ["Fri 18:00-Mon 09:00 Europe/Berlin"]
 
 
 def test_names_are_readable_valid_and_distinct():
     names = ("José", "Jose", "Shop", "x" * 99, "x" * 99, "https://evil/a,b\n<b>", "***")
-    people = (*PEOPLE, *(Person(id=str(number), name=name) for number, name in enumerate(names)))
+    people = (*PEOPLE, *(ImportedPerson(id=str(number), name=name) for number, name in enumerate(names)))
     plan = plan_import(organisation(people=people), None, NOW)
 
     expected = ["José", "Jose 2", "Shop", "x" * 64, "x" * 62 + " 2", "https evil a b <b>", "Person"]
@@ -119,10 +125,10 @@ def test_names_are_readable_valid_and_distinct():
 
 def test_a_phone_takes_the_place_of_a_push_and_the_report_says_so_once():
     contacts = (
-        Contact(method="call", address="+14155550123", after=5 * MINUTE),
-        Contact(method="push"),
-        Contact(method="sms", address="+1 415 555 0123", after=2 * MINUTE),
-        Contact(method="sms", address="0123"),
+        ImportedContact(method="call", address="+14155550123", after=5 * MINUTE),
+        ImportedContact(method="push"),
+        ImportedContact(method="sms", address="+1 415 555 0123", after=2 * MINUTE),
+        ImportedContact(method="sms", address="0123"),
     )
     plan = plan_import(organisation(people=tuple(each.updated({"contacts": contacts}) for each in PEOPLE)), None, NOW)
 
@@ -135,10 +141,14 @@ def test_a_phone_takes_the_place_of_a_push_and_the_report_says_so_once():
 
 
 def test_an_imported_alias_gives_no_rights():
-    people = (*PEOPLE, Person(id="m", name="Mallory", aliases=("root", "U123")), Person(id="b", name="boss"))
+    people = (
+        *PEOPLE,
+        ImportedPerson(id="m", name="Mallory", aliases=("root", "U123")),
+        ImportedPerson(id="b", name="boss"),
+    )
     plan = plan_import(organisation(people=people), None, NOW, accounts=["boss"])
-    accounts = [Account(name, Rights()) for name in ("root", "boss")]
-    directory = Directory(routes_of(with_urls(plan.routes, lambda *_: "json://example.com")), accounts)
+    accounts = [PagingAccount(name, Rights()) for name in ("root", "boss")]
+    directory = Directory(parse_routes_document(replace_urls(plan.routes, lambda *_: "json://example.com")), accounts)
 
     assert [directory.account_of(name) for name in ("U123", "Mallory", plan.people["b"])] == [None] * 3
     assert directory.person("root") is None

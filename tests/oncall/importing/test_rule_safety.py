@@ -9,22 +9,22 @@ import pytest
 
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.model import (
-    Condition,
-    Escalation,
+    ImportedCondition,
+    ImportedEscalation,
+    ImportedPerson,
+    ImportedRule,
+    ImportedStep,
+    ImportedTarget,
     Organisation,
-    Person,
-    Rule,
-    Step,
-    Target,
-    Window,
+    WeeklyWindow,
 )
 from incident_commander.oncall.matching import RouteCriteria
-from incident_commander.oncall.routes.choosing import routes_for
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.choosing import choose_routes
+from incident_commander.oncall.routes.documents import parse_routes_document
 
 MONDAY = datetime(2027, 1, 4, 12, tzinfo=UTC)
-ON_MONDAYS = (Window(start_minute=0, end_minute=1440, time_zone="UTC"),)
-PEOPLE = tuple(Person(id=f"p{number}", name=f"p{number}") for number in range(12))
+ON_MONDAYS = (WeeklyWindow(start_minute=0, end_minute=1440, time_zone="UTC"),)
+PEOPLE = tuple(ImportedPerson(id=f"p{number}", name=f"p{number}") for number in range(12))
 ALERTS = [
     (RouteCriteria(severity, labels={"team": team, "tier": tier}), MONDAY + timedelta(days=day))
     for severity, team, tier, day in itertools.product(("critical", "high"), ("a", "b", ""), ("a", "b", ""), (0, 1))
@@ -46,7 +46,7 @@ def random_organisation(chance):
     def conditions():
         operators = ("=", "=", "=", "!=", "=~", "!~")
         return tuple(
-            Condition(
+            ImportedCondition(
                 label=chance.choice(("team", "tier")), operator=chance.choice(operators), value=chance.choice("ab")
             )
             for _ in range(chance.randrange(2))
@@ -55,16 +55,18 @@ def random_organisation(chance):
     def steps():
         ids = chance.sample([*(each.id for each in PEOPLE), "deleted"], chance.randrange(4))
         return tuple(
-            Step(after=timedelta(minutes=chance.choice((0, 5, 10))), targets=(Target(kind="person", id=each),))
+            ImportedStep(
+                after=timedelta(minutes=chance.choice((0, 5, 10))), targets=(ImportedTarget(kind="person", id=each),)
+            )
             for each in ids
         )
 
     escalations = tuple(
-        Escalation(id=str(number), name="Policy", steps=steps(), is_complete=chance.random() < 0.7)
+        ImportedEscalation(id=str(number), name="Policy", steps=steps(), is_complete=chance.random() < 0.7)
         for number in range(8)
     )
     rules = tuple(
-        Rule(
+        ImportedRule(
             name=str(number),
             scope=conditions(),
             conditions=conditions(),
@@ -98,12 +100,12 @@ def test_everybody_whom_the_old_tool_might_page_is_paged_and_only_a_certain_mute
     for _ in range(60):
         old = random_organisation(chance)
         plan = plan_import(old, None, MONDAY)
-        file, escalations = routes_of(plan.routes), {each.id: each for each in old.escalations}
+        file, escalations = parse_routes_document(plan.routes), {each.id: each for each in old.escalations}
         mutes = {None, *(each.id for each in old.escalations if each.is_complete and not each.steps)}
         assert file.routes[-1].notify
         assert plan_import(old, plan.routes, MONDAY).routes == plan.routes
         for alert, at in ALERTS:
-            route = routes_for(file.routes, alert, at)[0]
+            route = choose_routes(file.routes, alert, at)[0]
             for rule in possible_rules(old.rules, alert, at):
                 assert not route.mutes or (rule and rule.escalation in mutes), (old, alert)
                 steps = escalations[rule.escalation].steps if rule and rule.escalation in escalations else ()
@@ -115,14 +117,18 @@ def test_everybody_whom_the_old_tool_might_page_is_paged_and_only_a_certain_mute
 
 @pytest.mark.parametrize(("team", "is_muted"), [("Lab (old)", True), ("lab (old)", False), ("shop", False)])
 def test_a_mute_applies_only_to_its_own_spelling(team, is_muted):
-    mute = Rule(name="Lab", scope=(Condition(label="team", operator="=", value="Lab (old)"),), escalation=None)
-    file = routes_of(plan_import(organisation((mute,), ()), None, MONDAY).routes)
+    mute = ImportedRule(
+        name="Lab", scope=(ImportedCondition(label="team", operator="=", value="Lab (old)"),), escalation=None
+    )
+    file = parse_routes_document(plan_import(organisation((mute,), ()), None, MONDAY).routes)
 
-    assert routes_for(file.routes, RouteCriteria("high", labels={"team": team}), MONDAY)[0].mutes == is_muted
+    assert choose_routes(file.routes, RouteCriteria("high", labels={"team": team}), MONDAY)[0].mutes == is_muted
 
 
 def test_a_mute_with_an_invalid_expression_is_left_out_and_reported():
-    mute = Rule(name="Lab", conditions=(Condition(label="team", operator="=~", value="(?<=a)b"),), escalation=None)
+    mute = ImportedRule(
+        name="Lab", conditions=(ImportedCondition(label="team", operator="=~", value="(?<=a)b"),), escalation=None
+    )
     plan = plan_import(organisation((mute,), ()), None, MONDAY)
 
     assert [each["notify"] for each in plan.routes["routes"]] == [["p0"]]

@@ -2,19 +2,19 @@
 
 import pytest
 
-from incident_commander.oncall.importing.conversion.memory import Memory, digest
+from incident_commander.oncall.importing.conversion.memory import ImportMemory, compute_entry_digest
 from incident_commander.oncall.importing.conversion.plan import plan_import
-from incident_commander.oncall.importing.model import Contact, Person
+from incident_commander.oncall.importing.model import ImportedContact, ImportedPerson
 from incident_commander.oncall.routes.routing_file import RoutingError
 
 from .test_plan import NOW, PEOPLE, organisation
 
-SMITH = Person(
+SMITH = ImportedPerson(
     id="ana",
     name="Alex Smith",
     email="alex@example.com",
     aliases=("asmith",),
-    contacts=(Contact(method="sms", address="+442079460123"),),
+    contacts=(ImportedContact(method="sms", address="+442079460123"),),
 )
 """Has the first turn of the imported schedule."""
 WITH_SMITH = organisation(people=(SMITH, *PEOPLE[1:]))
@@ -99,7 +99,7 @@ def test_confirming_a_pair_after_saving_replaces_the_second_entry(fields):
 @pytest.mark.parametrize("origin", [{"imported_from": "Opsgenie person ana"}, OTHER_TOOL])
 def test_people_whom_version_0_5_joined_by_name_are_not_duplicated(origin):
     key = "name of Opsgenie person ana"
-    memory = Memory(entries={digest(key): digest([key, "Alex Smith"])})
+    memory = ImportMemory(entries={compute_entry_digest(key): compute_entry_digest([key, "Alex Smith"])})
     plan = plan_import(WITH_SMITH, routes_with(**origin), NOW, memory=memory)
     assert (first_on_call(plan), list(plan.routes["people"])) == ("alex", ["alex", "Ben", "Cy"])
     assert_stable(plan)

@@ -13,8 +13,11 @@ from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.importing import model
 from incident_commander.oncall.importing.comparison import compare_schedule
 from incident_commander.oncall.importing.conversion.schedules import convert_schedule, is_imported
-from incident_commander.oncall.importing.conversion.schedules_readings import best_readings, shifts_of
-from incident_commander.oncall.routes.documents import document_of, routes_of, toml_of
+from incident_commander.oncall.importing.conversion.schedules_readings import (
+    choose_rotation_readings,
+    list_rotation_shifts,
+)
+from incident_commander.oncall.routes.documents import build_routes_document, format_routes_toml, parse_routes_document
 
 NOW = datetime(2027, 3, 8, tzinfo=UTC)
 HOUR, DAY, WEEK = timedelta(hours=1), timedelta(days=1), timedelta(weeks=1)
@@ -24,20 +27,22 @@ ZONES = ("UTC", "Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/K
 
 def rotation(*turns, **changes):
     usual = {"name": "Main", "turn_length": WEEK, "first_turn_at": NOW, "time_zone": "UTC"}
-    return model.Rotation(turns=tuple(map(tuple, turns)), **usual | changes)
+    return model.ImportedRotation(turns=tuple(map(tuple, turns)), **usual | changes)
 
 
 def schedule(*rotations, **changes):
-    return model.Schedule(id="S", name="Shop", time_zone="Europe/Berlin", rotations=rotations, **changes)
+    return model.ImportedSchedule(id="S", name="Shop", time_zone="Europe/Berlin", rotations=rotations, **changes)
 
 
 def routes_with(document):
     people = {name: {"notify": f"ntfys://ntfy.example.com/{name}"} for name in PEOPLE.values()}
-    return routes_of({"people": people, "schedules": {"shop": document}, "routes": [{"notify": "shop"}]})
+    return parse_routes_document({"people": people, "schedules": {"shop": document}, "routes": [{"notify": "shop"}]})
 
 
 def on_call_of(converted):
-    routes = routes_of(tomllib.loads(toml_of(document_of(routes_with(converted.document)))))
+    routes = parse_routes_document(
+        tomllib.loads(format_routes_toml(build_routes_document(routes_with(converted.document))))
+    )
     on_call = OnCall(routes.schedules, routes.people, Path())
     on_call.set_overrides(converted.overrides)
     return on_call
@@ -80,13 +85,15 @@ moments = st.integers(-30 * 48, 35 * 48).map(lambda halves: NOW + halves * HOUR 
 settled_moments = moments.filter(lambda moment: not is_near_clock_change(moment))
 groups = st.lists(st.sampled_from("ABCDX"), max_size=2, unique=True).map(tuple)
 windows = st.builds(
-    lambda start, length, zone: model.Window(start_minute=start * 30, end_minute=(start + length) * 30, time_zone=zone),
+    lambda start, length, zone: model.WeeklyWindow(
+        start_minute=start * 30, end_minute=(start + length) * 30, time_zone=zone
+    ),
     st.integers(0, 335),
     st.integers(1, 336) | st.just(48),
     st.sampled_from(ZONES),
 )
 rotations = st.builds(
-    model.Rotation,
+    model.ImportedRotation,
     name=st.sampled_from(("one", "two")),
     level=st.integers(0, 2),
     turns=st.lists(groups, min_size=1, max_size=4).filter(any).map(tuple),
@@ -99,7 +106,7 @@ rotations = st.builds(
     skips_uncovered_days=st.just(False),
 )
 overrides = st.builds(
-    lambda start, hours, **rest: model.Override(starts_at=start, ends_at=start + hours * HOUR, **rest),
+    lambda start, hours, **rest: model.ImportedOverride(starts_at=start, ends_at=start + hours * HOUR, **rest),
     moments,
     st.integers(1, 400),
     people=groups,
@@ -127,7 +134,7 @@ def test_the_same_people_are_on_call_unless_an_override_is_reported(some_rotatio
 def weekdays(start_hour, end_hour):
     days = range(0, 5 * 1440, 1440)
     return tuple(
-        model.Window(start_minute=day + start_hour * 60, end_minute=day + end_hour * 60, time_zone="UTC")
+        model.WeeklyWindow(start_minute=day + start_hour * 60, end_minute=day + end_hour * 60, time_zone="UTC")
         for day in days
     )
 
@@ -161,8 +168,8 @@ def test_a_deleted_user_does_not_affect_paging_if_a_lower_layer_covers_their_tur
 
 
 def final_shifts_of(truth, days):
-    covers = shifts_of(truth, NOW, NOW + days * DAY)
-    return tuple(model.Shift(person=each.people[0], starts_at=each.start, ends_at=each.end) for each in covers)
+    covers = list_rotation_shifts(truth, NOW, NOW + days * DAY)
+    return tuple(model.ImportedShift(person=each.people[0], starts_at=each.start, ends_at=each.end) for each in covers)
 
 
 @pytest.mark.parametrize(
@@ -173,7 +180,7 @@ def test_the_final_schedule_decides_how_a_restricted_rotation_counts_its_turns(t
     stated = rotation("A", "B", "C", turn_length=turn_length, windows=weekdays(8, 20), time_zone="Europe/Berlin")
     final = final_shifts_of(stated.updated(truth), 240)
 
-    assert best_readings([stated], final, NOW) == [stated.updated(truth)]
+    assert choose_rotation_readings([stated], final, NOW) == [stated.updated(truth)]
 
 
 @pytest.mark.parametrize(("days", "is_reported"), [(3, True), (240, False)])
@@ -185,7 +192,7 @@ def test_hourly_turns_are_reported_if_no_clock_change_was_compared(days, is_repo
 
 
 def test_overrides_keep_their_ids_in_a_later_import():
-    old = schedule(rotation("A"), overrides=(model.Override(people=("B",), starts_at=NOW, ends_at=NOW + WEEK),))
+    old = schedule(rotation("A"), overrides=(model.ImportedOverride(people=("B",), starts_at=NOW, ends_at=NOW + WEEK),))
     first, second = (convert_schedule(old, "shop", PEOPLE, now).overrides for now in (NOW, NOW + DAY))
 
     assert first == second
@@ -199,7 +206,7 @@ def compared(old):
 
 
 def shift(person, first_day, last_day, name=""):
-    return model.Shift(person=person, name=name, starts_at=NOW + first_day * DAY, ends_at=NOW + last_day * DAY)
+    return model.ImportedShift(person=person, name=name, starts_at=NOW + first_day * DAY, ends_at=NOW + last_day * DAY)
 
 
 def test_the_comparison_counts_shifts_and_explains_a_deleted_user():

@@ -4,13 +4,13 @@ import pytest
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.oncall.matchers import LabelMatcher
-from incident_commander.oncall.decisions.conditions import Conditions
+from incident_commander.oncall.decisions.conditions import ConditionFactory
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
 from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
-from incident_commander.oncall.matching import RouteCriteria, label_matchers, mistakes
-from incident_commander.oncall.routes.choosing import routes_for
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.matching import RouteCriteria, find_matcher_mistakes, parse_alert_matchers
+from incident_commander.oncall.routes.choosing import choose_routes
+from incident_commander.oncall.routes.documents import parse_routes_document
 from tests.core.access.team import team_in
 
 from .mock_api import NOW, imported
@@ -36,7 +36,9 @@ async def rules_taken(client, organisation):
     for incident in (await client.get("/api/incidents")).json()["incidents"]:
         for stored in (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]:
             alert = Alert.model_validate(stored["alert"])
-            paged_as = Conditions().of({**stored["alert"], "service": alert.service or "", "alert": stored["alert"]})
+            paged_as = ConditionFactory().of(
+                {**stored["alert"], "service": alert.service or "", "alert": stored["alert"]}
+            )
             name = first_rule(organisation, RouteCriteria.of(alert))
             assert first_rule(organisation, paged_as.criteria) == name
             taken[alert.annotations["summary"]] = name
@@ -46,8 +48,8 @@ async def rules_taken(client, organisation):
 def first_rule(organisation, alert):
     for rule in organisation.rules:
         written = [str(LabelMatcher(c.label, c.operator, c.value)) for c in (*rule.scope, *rule.conditions)]
-        matchers = label_matchers(written, mutes=False)
-        assert not any(map(mistakes, matchers))
+        matchers = parse_alert_matchers(written, mutes=False)
+        assert not any(map(find_matcher_mistakes, matchers))
         has_severity = rule.severities is None or alert.severity in rule.severities
         if has_severity and not rule.unknown_conditions and all(each.matches(alert) for each in matchers):
             return rule.name
@@ -149,26 +151,26 @@ async def test_pagerduty_events_take_the_rules_of_their_routing_key_or_service(c
     ],
 )
 async def test_an_alert_takes_the_route_that_the_import_plans_for_its_key(client, source, mock, path, body):
-    routing = routes_of(plan_import(await imported(source, mock()), None, NOW).routes)
+    routing = parse_routes_document(plan_import(await imported(source, mock()), None, NOW).routes)
     await post(client, path, body, TEAM_KEY)
     (incident,) = (await client.get("/api/incidents")).json()["incidents"]
     (stored,) = (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]
     alert = RouteCriteria.of(Alert.model_validate(stored["alert"]))
-    matchers = label_matchers(routing.routes[0].matchers, mutes=False)
+    matchers = parse_alert_matchers(routing.routes[0].matchers, mutes=False)
     assert matchers
     assert all(each.matches(alert) for each in matchers)
 
 
 async def first_paged(client, organisation):
     """Return who is paged first for each stored alert, by its summary. Alerts share conditions as they do in paging."""
-    routing = routes_of(plan_import(organisation, None, NOW).routes)
-    conditions = Conditions(frozenset(each for route in routing.routes for each in route.alert_matchers))
+    routing = parse_routes_document(plan_import(organisation, None, NOW).routes)
+    conditions = ConditionFactory(frozenset(each for route in routing.routes for each in route.alert_matchers))
     shared, paged = {}, {}
     for incident in (await client.get("/api/incidents")).json()["incidents"]:
         for stored in (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]:
             alert = stored["alert"]
             condition = conditions.of({**alert, "name": "Down", "service": alert.get("service") or "", "alert": alert})
-            routes = routes_for(routing.routes, shared.setdefault(condition, condition).criteria, NOW)
+            routes = choose_routes(routing.routes, shared.setdefault(condition, condition).criteria, NOW)
             paged[alert["annotations"]["summary"]] = {name for each in routes for name in routing.members(*each.notify)}
     return paged
 

@@ -6,17 +6,17 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from incident_commander.alerts.opsgenie.definitions import missed_alert
-from incident_commander.alerts.opsgenie.imported_heartbeats import heartbeats_by_name, resume_heartbeat
-from incident_commander.core.base import utc_now
+from incident_commander.alerts.opsgenie.definitions import build_missed_ping_alert
+from incident_commander.alerts.opsgenie.imported_heartbeats import load_heartbeats_by_name, resume_heartbeat
+from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.notices import send_notices
-from incident_commander.oncall.duty.stored_overrides import stored_overrides
+from incident_commander.oncall.duty.stored_overrides import load_stored_overrides
 from incident_commander.oncall.importing import model
-from incident_commander.oncall.importing.service import Importer, Proposal, read_organisation
+from incident_commander.oncall.importing.service import Importer, ImportProposal, read_organisation
 from incident_commander.oncall.importing.sources.catalogue import SOURCES
 from incident_commander.oncall.routes.editor import Outdated, Unconfirmed
 from incident_commander.oncall.routes.routing import RouteCriteria
-from incident_commander.web.views.on_call.imports import last_import_view, report_view
+from incident_commander.web.views.on_call.imports import build_import_report_view, build_last_import_view
 from tests.oncall.duty.rotations import page_with, routes
 
 from .grafana_oncall_api import GrafanaOnCall
@@ -36,9 +36,11 @@ class Move:
 
     def set_overrides(self, *days):
         """Put a person from outside the rotation on call for each of these days in the old tool."""
-        midnight = utc_now().replace(hour=0, minute=0, second=0, microsecond=0)
+        midnight = get_utc_now().replace(hour=0, minute=0, second=0, microsecond=0)
         overrides = tuple(
-            model.Override(people=("u3",), starts_at=midnight + timedelta(day), ends_at=midnight + timedelta(day + 1))
+            model.ImportedOverride(
+                people=("u3",), starts_at=midnight + timedelta(day), ends_at=midnight + timedelta(day + 1)
+            )
             for day in days
         )
         schedule = self.organisation.schedules[0].updated({"overrides": overrides})
@@ -46,7 +48,7 @@ class Move:
 
     async def preview(self, **options):
         proposal, _ = await self.importer.preview(self.organisation, **options)
-        return Proposal.model_validate_json(proposal.model_dump_json(by_alias=True))  # as the page keeps it
+        return ImportProposal.model_validate_json(proposal.model_dump_json(by_alias=True))  # as the page keeps it
 
     async def save(self):
         proposal = await self.preview()
@@ -59,8 +61,8 @@ class Move:
 
     async def state(self):
         async with self.database.read() as unit:
-            overrides = await stored_overrides(unit)
-        return (await self.page.editor.current()).routes, overrides, await last_import_view(self.database)
+            overrides = await load_stored_overrides(unit)
+        return (await self.page.editor.current()).routes, overrides, await build_last_import_view(self.database)
 
     async def ping(self):
         (await self.job.get("/v2/heartbeats/backup/ping")).raise_for_status()
@@ -70,7 +72,9 @@ class Move:
 @pytest.fixture
 async def move(tmp_path):
     with serving(opsgenie(4)) as api:
-        organisation = await read_organisation(SOURCES["opsgenie"], KEY, utc_now(), lambda _: None, address=api.address)
+        organisation = await read_organisation(
+            SOURCES["opsgenie"], KEY, get_utc_now(), lambda _: None, address=api.address
+        )
     async with page_with(tmp_path, None) as page:
         yield Move(page, organisation)
 
@@ -88,7 +92,7 @@ async def test_similar_differences_are_summarised_and_the_full_report_lists_each
     move.set_overrides(*range(2, 88, 2))  # the mock's final schedule does not have them
     report = (await move.preview()).report
     assert "different" in report.proof.verdict
-    (summary,) = report_view(report).differences
+    (summary,) = build_import_report_view(report).differences
     assert summary.startswith(f"{SCHEDULE} differs in {len(report.proof.all_differences)} periods.")
     assert summary.endswith("in Opsgenie, but Person 3 here.")
     assert all(each in report.text() for each in report.proof.all_differences)
@@ -151,7 +155,7 @@ async def test_a_removed_override_is_given_as_the_cause_of_its_difference(move):
     move.set_overrides(3)
     (schedule,) = move.organisation.schedules
     (period,) = schedule.overrides
-    shift = model.Shift(person="u3", starts_at=period.starts_at, ends_at=period.ends_at)
+    shift = model.ImportedShift(person="u3", starts_at=period.starts_at, ends_at=period.ends_at)
     move.organisation = move.organisation.updated({"schedules": (schedule.updated({"final_shifts": (shift,)}),)})
     await move.save()
     await move.page.team.commander.overrides.remove("Ben", (await move.state())[1][0].id)
@@ -162,7 +166,7 @@ async def test_a_failure_in_the_transaction_changes_nothing(move):
     move.set_overrides(3)
     before = await move.state()
     with (
-        patch("incident_commander.oncall.routes.editor.append", side_effect=TimeoutError),
+        patch("incident_commander.oncall.routes.editor.record_manual_change", side_effect=TimeoutError),
         pytest.raises(TimeoutError),
     ):
         await move.save()
@@ -198,7 +202,7 @@ async def test_saving_sends_no_notice_but_a_later_handover_does(move):
             await move.save()
             await send_notices(move.database, notifications)
         assert (move.page.on_call(SCHEDULE), tell.await_count) == ("Person 3", 0)
-        await send_notices(move.database, notifications, utc_now() + timedelta(days=3))
+        await send_notices(move.database, notifications, get_utc_now() + timedelta(days=3))
         assert tell.await_count == 2
 
 
@@ -210,12 +214,12 @@ async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_tea
     assert (pinged["enabled"], pinged["interval"], pinged["intervalUnit"]) == (False, 25, "hours")
     (row,) = (await move.state())[2].heartbeats
     async with move.database.write() as unit:
-        await resume_heartbeat(unit, row.fingerprint, 90, "Ada", utc_now())
-        (heartbeat,) = (await heartbeats_by_name(unit))["backup"]
+        await resume_heartbeat(unit, row.fingerprint, 90, "Ada", get_utc_now())
+        (heartbeat,) = (await load_heartbeats_by_name(unit))["backup"]
     change = (await move.page.team.operator.get("/api/on-call")).json()["changes"][0]
     assert (change["title"], change["detail"]) == ("Ada resumed a heartbeat", "backup")
-    criteria = RouteCriteria.of(missed_alert(heartbeat, utc_now()))
-    assert move.page.routing.route_for(criteria, utc_now()).notify == (SCHEDULE,)
+    criteria = RouteCriteria.of(build_missed_ping_alert(heartbeat, get_utc_now()))
+    assert move.page.routing.route_for(criteria, get_utc_now()).notify == (SCHEDULE,)
     assert (await move.save()).changes == ()
     effects = (await move.page.editor.review_undo()).sentences
     assert [each for each in effects if "heartbeat" in each] == ["Kept: 1 resumed heartbeat."]
@@ -244,7 +248,9 @@ async def test_people_are_linked_to_accounts_only_on_request(move):
 
 async def test_a_calendar_is_fetched_only_after_saving_and_its_address_is_not_reported(move):
     with serving(MockApi("")) as calendar:
-        schedule = model.Schedule(id="s2", name="Support", time_zone="UTC", ical=f"{calendar.address}/s3cret.ics")
+        schedule = model.ImportedSchedule(
+            id="s2", name="Support", time_zone="UTC", ical=f"{calendar.address}/s3cret.ics"
+        )
         move.organisation = move.organisation.updated({"schedules": (*move.organisation.schedules, schedule)})
         report = (await move.preview()).report
         assert (calendar.requests, "s3cret" in report.text(), report.proof.is_complete) == ([], False, False)
@@ -259,10 +265,10 @@ async def test_a_heartbeat_from_grafana_oncall_is_pinged_at_the_reported_path(mo
     api = GrafanaOnCall(
         users=[{"id": "A", "username": "ana", "email": "ana@example.com", "role": "editor"}], integrations=integrations
     )
-    move.organisation = await api.read(utc_now())
+    move.organisation = await api.read(get_utc_now())
     path = "/v2/heartbeats/EU%20%2F%20shop/ping"
     assert path in (await move.save()).text()
     (await move.job.get(path)).raise_for_status()
     async with move.database.read() as unit:
-        (heartbeat,) = (await heartbeats_by_name(unit))["EU / shop"]
+        (heartbeat,) = (await load_heartbeats_by_name(unit))["EU / shop"]
     assert heartbeat.alert.labels["integration"] == "EU / shop"

@@ -5,7 +5,7 @@ import pytest
 from incident_commander.oncall.importing.conversion.plan import plan_import
 from incident_commander.oncall.importing.sources.opsgenie import SOURCE as OPSGENIE
 from incident_commander.oncall.importing.sources.pagerduty import SOURCE as PAGERDUTY
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.routes.documents import parse_routes_document
 
 from .grafana_oncall_api import GrafanaOnCall
 from .mock_api import NOW, imported, problems
@@ -15,7 +15,7 @@ from .test_pagerduty import BOTH, paged_by_key, with_second_service
 
 
 def mutes(organisation):
-    return [each for each in routes_of(plan_import(organisation, None, NOW).routes).routes if each.mutes]
+    return [each for each in parse_routes_document(plan_import(organisation, None, NOW).routes).routes if each.mutes]
 
 
 @pytest.mark.parametrize(

@@ -9,10 +9,10 @@ from hypothesis.stateful import precondition, rule
 from incident_commander.core.event import PAGER
 from incident_commander.incidents.people import edits
 from incident_commander.incidents.people.assignees import UnknownPerson
-from incident_commander.incidents.people.assignment import assign
+from incident_commander.incidents.people.assignment import assign_incident
 from incident_commander.incidents.people.requests import EditAsked, SnoozeAsked
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
-from incident_commander.oncall.decisions.teams import Responder, share_of
+from incident_commander.oncall.decisions.teams import Responder, load_responder_share
 
 from .alerts import Alerts
 from .organisation import CLOSING_SILENCES, DECLARED, LONGEST_WAIT, keys, severities
@@ -167,10 +167,10 @@ class Acknowledgements(Alerts):
         walt = Entitlement(database, routing, WALT)
         if move in ("all teams", "take for"):
             responder = Responder() if move == "all teams" else Responder.person(routing, paged)
-            await walt.to_take(incident, await share_of(database, routing, incident, responder))
+            await walt.to_take(incident, await load_responder_share(database, routing, incident, responder))
         elif move in ("severity", "snooze"):
             snooze = SnoozeAsked.model_construct(until=self.team.now + LONGEST_WAIT)
-            await edits.check(walt, incident, snooze if move == "snooze" else EditAsked(severity="low"))
+            await edits.check_edit_permission(walt, incident, snooze if move == "snooze" else EditAsked(severity="low"))
         else:
             await (walt.to_close if move == "close" else walt.to_merge)(incident)
 
@@ -180,4 +180,4 @@ class Acknowledgements(Alerts):
         if (key := self.some_open(data)) is not None:
             arguments = self.team.database, self.team.notifications.routing, self.firing[key].incident, "una", "manager"
             with pytest.raises(UnknownPerson, match="no channel"):
-                self.run(self.team.hand_over(key, "una", "manager") if hands_over else assign(*arguments))
+                self.run(self.team.hand_over(key, "una", "manager") if hands_over else assign_incident(*arguments))

@@ -10,14 +10,14 @@ from fastapi import FastAPI
 from incident_commander.core.oncall.notification import NAMED_PREFIX
 from incident_commander.core.oncall.responders import ESCALATION_PREFIX
 from incident_commander.oncall.personal.providers import TwilioSender
-from incident_commander.oncall.personal.templates import Template
-from incident_commander.web.api.twilio import twilio_router
+from incident_commander.oncall.personal.templates import ChannelTemplate
+from incident_commander.web.api.twilio import build_twilio_router
 from tests.mock_twilio import NUMBER, SID, TOKEN, Sent, words_of
 
 from ..duty.away import AwayTeam
 from ..team import Attempt
 
-SENDERS = {method: Template(method, url) for method, url in TwilioSender(SID, TOKEN, NUMBER).urls().items()}
+SENDERS = {method: ChannelTemplate(method, url) for method, url in TwilioSender(SID, TOKEN, NUMBER).urls().items()}
 
 
 @dataclass(eq=False)
@@ -176,7 +176,7 @@ class WatchedTeam(AwayTeam):
         """Send a request from Twilio, and return what the person reads or hears in return. Raises Refused."""
         if self._api is None:
             self._api = FastAPI()
-            self._api.include_router(twilio_router(self.database, self.notifications))
+            self._api.include_router(build_twilio_router(self.database, self.notifications))
         async with httpx.AsyncClient(transport=httpx.ASGITransport(self._api)) as client:
             return words_of((await client.send(request)).raise_for_status().text)
 

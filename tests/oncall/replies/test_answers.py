@@ -6,7 +6,7 @@ from datetime import timedelta
 import httpx
 import pytest
 
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
 from incident_commander.oncall.replies.sent_pages import PREFIX
 from incident_commander.oncall.routes.routing_file import load_routing
@@ -34,7 +34,7 @@ async def test_a_reply_acknowledges_once_even_after_a_restart_and_if_it_arrives_
     request = reply(ANA, f" Ack {page.code}!")
     assert (await asyncio.gather(*(shop.hears(request) for _ in range(4)))).count(ACKNOWLEDGED) == 1
     (taken,) = await shop.events("Errors", "incident.taken")
-    assert event_text(taken).title == "Acknowledged by ana"
+    assert describe_ledger_event(taken).title == "Acknowledged by ana"
     assert await shop.wait(3600) == []
     await shop.release("Errors")
     assert "already sent" in await shop.hears(request)
@@ -116,7 +116,7 @@ async def test_escalating_pages_the_next_step_at_once_and_the_person_can_still_a
     assert await shop.texts(ANA, f"esc {code}") == "You have escalated the incident to ben."
     assert names(await shop.settle()) == ["ben"]
     (escalated,) = await shop.events("Errors", "page.escalated")
-    assert event_text(escalated).title == "ana escalated the incident to ben"
+    assert describe_ledger_event(escalated).title == "ana escalated the incident to ben"
     assert "already sent" in await shop.texts(ANA, f"esc {code}")
     assert await shop.wait(300) == []
     assert await shop.texts(ANA, code) == ACKNOWLEDGED

@@ -6,10 +6,10 @@ from hypothesis import strategies as st
 from twilio.request_validator import RequestValidator
 
 from incident_commander.core.settings import Settings
-from incident_commander.oncall.channels.twilio import TwilioAccount, ask_for_key, text_back
-from incident_commander.oncall.replies.health import replies_row
+from incident_commander.oncall.channels.twilio import TwilioAccount, ask_for_key, build_sms_twiml
+from incident_commander.oncall.replies.health import check_twilio_replies
 from incident_commander.oncall.replies.parsing import read_reply
-from incident_commander.oncall.replies.urls import incoming_texts_url
+from incident_commander.oncall.replies.urls import build_incoming_texts_url
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import load_routing
 from tests.mock_twilio import SID, twilio_url, words_of
@@ -85,7 +85,7 @@ def test_a_reply_needs_exactly_one_code(body):
 @given(st.text(min_size=1))
 def test_any_text_can_be_read_and_stays_text_in_twiml(text):
     assert len(read_reply(text).code) in (0, 6)
-    for twiml, tags in ((text_back(text), 4), (ask_for_key("https://ic.example/", text), 8)):
+    for twiml, tags in ((build_sms_twiml(text), 4), (ask_for_key("https://ic.example/", text), 8)):
         words_of(twiml)
         assert twiml.count("<") == tags
 
@@ -99,7 +99,7 @@ def test_any_text_can_be_read_and_stays_text_in_twiml(text):
     ],
 )
 def test_the_url_for_incoming_texts_is_under_the_public_address_of_the_api(urls, base):
-    assert incoming_texts_url(Settings.model_construct(**urls)) == (base and f"{base}/api/twilio/texts")
+    assert build_incoming_texts_url(Settings.model_construct(**urls)) == (base and f"{base}/api/twilio/texts")
 
 
 @pytest.mark.parametrize(
@@ -113,4 +113,7 @@ def test_the_url_for_incoming_texts_is_under_the_public_address_of_the_api(urls,
 def test_doctor_says_whether_replies_work(tmp_path, public_url, options, said):
     file = tmp_path / "routes.toml"
     file.write_text(f'people.ana.notify = "{twilio_url("+14155550101", options)}"\n[[routes]]\nnotify = "ana"\n')
-    assert said in replies_row(Settings.model_construct(public_url=public_url), Routing((), load_routing(file))).detail
+    assert (
+        said
+        in check_twilio_replies(Settings.model_construct(public_url=public_url), Routing((), load_routing(file))).detail
+    )

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 from tests.mock_twilio import twilio_url
 
 from .conftest import ANA, BEN, PEOPLE
@@ -26,8 +26,8 @@ async def test_an_undelivered_text_leads_to_the_call_and_a_call_without_a_key_to
     assert await report(shop, shop.last(ANA), ending, "ringing", ending) == ["ben"]
     assert await report(shop, text, "failed") == []
     first, _ = await shop.events("Errors", "page.missed")
-    assert event_text(first).title == "A page did not reach ana"
-    assert event_text(first).detail == (
+    assert describe_ledger_event(first).title == "A page did not reach ana"
+    assert describe_ledger_event(first).detail == (
         "The text message was not delivered (Twilio error 30003): "
         "the phone was unreachable; check that it is switched on, has a signal and can receive texts."
     )

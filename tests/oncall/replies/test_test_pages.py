@@ -9,12 +9,12 @@ from incident_commander.core.access.rights import Rights
 from incident_commander.core.settings import Settings
 from incident_commander.oncall import confirmed_sending
 from incident_commander.oncall.channels import BadChannel
-from incident_commander.oncall.personal.connecting import connect, send_provider_test
+from incident_commander.oncall.personal.connecting import connect_provider, send_provider_test
 from incident_commander.oncall.personal.providers import TwilioSender
 from incident_commander.oncall.personal.service import PersonalChannels
-from incident_commander.server.cli.checks.notifications import notifications as doctor
+from incident_commander.server.cli.checks.notifications import check_notifications as doctor
 from incident_commander.web.ui.on_call.loading import read_page
-from incident_commander.web.views.on_call.overview import overview
+from incident_commander.web.views.on_call.overview import build_on_call_overview
 from tests.core.access.team import team_in
 from tests.mock_twilio import NUMBER, SID, TOKEN, mock_twilio, twilio_url
 from tests.server.cli.test_mistakes import run
@@ -67,10 +67,10 @@ async def test_the_connect_form_saves_nothing_if_its_test_page_is_not_delivered(
     channels = PersonalChannels(shop.database, shop.notifications.routing, Settings())
     shop.twilio.outcome = unregistered
     with pytest.raises(BadChannel, match=r"nothing was saved.*A2P 10DLC"):
-        await connect(channels, ACCOUNT, "admin", test_to="+14155550177")
+        await connect_provider(channels, ACCOUNT, "admin", test_to="+14155550177")
     assert not channels.templates
     shop.twilio.outcome = lambda _: {"status": "delivered"}
-    assert (await connect(channels, ACCOUNT, "admin", "+14155550177")).notice == "The test page was delivered."
+    assert (await connect_provider(channels, ACCOUNT, "admin", "+14155550177")).notice == "The test page was delivered."
     shop.twilio.outcome = lambda _: {"status": "no-answer"}
     with pytest.raises(BadChannel, match="the call was not answered"):
         await send_provider_test(channels, "call", "+14155550177")
@@ -82,7 +82,9 @@ async def test_the_connect_form_saves_nothing_if_its_test_page_is_not_delivered(
 async def test_an_account_that_cannot_send_is_not_connected(shop, account, remedy):
     shop.twilio.account |= account
     with pytest.raises(BadChannel, match=remedy):
-        await connect(PersonalChannels(shop.database, shop.notifications.routing, Settings()), ACCOUNT, "admin")
+        await connect_provider(
+            PersonalChannels(shop.database, shop.notifications.routing, Settings()), ACCOUNT, "admin"
+        )
 
 
 async def test_a_doubtful_number_gets_a_warning_and_is_still_paged(phoned):
@@ -90,7 +92,9 @@ async def test_a_doubtful_number_gets_a_warning_and_is_still_paged(phoned):
     assert await shop.fire("Errors") == ["ben: CRITICAL, needs you"]
     (row,) = (row for row in await shop.notifications.state() if row.name == "phone and email")
     assert row.detail.startswith("A phone number of ben does not look valid for its country. It is still paged.")
-    assert (await overview(shop.database, shop.notifications, "", shop.now)).phone_warnings == (row.detail,)
+    assert (await build_on_call_overview(shop.database, shop.notifications, "", shop.now)).phone_warnings == (
+        row.detail,
+    )
 
 
 @pytest.mark.usefixtures("processes")
@@ -101,7 +105,7 @@ async def test_a_refusal_that_the_command_finds_is_shown_by_doctor_and_on_the_pa
         settings = {"IC_NOTIFY_FILE": str(file), "IC_DATA_DIR": str(tmp_path / "data"), **twilio.environment}
         async with team_in(tmp_path / "data", notify_file=file) as team:
             operations = team.commander.operations
-            await connect(operations.personal_channels, ACCOUNT, "admin")
+            await connect_provider(operations.personal_channels, ACCOUNT, "admin")
             twilio.outcome = unregistered
             tested = await asyncio.to_thread(run, tmp_path, "notify", "test", "ana", **settings)
             assert (tested.returncode, tested.stdout.startswith("failed     ana: SMS: ")) == (1, True)

@@ -6,12 +6,12 @@ import pytest
 
 from incident_commander.core.settings import Settings
 from incident_commander.oncall import confirmed_sending
-from incident_commander.oncall.personal.connecting import connect
+from incident_commander.oncall.personal.connecting import connect_provider
 from incident_commander.oncall.personal.providers import TwilioSender
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.tested_addresses import read_tested
 from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
-from incident_commander.web.views.on_call.addresses import address_rows
+from incident_commander.web.views.on_call.addresses import build_address_rows
 from tests.mock_twilio import NUMBER, SID, TOKEN
 
 from .conftest import ANA
@@ -23,14 +23,14 @@ PEOPLE = f'people.ana.notify = ["sms:{ANA}", "call:{ANA}"]\npeople.ben.notify = 
 async def shop(phoned):
     made = await phoned('[[routes]]\nnotify = "ben"\nthen = "ana"\n', PEOPLE)
     channels = PersonalChannels(made.database, made.notifications.routing, Settings())
-    await connect(channels, TwilioSender(SID, TOKEN, NUMBER), "admin")
+    await connect_provider(channels, TwilioSender(SID, TOKEN, NUMBER), "admin")
     return made
 
 
 async def statuses(shop):
     async with shop.database.read() as unit:
         tested = await read_tested(shop.database, unit)
-    return [each.status for each in address_rows(shop.notifications.routing.named["ana"], tested, is_admin=True)]
+    return [each.status for each in build_address_rows(shop.notifications.routing.named["ana"], tested, is_admin=True)]
 
 
 async def send_test(shop):

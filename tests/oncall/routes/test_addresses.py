@@ -11,17 +11,21 @@ import pytest
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.settings import Settings
 from incident_commander.oncall.channels import BadChannel, Channel, Message
-from incident_commander.oncall.channels.addresses import BadAddress, normalised_entry
-from incident_commander.oncall.personal.connecting import connect, send_provider_test, template_names
+from incident_commander.oncall.channels.addresses import BadAddress, normalise_notify_entry
+from incident_commander.oncall.personal.connecting import (
+    connect_provider,
+    list_provider_template_names,
+    send_provider_test,
+)
 from incident_commander.oncall.personal.providers import MailServer, TwilioSender
 from incident_commander.oncall.personal.service import LastChannel, PersonalChannels
-from incident_commander.oncall.personal.templates import Template
-from incident_commander.oncall.routes.documents import routes_of
+from incident_commander.oncall.personal.templates import ChannelTemplate
+from incident_commander.oncall.routes.documents import parse_routes_document
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.unconnected import unconnected_warning
-from incident_commander.oncall.template_failures import template_failures
+from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
+from incident_commander.oncall.template_failures import read_template_failures
 from incident_commander.oncall.tested_addresses import read_tested
-from incident_commander.web.views.on_call.addresses import address_rows, provider_rows
+from incident_commander.web.views.on_call.addresses import build_address_rows, build_provider_rows
 from tests.mock_twilio import NUMBER, SID, mock_twilio
 
 from ..mail_server import mail_server
@@ -75,13 +79,15 @@ def contacts(routing, name):
 
 async def providers(shop):
     async with shop.database.read() as unit:
-        return provider_rows(shop.personal.templates, shop.routing.directory, await template_failures(unit))
+        return build_provider_rows(shop.personal.templates, shop.routing.directory, await read_template_failures(unit))
 
 
 async def statuses(shop, name, *, is_admin=True):
     async with shop.database.read() as unit:
         tested = await read_tested(shop.database, unit)
-    return [(each.label, each.state) for each in address_rows(shop.routing.named[name], tested, is_admin=is_admin)]
+    return [
+        (each.label, each.state) for each in build_address_rows(shop.routing.named[name], tested, is_admin=is_admin)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -94,13 +100,13 @@ async def statuses(shop, name, *, is_admin=True):
     ],
 )
 def test_an_address_is_normalised(written, normalised):
-    assert normalised_entry(written) == normalised
+    assert normalise_notify_entry(written) == normalised
 
 
 @pytest.mark.parametrize("written", ["212 555 0199", "sms:+1", "ana@example.com,ben@example.com", "'ana@example.com'"])
 def test_an_invalid_address_is_refused_without_being_quoted(written):
     with pytest.raises(BadAddress) as refused:
-        normalised_entry(written)
+        normalise_notify_entry(written)
     assert written not in str(refused.value)
 
 
@@ -119,18 +125,18 @@ async def test_an_unconnected_address_is_skipped_at_once_with_one_warning(shop):
 
 def test_a_thousand_people_share_one_warning():
     people = {f"p{number}": {"notify": f"p{number}@example.com"} for number in range(1000)}
-    routing = Routing((), routes_of({"people": people, "routes": [{"notify": list(people)}]}))
-    assert unconnected_warning(routing.directory).startswith("Emails to p0, p1, p2 and 997 others are skipped")
+    routing = Routing((), parse_routes_document({"people": people, "routes": [{"notify": list(people)}]}))
+    assert check_unconnected_addresses(routing.directory).startswith("Emails to p0, p1, p2 and 997 others are skipped")
     assert routing.unreachable(None) == ()
 
 
 async def test_the_next_contact_takes_the_time_of_one_that_is_skipped(shop, smtp):
-    await connect(shop.personal, smtp.form, "admin")
+    await connect_provider(shop.personal, smtp.form, "admin")
     assert contacts(shop.routing, "eli") == [(0, "eli: email"), (2, "eli: json://eli.example")]
 
 
 async def test_another_worker_texts_at_once_a_person_without_a_push_device(shop):
-    await connect(PersonalChannels(shop.database, Routing(()), Settings()), TWILIO, "admin")
+    await connect_provider(PersonalChannels(shop.database, Routing(()), Settings()), TWILIO, "admin")
     await shop.personal.load()
     assert contacts(shop.routing, "dee") == [(0, "dee: SMS"), (3, "dee: call")]
     assert await shop.fire("Errors") == ["dee: CRITICAL, needs you"]
@@ -145,15 +151,15 @@ async def test_an_existing_template_serves_until_twilio_is_connected_and_keeps_i
     await shop.personal.add_address("dee", "SMS", "+14155550199")
     assert contacts(shop.routing, "dee") == [(0, "dee: SMS (personal)"), (2, "dee: SMS")]
     assert "Texts use the channel template SMS." in (await providers(shop))[0].status
-    await connect(shop.personal, TWILIO, "admin")
-    assert await template_names(shop.personal, "twilio") == ["SMS 2", "Call"]
+    await connect_provider(shop.personal, TWILIO, "admin")
+    assert await list_provider_template_names(shop.personal, "twilio") == ["SMS 2", "Call"]
     assert shop.personal.templates["SMS"].url == "json://sms.example/{phone}"
     assert (await statuses(shop, "dee"))[0] == ("Text (from their account)", "never")
 
 
 async def test_disconnecting_names_those_who_lose_their_last_channel(shop):
-    await connect(shop.personal, TWILIO, "admin")
-    names = await template_names(shop.personal, "twilio")
+    await connect_provider(shop.personal, TWILIO, "admin")
+    names = await list_provider_template_names(shop.personal, "twilio")
     assert await shop.personal.left_without_channel(["Call"]) == []
     with pytest.raises(LastChannel, match=r"^dee would have no channel left"):
         await shop.personal.remove_templates(names, "admin")
@@ -163,26 +169,26 @@ async def test_disconnecting_names_those_who_lose_their_last_channel(shop):
 
 
 async def test_a_saved_secret_is_never_shown_and_is_kept_only_for_the_same_server(shop, smtp):
-    await connect(shop.personal, TWILIO, "admin")
-    await connect(shop.personal, smtp.form, "admin")
+    await connect_provider(shop.personal, TWILIO, "admin")
+    await connect_provider(shop.personal, smtp.form, "admin")
     twilio, mail = await providers(shop)
     assert "s3cret" not in f"{twilio}{mail}"
     assert MailServer(**{name: each for name, each in mail.settings.items() if name != "test_to"}) == replace(
         smtp.form, password=""
     )
-    await connect(shop.personal, replace(TWILIO, token="", number="+14155550101"), "admin")
+    await connect_provider(shop.personal, replace(TWILIO, token="", number="+14155550101"), "admin")
     assert (
         shop.personal.templates["Call"].url
         == f"twilio://{TWILIO.sid}:{TWILIO.token}@+14155550101/{{phone}}?method=call"
     )
-    await connect(shop.personal, replace(smtp.form, password="", sender="new@example.com"), "admin")
+    await connect_provider(shop.personal, replace(smtp.form, password="", sender="new@example.com"), "admin")
     assert MailServer.of(shop.personal.templates["Email"]).password == PASSWORD
     with pytest.raises(BadChannel, match="enter both the username and the password"):
-        await connect(shop.personal, replace(smtp.form, password="", host="localhost"), "admin")
+        await connect_provider(shop.personal, replace(smtp.form, password="", host="localhost"), "admin")
 
 
 async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
-    await connect(shop.personal, smtp.form, "admin")
+    await connect_provider(shop.personal, smtp.form, "admin")
     assert await statuses(shop, "fay") == [("Email Fay+pages@example.com", "never")]
     with patch.object(Channel, "send", REAL_SEND):
         await shop.notifications.send_test("fay", "admin")
@@ -196,15 +202,15 @@ async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
 
 async def test_an_address_with_an_apostrophe_gets_its_own_mail(shop, smtp):
     people = {"sean": {"notify": "sean.o'hara@example.com"}}
-    await shop.routing.replace(routes_of({"people": people, "routes": [{"notify": "sean"}]}))
-    await connect(shop.personal, smtp.form, "admin")
+    await shop.routing.replace(parse_routes_document({"people": people, "routes": [{"notify": "sean"}]}))
+    await connect_provider(shop.personal, smtp.form, "admin")
     with patch.object(Channel, "send", REAL_SEND):
         await shop.notifications.send_test("sean", "admin")
     assert smtp.recipients == ["sean.o'hara@example.com"]
 
 
 def test_a_service_that_would_misread_an_apostrophe_refuses_the_address():
-    template = Template("Email", "sendgrid://key:pager@example.com/{email}")
+    template = ChannelTemplate("Email", "sendgrid://key:pager@example.com/{email}")
     template.check()
     with pytest.raises(BadChannel, match="only through a mail server"):
         template.channel("o'hara@example.com")
@@ -212,9 +218,11 @@ def test_a_service_that_would_misread_an_apostrophe_refuses_the_address():
 
 async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):
     with patch.object(Channel, "send", REAL_SEND):
-        await connect(shop.personal, smtp.form, "admin", test_to="ada@example.com")
+        await connect_provider(shop.personal, smtp.form, "admin", test_to="ada@example.com")
         with pytest.raises(BadChannel, match="nothing was saved, because the mail server rejected the login with 535"):
-            await connect(shop.personal, replace(smtp.form, password="wrong"), "admin", test_to="ada@example.com")
+            await connect_provider(
+                shop.personal, replace(smtp.form, password="wrong"), "admin", test_to="ada@example.com"
+            )
         await send_provider_test(shop.personal, "email", "bo@example.com")
     assert smtp.recipients == ["ada@example.com", "bo@example.com"]
 
@@ -222,9 +230,9 @@ async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):
 async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, twilio):
     with patch.object(Channel, "send", REAL_SEND):
         with pytest.raises(BadChannel, match="nothing was saved, because Twilio rejected the account SID or the auth"):
-            await connect(shop.personal, TwilioSender(SID, "wrong", NUMBER), "admin")
+            await connect_provider(shop.personal, TwilioSender(SID, "wrong", NUMBER), "admin")
         assert not shop.personal.templates
-        await connect(shop.personal, TWILIO, "admin")
+        await connect_provider(shop.personal, TWILIO, "admin")
         assert twilio.sent == []
         await shop.notifications.send_test("dee", "admin")
     sent = sorted((each.is_call, each.fields["From"], each.to) for each in twilio.sent)
@@ -234,9 +242,9 @@ async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, 
 
 async def test_a_number_that_is_called_twice_is_listed_and_tested_once(shop, twilio):
     dee = {"notify": "call:+14155550123", "then": [{"after_minutes": 3, "notify": "call:+1 415 555 0123"}]}
-    await shop.routing.replace(routes_of({"people": {"dee": dee}, "routes": [{"notify": "dee"}]}))
+    await shop.routing.replace(parse_routes_document({"people": {"dee": dee}, "routes": [{"notify": "dee"}]}))
     with patch.object(Channel, "send", REAL_SEND):
-        await connect(shop.personal, TWILIO, "admin")
+        await connect_provider(shop.personal, TWILIO, "admin")
         await shop.notifications.send_test("dee", "admin")
     assert [each.to for each in twilio.sent] == ["+14155550123"]
     assert await statuses(shop, "dee") == [("Call +14155550123", "sent")]
@@ -254,7 +262,7 @@ async def test_a_number_that_is_called_twice_is_listed_and_tested_once(shop, twi
 async def test_wrong_mail_settings_are_explained_when_connecting_and_when_sending(shop, smtp, changes, problem):
     form = replace(smtp.form, **changes)
     with pytest.raises(BadChannel, match=f"nothing was saved, because .*{problem}"):
-        await connect(shop.personal, form, "admin")
+        await connect_provider(shop.personal, form, "admin")
     channel = Channel(form.urls()["email"].replace("{email}", "ana@example.com"))
     assert problem in await REAL_SEND(channel, Message("Down", "It is down.", "high"))
 
@@ -267,17 +275,17 @@ async def test_an_untrusted_certificate_is_explained(shop, smtp, tmp_path):
         with pytest.raises(
             BadChannel, match="cannot be encrypted, because the mail server's certificate is not trusted"
         ):
-            await connect(shop.personal, form, "admin")
+            await connect_provider(shop.personal, form, "admin")
 
 
 async def test_an_unusual_answer_to_quit_does_not_fail_the_login(shop, smtp):
     smtp.farewell = "250 done"
-    await connect(shop.personal, smtp.form, "admin")
+    await connect_provider(shop.personal, smtp.form, "admin")
     assert (smtp.logins, smtp.recipients) == (1, [])
 
 
 async def test_the_panel_shows_the_last_failure_until_the_provider_is_connected_again(shop, twilio):
-    await connect(shop.personal, TWILIO, "admin")
+    await connect_provider(shop.personal, TWILIO, "admin")
     twilio.token = "c" * 32
     send = Channel.send
 
@@ -290,5 +298,5 @@ async def test_the_panel_shows_the_last_failure_until_the_provider_is_connected_
     assert row.problem.endswith("check the account SID and the auth token.")
     assert "Twilio answered 401 with error 20003: Twilio rejected the login" in row.problem
     assert "Connected" not in row.status
-    await connect(shop.personal, replace(TWILIO, token=twilio.token), "admin")
+    await connect_provider(shop.personal, replace(TWILIO, token=twilio.token), "admin")
     assert (await providers(shop))[0].problem == ""

@@ -7,13 +7,13 @@ from incident_commander.alerts.opsgenie.alerts import read_alert
 from incident_commander.alerts.sources.generic import parse_generic
 from incident_commander.alerts.sources.pagerduty import parse_pagerduty
 from incident_commander.alerts.words.severity import has_assumed_severity
-from incident_commander.core.oncall.matchers import expression
-from incident_commander.oncall.decisions.histories import standing
+from incident_commander.core.oncall.matchers import compile_full_match
+from incident_commander.oncall.decisions.histories import load_paging_state
 from incident_commander.oncall.matching import RouteCriteria
-from incident_commander.oncall.routes.renamed import renamed_services
+from incident_commander.oncall.routes.renamed import check_renamed_services
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile
-from incident_commander.oncall.silenced import covers
+from incident_commander.oncall.silenced import covers_alert
 from incident_commander.oncall.silences import SilencedAlerts
 
 from ..team import MONDAY_NOON, team
@@ -77,7 +77,7 @@ def test_an_urgent_alert_takes_the_routes_of_both_names_of_its_service(routes, s
     routing, labels = routing_with(*routes), f"service=mail-jobs former_service=web severity={severity}"
     assert paged(routing, labels) == expected
     if severity != "warning":
-        assert bool(renamed_services(routing, [alert(labels)], MONDAY_NOON)) == (" " in expected)
+        assert bool(check_renamed_services(routing, [alert(labels)], MONDAY_NOON)) == (" " in expected)
 
 
 async def test_the_two_routes_of_one_alert_escalate_until_each_team_acknowledges(tmp_path):
@@ -111,7 +111,7 @@ def test_the_word_that_was_sent_can_still_be_muted_and_a_silence_follows_the_sam
     assert paged(routing_with({"matchers": "severity=wakeup"} | MUTE), "severity=wakeup") == ""
     assert paged(routing_with({"services": "wiki"} | MUTE), "service=wiki") == ""
     silence = SilencedAlerts(matchers="severity=warning").draft()
-    assert [covers(silence, RouteCriteria.of(alert(each))) for each in ("severity=warning", "")] == [True, False]
+    assert [covers_alert(silence, RouteCriteria.of(alert(each))) for each in ("severity=warning", "")] == [True, False]
 
 
 @pytest.mark.parametrize(("word", "is_assumed"), [("P3", False), ("wakeup", True), ("", True), ("P1", False)])
@@ -145,7 +145,9 @@ async def test_an_assumed_severity_does_not_begin_to_wait_when_its_alert_is_move
         await shop.intake.accept([odd])
         assert await shop.settle() == ["ana: MEDIUM, needs you"]
         await shop.merge("Slow", odd.fingerprint)
-        _, plan, _ = await standing(shop.database, shop.notifications.routing, (await shop.incident("Slow")).id)
+        _, plan, _ = await load_paging_state(
+            shop.database, shop.notifications.routing, (await shop.incident("Slow")).id
+        )
         assert plan.unanswered_channels == {"ana: json://ana.example"}
 
 
@@ -175,4 +177,4 @@ def test_a_route_that_cannot_match_on_its_own_gets_a_warning(routes, warning):
     ],
 )
 def test_an_expression_that_only_re2_accepts_means_what_it_means_there(pattern, matching, other):
-    assert (expression(pattern)(matching), expression(pattern)(other)) == (True, False)
+    assert (compile_full_match(pattern)(matching), compile_full_match(pattern)(other)) == (True, False)

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from incident_commander.oncall.routes.documents import routes_of
-from incident_commander.oncall.routes.reloading import Reloader, changes_between
+from incident_commander.oncall.routes.documents import parse_routes_document
+from incident_commander.oncall.routes.reloading import Reloader, describe_route_changes
 from incident_commander.oncall.routes.routing_file import load_routing
 
 from ..team import PEOPLE, team
@@ -111,7 +111,7 @@ async def test_a_named_route_that_changes_its_place_is_not_reported_as_removed_a
     def file_with(entries):
         named = [{"name": name, "services": name, "notify": to} for name, to in (each.split(":") for each in entries)]
         people = {name: {"notify": f"json://{name}.example"} for name in ("ana", "ben")}
-        return routes_of({"people": people, "routes": [*named, {"notify": "ana"}]})
+        return parse_routes_document({"people": people, "routes": [*named, {"notify": "ana"}]})
 
     async with team(tmp_path, TO_ANA) as shop:
-        assert changes_between(shop.database, file_with(["shop:ana", "stock:ana"]), file_with(after)) == expected
+        assert describe_route_changes(shop.database, file_with(["shop:ana", "stock:ana"]), file_with(after)) == expected

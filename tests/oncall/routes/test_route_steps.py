@@ -6,14 +6,14 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.oncall.notification import QueuedPage
-from incident_commander.oncall.decisions.escalation import walk
+from incident_commander.oncall.decisions.escalation import walk_escalation_chain
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.routes.documents import document_of, routes_of, toml_of
-from incident_commander.oncall.routes.preview import escalations
+from incident_commander.oncall.routes.documents import build_routes_document, format_routes_toml, parse_routes_document
+from incident_commander.oncall.routes.preview import preview_escalations
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft
+from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
@@ -33,14 +33,14 @@ def document(*routes, **teams):
 
 
 def edited(routes, kind, subject, **answers):
-    draft = Draft(document_of(routes_of(routes)), [], NOW)
+    draft = RoutesDraft(build_routes_document(parse_routes_document(routes)), [], NOW)
     form = FORMS[kind](draft, subject)
     form.submit({each.name: each.value for each in form.fields} | answers)
-    return document_of(routes_of(draft.routes))
+    return build_routes_document(parse_routes_document(draft.routes))
 
 
 def routing_of(routes, folder):
-    file = routes_of(routes)
+    file = parse_routes_document(routes)
     return Routing((), file, OnCall(file.schedules, file.people, folder))
 
 
@@ -49,7 +49,7 @@ def pages_of(chain, minutes):
     pages, paged = {}, []
     for minute in range(minutes):
         now = NOW + timedelta(minutes=minute)
-        for due in walk(chain, list(pages.values()), now, urgent=True).owed:
+        for due in walk_escalation_chain(chain, list(pages.values()), now, urgent=True).owed:
             if (due.step, due.channel) not in pages:
                 pages[due.step, due.channel] = QueuedPage(step=due.step, channel=due.channel, delivered_at=now)
                 paged.append((minute, due.channel.partition(":")[0]))
@@ -61,7 +61,7 @@ def test_each_step_has_its_own_wait_and_a_team_is_paged_together(tmp_path):
     chain = routing.chain(routing.file.routes[0], NOW)
 
     assert pages_of(chain, 56) == [(0, "ana"), (5, "ben"), (20, "cy"), (20, "dee"), (50, "ana"), (55, "ben")]
-    assert [step.after_minutes for step in escalations(routing, NOW)[0].steps] == [0, 5, 20]
+    assert [step.after_minutes for step in preview_escalations(routing, NOW)[0].steps] == [0, 5, 20]
 
 
 def test_the_steps_keep_their_waits_after_a_handover(tmp_path):
@@ -93,13 +93,13 @@ def test_a_gap_in_a_team_needs_a_stand_in_only_if_the_team_reaches_no_person(tmp
 )
 def test_a_mistake_in_a_team_or_in_the_waits_is_explained(routes, message):
     with pytest.raises(RoutingError, match=message):
-        routes_of(routes)
+        parse_routes_document(routes)
 
 
 def test_an_export_keeps_teams_and_waits_and_the_key_depends_only_on_the_recipients():
-    file = routes_of(document())
+    file = parse_routes_document(document())
 
-    assert routes_of(tomllib.loads(toml_of(document_of(file)))) == file
+    assert parse_routes_document(tomllib.loads(format_routes_toml(build_routes_document(file)))) == file
     assert file.routes[0].key == '[["ana"], ["ben", "leads"]]'
     assert "imported_from" not in repr(file)
 

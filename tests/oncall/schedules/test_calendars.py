@@ -6,11 +6,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.oncall.schedules.ical_events import shifts_in
+from incident_commander.oncall.schedules.ical_events import read_calendar_shifts
 from incident_commander.oncall.schedules.ical_text import split_calendar
-from incident_commander.oncall.schedules.matching import matched
+from incident_commander.oncall.schedules.matching import match_shifts_to_people
 from incident_commander.oncall.schedules.shifts import CalendarUnreadable
-from incident_commander.oncall.schedules.turns import turns_of
+from incident_commander.oncall.schedules.turns import compute_turns
 
 from .teams import ALWAYS, event, ics, utc
 
@@ -22,9 +22,9 @@ NOW = "2026-07-15 12:00"
 def read(calendar: str | bytes, at: str = NOW, zone: str | None = None) -> tuple[str, str]:
     """Who is on call, and the problems."""
     now, raw = utc(at), calendar if isinstance(calendar, bytes) else calendar.encode()
-    reading = shifts_in(split_calendar(raw, None, "host"), zone, now)
-    found = matched(reading.shifts, PEOPLE, "shop")
-    turn = turns_of(found.covers, now, now + timedelta(seconds=1), tuple(PEOPLE))[0]
+    reading = read_calendar_shifts(split_calendar(raw, None, "host"), zone, now)
+    found = match_shifts_to_people(reading.shifts, PEOPLE, "shop")
+    turn = compute_turns(found.covers, now, now + timedelta(seconds=1), tuple(PEOPLE))[0]
     return " ".join(turn.people), " ".join((*reading.problems, *found.problems(now)))
 
 

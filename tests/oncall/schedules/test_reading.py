@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
 from incident_commander.oncall.duty import calendars
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.routes.routing_file import load_routing
-from incident_commander.server.cli.checks.notifications import notifications
+from incident_commander.server.cli.checks.notifications import check_notifications
 from tests.telemetry.json_server import Reply, json_server
 
 from .on_call_sites import Site, site
@@ -34,7 +34,7 @@ def schedule(there: Site, path: str = "/s3cret.ics") -> str:
 
 async def state(on_call: OnCall) -> tuple[tuple[str, ...], str]:
     await on_call.refresh()
-    return on_call.people_of("shop", utc_now()), " ".join(on_call.problems("shop", utc_now()))
+    return on_call.people_of("shop", get_utc_now()), " ".join(on_call.problems("shop", get_utc_now()))
 
 
 async def test_a_redirect_is_followed(tmp_path: Path, there: Site) -> None:
@@ -50,7 +50,7 @@ async def test_a_bad_redirect_is_reported(tmp_path: Path, there: Site, to: str, 
 
 
 async def test_too_large_a_calendar_is_refused(tmp_path: Path, there: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(calendars, "MOST_BYTES", 10)
+    monkeypatch.setattr(calendars, "MAX_CALENDAR_BYTES", 10)
     people, problems = await state(on_call_of(tmp_path, schedule(there)))
     assert people == ()
     assert "answered with more than" in problems
@@ -123,7 +123,7 @@ def test_a_user_named_localhost_does_not_make_an_address_local(tmp_path: Path) -
 
 def doctor(folder: Path, schedules: str) -> tuple[str, str]:
     settings = Settings(data_dir=folder / "data", notify_file=routes_file(folder, schedules))
-    row = next(row for row in notifications(settings) if row.name == "on call")
+    row = next(row for row in check_notifications(settings) if row.name == "on call")
     return row.state, row.detail
 
 

@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.routes.routing_file import Person, RoutingError, load_routing
+from incident_commander.oncall.routes.routing_file import NotifiedPerson, RoutingError, load_routing
 from incident_commander.oncall.schedules.model import Layer, Schedule
 
 from .teams import WEEKLY, on_call_of, routes_file, utc
@@ -92,7 +92,7 @@ def test_a_mistake_is_refused_with_its_line_and_a_remedy(tmp_path: Path, old: st
         on_call_of(tmp_path, (WEEKLY + NIGHTS).replace(old, new, 1))
 
 
-PEOPLE = {name: Person(notify=("json://127.0.0.1:9",)) for name in "abcdefg"}
+PEOPLE = {name: NotifiedPerson(notify=("json://127.0.0.1:9",)) for name in "abcdefg"}
 ZONES = st.sampled_from(["UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Pacific/Kiritimati"])
 MOMENTS = st.datetimes(datetime(2026, 1, 1), datetime(2027, 1, 1), timezones=st.just(UTC))  # noqa: DTZ001
 HOURS = st.sampled_from(["Mon-Fri 09:00-17:00", "Sat,Sun 20:00-06:00", "Fri 18:00-Mon 09:00"])

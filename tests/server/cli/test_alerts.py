@@ -7,8 +7,8 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from incident_commander.core.settings import read_settings
-from incident_commander.server.cli import command_line
-from incident_commander.server.cli.checks.intake import intake_rows
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.cli.checks.intake import check_alert_intake
 from incident_commander.web.api.alerts.preview import READERS
 from incident_commander.web.api.alerts.wrong_paths import ENDPOINTS
 from tests.alerts.test_sender_files import PROBE, PROBES, example
@@ -27,7 +27,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def tried(*arguments: str, body: object = None) -> Result:
-    return CliRunner().invoke(command_line(["alerts"]), ["alerts", "try", *arguments], input=json.dumps(body))
+    return CliRunner().invoke(build_command_line(["alerts"]), ["alerts", "try", *arguments], input=json.dumps(body))
 
 
 def test_every_endpoint_can_be_tried() -> None:
@@ -108,7 +108,7 @@ def test_examples_are_checked_by_the_command_and_by_doctor(tmp_path: Path, monke
     monkeypatch.setenv("IC_ALERT_SENDERS", "probes.toml")
 
     def results() -> list[str]:
-        return [row.result for row in intake_rows(read_settings()) if row.name == "sender files"]
+        return [row.result for row in check_alert_intake(read_settings()) if row.name == "sender files"]
 
     assert (tried("probes.toml").stdout, results()) == ("probes.toml: 2 examples of Probes passed.\n", ["valid"])
     (tmp_path / "probes.toml").write_text(PROBES.replace('"probe.app"', '"probe.ap"'))

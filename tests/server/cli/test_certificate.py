@@ -10,10 +10,10 @@ import pytest
 from pydantic import JsonValue
 
 from incident_commander.core.fixes.ballot import VOTERS
-from incident_commander.core.store import migrate
+from incident_commander.core.store import upgrade_schema
 from incident_commander.fixes.consensus.keys import FileKeys, Keyring
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 from tests.core.store.databases import Home, incident, opened, url_of
 from tests.fixes.consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent, signed
 from tests.forked import run_command
@@ -42,10 +42,10 @@ def installation(processes: None, tmp_path_factory: pytest.TempPathFactory) -> I
     folder = tmp_path_factory.mktemp("installation")
     keys = Keyring.load(FileKeys(folder / "keys"), folder / "keys")
     cast = sent(signed(ballot(voter, RIGHT.digest), keys) for voter in VOTERS)
-    certificate = tally(poll(), cast, rule(), keys.public_keys, NOW).certificate
+    certificate = tally_ballots(poll(), cast, load_quorum_rule(), keys.public_keys, NOW).certificate
     assert certificate is not None
     home = Home(url_of(folder / "incident-commander.db"), folder / "keys" / "ledger.pem")
-    migrate(home.url)
+    upgrade_schema(home.url)
 
     async def fill() -> None:
         async with opened(home) as database, database.write() as unit:

@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from incident_commander.core.settings import Settings
-from incident_commander.oncall.routes.stored import Version, encrypted, write_routes
+from incident_commander.oncall.routes.stored import RoutesVersion, encrypt_route_versions, write_routes
 from incident_commander.server.operating.keys import LEDGER_FILE
-from incident_commander.server.operating.saved_settings import existing_database
+from incident_commander.server.operating.saved_settings import open_existing_database
 
 from .test_mistakes import run
 
@@ -36,8 +36,8 @@ def test_the_commands_use_the_routes_that_were_saved_in_the_browser(tmp_path):
 
     async def save():
         (keys,) = tmp_path.rglob(LEDGER_FILE)
-        async with existing_database(Settings(data_dir=keys.parent.parent)) as database, database.write() as unit:
-            await write_routes(unit, 1, encrypted(database, [Version(routes)]))
+        async with open_existing_database(Settings(data_dir=keys.parent.parent)) as database, database.write() as unit:
+            await write_routes(unit, 1, encrypt_route_versions(database, [RoutesVersion(routes)]))
 
     asyncio.run(save())
     declared = run(tmp_path, "incident", "declare", "Carts are empty", "--service", "cart", "--severity", "high")

@@ -5,12 +5,12 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from tests.platforms.kubernetes.defects.shop import Shop
 
 
 def diagnose(*arguments):
-    return CliRunner().invoke(command_line(["diagnose"]), ["diagnose", *map(str, arguments)])
+    return CliRunner().invoke(build_command_line(["diagnose"]), ["diagnose", *map(str, arguments)])
 
 
 def dumped(shop, path):

@@ -13,9 +13,9 @@ from typer.testing import CliRunner
 
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import Settings
-from incident_commander.server.cli import command_line
-from incident_commander.server.cli.checks.intake import intake_rows
-from incident_commander.server.cli.checks.integrations import integration_rows
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.cli.checks.intake import check_alert_intake
+from incident_commander.server.cli.checks.integrations import check_integrations
 from tests.telemetry.json_server import JsonServer, Reply, json_server
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
@@ -41,7 +41,7 @@ def doctor(*urls: str, deliver: bool = False, **env: str) -> tuple[int, dict[str
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         env |= {"IC_PORT": str(free.getsockname()[1]), "IC_NOTIFY_URLS": json.dumps(urls)}
-    done = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json", *["--deliver"] * deliver], env=env)
+    done = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--json", *["--deliver"] * deliver], env=env)
     assert "hunter2" not in done.output
     report = json.loads(done.stdout)
     assert (report["version"], report["commit"]) == (RELEASE.version, RELEASE.commit)
@@ -103,12 +103,12 @@ def test_the_login_to_a_mail_server_is_tested_without_a_mail(server, password: s
 def test_the_running_server_is_asked_whether_it_needs_a_secret(server: JsonServer, status: int, result: str) -> None:
     server.answer = lambda request: Reply('{"live":true}') if request.path == "/health/live" else Reply(status=status)
     settings = Settings(port=int(server.url.rpartition(":")[2]), alert_secrets={"default": "s" * 20})
-    assert intake_rows(settings)[0].result == result
+    assert check_alert_intake(settings)[0].result == result
 
 
 def tried(server: JsonServer, answers: dict[str, Reply], **settings: str) -> str:
     server.answer = lambda request: answers.get(request.path, Reply(status=404))
-    (row,) = integration_rows(Settings(**settings))
+    (row,) = check_integrations(Settings(**settings))
     return f"{row.result} {row.detail}"
 
 

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.core.release import RELEASE
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from tests.running import REPOSITORY
 
 SERVER_LIBRARIES = {"alembic", "apprise", "botocore", "dbos", "fastapi", "httpx", "reflex", "sqlalchemy", "starlette"}
@@ -29,14 +29,16 @@ def test_help_imports_no_command():
 
 
 def test_help_lists_the_commands_as_they_describe_themselves():
-    quick, complete = (CliRunner().invoke(command_line(summaries_only=only), ["--help"]) for only in (True, False))
+    quick, complete = (
+        CliRunner().invoke(build_command_line(summaries_only=only), ["--help"]) for only in (True, False)
+    )
     assert "Diagnose a recorded incident" in quick.output
     assert quick.output == complete.output
 
 
 @pytest.mark.parametrize("summaries_only", [True, False])
 def test_version_prints_the_release(summaries_only):
-    done = CliRunner().invoke(command_line(["secret-key"], summaries_only=summaries_only), ["--version"])
+    done = CliRunner().invoke(build_command_line(["secret-key"], summaries_only=summaries_only), ["--version"])
     assert (done.exit_code, done.output) == (0, f"incident-commander {RELEASE}\n")
 
 

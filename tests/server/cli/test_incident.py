@@ -10,18 +10,18 @@ from subprocess import CompletedProcess
 
 import pytest
 
-from incident_commander.core.aws.lookups.results import AwsLookup, Findings, LookupRequest
-from incident_commander.core.base import IncidentId, ServiceName, utc_now
+from incident_commander.core.aws.lookups.results import AwsLookup, LookupFindings, LookupRequest
+from incident_commander.core.base import IncidentId, ServiceName, get_utc_now
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.export.incident_case import NotExportable, incident_case, stated_cause
+from incident_commander.incidents.export.incident_case import NotExportable, collect_incident_case, read_stated_cause
 from incident_commander.incidents.learning.labels import record_labels
 from incident_commander.incidents.learning.memory import LocalMemory
-from incident_commander.incidents.model.aws_lookups import keep_lookup
+from incident_commander.incidents.model.aws_lookups import store_aws_lookup
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.case_folder.labelled import GroundTruth
 from incident_commander.telemetry.sources import Sources
@@ -66,7 +66,7 @@ def incident(external_programs: None, tmp_path_factory: pytest.TempPathFactory) 
             (key,) = await post(serving, FIRST)
             await handed_over(serving, key)
             await post(serving, LATER)
-            both_firing_at = utc_now()
+            both_firing_at = get_utc_now()
             await post(serving, FIRST, LATER, status="resolved")
             record = await ended(serving, key)
             cause = Cause(service=ServiceName("orders"), fault="memory_leak")
@@ -86,7 +86,7 @@ def test_an_ended_incident_is_exported_as_its_diagnosis_saw_it(incident: Ended, 
     case = read_case(folder / "data")
     assert [alert.name for alert in case.observations.alerts] == ["HighMemory"]
     then = incident.record.of_kind("diagnosis.made")[0].payload
-    now = diagnose(case.observations, case.alerting, case.impact).diagnosis.model_dump(mode="json")
+    now = diagnose_from_telemetry(case.observations, case.alerting, case.impact).diagnosis.model_dump(mode="json")
     assert now["gaps"] == then["gaps"]
     assert now["hypotheses"][0]["service"] == then["hypotheses"][0]["service"] == "orders"
     assert json.loads((folder / "ground_truth.json").read_text()) == {
@@ -138,11 +138,11 @@ def test_an_unknown_incident_is_explained(incident: Ended, tmp_path: Path) -> No
 
 @pytest.mark.usefixtures("processes")
 async def test_what_a_model_looked_up_in_aws_is_exported(incident: Ended, tmp_path: Path) -> None:
-    request, findings = LookupRequest(call="sesv2:GetAccount"), Findings(records=("SendingEnabled=false",))
-    lookup = AwsLookup(request=request, account="111122223333", region="eu-west-1", at=utc_now(), findings=findings)
+    request, findings = LookupRequest(call="sesv2:GetAccount"), LookupFindings(records=("SendingEnabled=false",))
+    lookup = AwsLookup(request=request, account="111122223333", region="eu-west-1", at=get_utc_now(), findings=findings)
     database = Database(incident.home.url, incident.home.key.parent / "keys" / "ledger.pem")
     await database.open()
-    await keep_lookup(database, incident.record.incident.id, lookup)
+    await store_aws_lookup(database, incident.record.incident.id, lookup)
     await database.close()
     done = await asyncio.to_thread(incident.export, tmp_path, "out")
     assert done.returncode == 0, done.stderr
@@ -152,15 +152,15 @@ async def test_what_a_model_looked_up_in_aws_is_exported(incident: Ended, tmp_pa
 async def test_a_confirmed_cause_is_the_ground_truth(tmp_path: Path) -> None:
     key, orders = IncidentId("inc-1"), ServiceName("orders")
     label = CauseLabel(
-        incident=key, title="Slow", service=orders, kinds=("overload",), confirms=True, by="ada", at=utc_now()
+        incident=key, title="Slow", service=orders, kinds=("overload",), confirms=True, by="ada", at=get_utc_now()
     )
     async with opened(tmp_path) as database, database.write() as unit:
-        assert await stated_cause(unit, key) is None
+        assert await read_stated_cause(unit, key) is None
         await record_labels(unit, [(label, None)])
-        assert await stated_cause(unit, key) == GroundTruth(service=orders, kinds=("overload",))
+        assert await read_stated_cause(unit, key) == GroundTruth(service=orders, kinds=("overload",))
 
 
 async def test_a_practice_incident_is_referred_to_its_scenario(incident: Ended) -> None:
     practice = IncidentRecord(incident.record.incident.updated({"practice_run": "run"}), ())
     with pytest.raises(NotExportable, match="scenario export"):
-        await incident_case(practice, Sources().live(DenyAll()))
+        await collect_incident_case(practice, Sources().live(DenyAll()))

@@ -10,7 +10,7 @@ import pytest
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import NewEvent
-from incident_commander.core.store import Database, migrate
+from incident_commander.core.store import Database, upgrade_schema
 from tests.forked import run_command
 from tests.running import REPOSITORY
 
@@ -27,7 +27,7 @@ def verify(data_dir: Path, *options: str) -> "subprocess.CompletedProcess[str]":
 def data_dir(tmp_path: Path) -> Path:
     """A data folder whose ledger holds five events."""
     url = f"sqlite+aiosqlite:///{tmp_path / 'incident-commander.db'}"
-    migrate(url)
+    upgrade_schema(url)
 
     async def fill() -> None:
         database = Database(url, tmp_path / "keys" / "ledger.pem")

@@ -5,10 +5,10 @@ import asyncio
 import pytest
 
 from incident_commander.oncall.channels.addresses import ContactAddress
-from incident_commander.oncall.personal.connecting import connect
+from incident_commander.oncall.personal.connecting import connect_provider
 from incident_commander.oncall.personal.providers import MailServer
 from incident_commander.oncall.tested_addresses import read_tested
-from incident_commander.server.cli.checks.notifications import notifications
+from incident_commander.server.cli.checks.notifications import check_notifications
 from tests.core.access.team import team_in
 from tests.oncall.mail_server import mail_server
 
@@ -30,9 +30,9 @@ async def test_explain_test_and_doctor_use_the_connected_server_and_warn_of_the_
         database = team.commander.database
         with mail_server("pager", "s3cret") as smtp:
             form = MailServer("127.0.0.1", smtp.port, "insecure", "pager", "s3cret", "pager@example.com")
-            await connect(team.commander.operations.personal_channels, form, "admin")
+            await connect_provider(team.commander.operations.personal_channels, form, "admin")
 
-            rows = await asyncio.to_thread(notifications, team.commander.settings, test="connect")
+            rows = await asyncio.to_thread(check_notifications, team.commander.settings, test="connect")
             # Connecting logs in once, and so does doctor, however many addresses there are.
             assert (smtp.logins, rows[-1].name, rows[-1].state) == (2, "phone and email", "degraded")
 

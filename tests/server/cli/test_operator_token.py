@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.access import KeptToken
-from incident_commander.core.access.token import digest_of
+from incident_commander.core.access.token import hash_token
 from tests.running import REPOSITORY, ProcessGroup, free_port
 
 from .test_mistakes import run
@@ -26,7 +26,7 @@ def made_by(output: str) -> str:
 def test_a_token_is_shown_when_it_is_made_and_never_again(tmp_path: Path) -> None:
     assert "no operator token yet" in run(tmp_path, "operator-token").stdout
     token = made_by(run(tmp_path, "operator-token", "--new").stdout)
-    assert KeptToken(tmp_path / ".data" / "keys").digest() == digest_of(token)
+    assert KeptToken(tmp_path / ".data" / "keys").digest() == hash_token(token)
     told = run(tmp_path, "operator-token")
     assert (told.returncode, "only its hash is stored" in told.stdout) == (0, True)
     assert token not in told.stdout
@@ -35,7 +35,7 @@ def test_a_token_is_shown_when_it_is_made_and_never_again(tmp_path: Path) -> Non
 def test_another_token_takes_the_place_of_the_one_before(tmp_path: Path) -> None:
     first = made_by(run(tmp_path, "operator-token", "--new").stdout)
     second = made_by(run(tmp_path, "operator-token", "--new").stdout)
-    assert KeptToken(tmp_path / ".data" / "keys").digest() == digest_of(second) != digest_of(first)
+    assert KeptToken(tmp_path / ".data" / "keys").digest() == hash_token(second) != hash_token(first)
 
 
 def test_a_token_that_is_set_is_changed_where_it_is_set(tmp_path: Path) -> None:
@@ -67,7 +67,7 @@ def test_the_first_start_shows_the_token_and_no_later_one_does(tmp_path: Path) -
         group.wait_until(lambda: TOKEN.search(log.read_text()) is not None, 60, "the token")
     token = made_by(log.read_text())
     kept = KeptToken(tmp_path / "data" / "keys")
-    assert kept.digest() == digest_of(token)
+    assert kept.digest() == hash_token(token)
     assert kept.make_first() is None
 
 

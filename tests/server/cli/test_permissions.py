@@ -7,11 +7,15 @@ from pathlib import Path
 import pytest
 from botocore.session import get_session  # type: ignore[import-untyped]
 
-from incident_commander.core.aws.permission import Statement, Where, policy_document
+from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.aws.actions.permissions import PERMISSIONS_FILE
-from incident_commander.server.cli.checks.permissions import NoAccount, lookup_statements, statements_for
+from incident_commander.server.cli.checks.permissions import (
+    NoAccount,
+    build_identity_statements,
+    list_lookup_statements,
+)
 from tests.llm.test_services import EVERYTHING
 
 from .test_mistakes import run
@@ -92,23 +96,23 @@ def settings(folder: Path, **named: object) -> Settings:
     return Settings.model_validate({**EVERYTHING, "resources_file": path, "aws_regions": ["eu-west-1"], **named})
 
 
-def by_sid(statements: Sequence[Statement]) -> dict[str, Statement]:
+def by_sid(statements: Sequence[IamStatement]) -> dict[str, IamStatement]:
     found = {each.sid: each for each in statements}
     assert len(found) == len(statements)
     return found
 
 
-def everything(folder: Path, account: str = "") -> tuple[Statement, ...]:
+def everything(folder: Path, account: str = "") -> tuple[IamStatement, ...]:
     queues = [
         f"https://sqs.eu-west-1.amazonaws.com/{ACCOUNT}/alarms",
         f"https://sqs.eu-central-1.amazonaws.com/{OTHER}/pay",
     ]
     named = settings(folder, sqs_queue_urls=queues, voter_keys="kms:ops/voters")
-    return statements_for(named, WHERE, account)
+    return build_identity_statements(named, WHERE, account)
 
 
 def test_with_nothing_switched_on_nothing_is_allowed() -> None:
-    assert statements_for(Settings(_env_file=None), WHERE) == ()
+    assert build_identity_statements(Settings(_env_file=None), WHERE) == ()
 
 
 def test_every_purpose_that_is_switched_on_is_one_statement(tmp_path: Path) -> None:
@@ -132,7 +136,7 @@ def test_the_policy_allows_both_the_inference_profile_and_its_model(tmp_path: Pa
 def test_a_custom_id_is_allowed_instead_of_the_default(tmp_path: Path) -> None:
     own = f"arn:aws:bedrock:eu-west-1:{ACCOUNT}:application-inference-profile/x1"
     ids = {"nova-micro": own, "nova-lite": "global.amazon.nova-2-lite-v1:0", "nova-pro": "amazon.nova-pro-v1:0"}
-    nova = by_sid(statements_for(settings(tmp_path, model_ids=ids), WHERE))["AskNova"]
+    nova = by_sid(build_identity_statements(settings(tmp_path, model_ids=ids), WHERE))["AskNova"]
     assert set(nova.resources) == {
         own,
         "arn:aws:bedrock:*::foundation-model/amazon.nova-micro-v1:0",
@@ -186,7 +190,7 @@ def test_keys_in_kms_may_only_be_used_by_the_aliases_of_voters(tmp_path: Path) -
 
 def test_keys_in_secrets_manager_are_those_of_the_prefix(tmp_path: Path) -> None:
     named = settings(tmp_path, voter_keys="secretsmanager:ops/voters")
-    keeping = by_sid(statements_for(named, WHERE))["KeepVoterKeys"]
+    keeping = by_sid(build_identity_statements(named, WHERE))["KeepVoterKeys"]
     assert keeping.resources == (f"arn:aws:secretsmanager:eu-west-1:{ACCOUNT}:secret:ops/voters/*",)
 
 
@@ -207,7 +211,7 @@ def test_every_action_is_an_operation_that_aws_has(tmp_path: Path, account: str)
 
 @pytest.mark.parametrize("account", ["", "pay"])
 def test_the_document_is_a_valid_iam_policy(tmp_path: Path, account: str) -> None:
-    document = json.loads(json.dumps(policy_document(everything(tmp_path, account))))
+    document = json.loads(json.dumps(build_iam_policy(everything(tmp_path, account))))
     assert document["Version"] == "2012-10-17"
     for statement in document["Statement"]:
         assert set(statement) <= {"Sid", "Effect", "Action", "Resource", "Condition"}
@@ -246,8 +250,8 @@ def test_the_command_says_when_no_aws_feature_is_configured(tmp_path: Path) -> N
 @pytest.mark.parametrize("account", ["", "pay"])
 def test_a_models_lookups_are_an_optional_statement_with_only_the_new_actions(tmp_path: Path, account: str) -> None:
     needed = everything(tmp_path, account)
-    (optional,) = lookup_statements(needed)
+    (optional,) = list_lookup_statements(needed)
     assert optional.sid not in by_sid(needed)
     assert {"ses:GetAccount", "servicequotas:GetServiceQuota", "s3:GetBucketCORS"} <= set(optional.actions)
     assert set(optional.actions).isdisjoint(by_sid(needed)["ReadTelemetry"].actions)
-    assert lookup_statements(statements_for(Settings(_env_file=None), WHERE)) == ()
+    assert list_lookup_statements(build_identity_statements(Settings(_env_file=None), WHERE)) == ()

@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 
 RECORDING = Path(__file__).parents[3] / "assets" / "scenarios" / "memory_leak-3.json"
 
 
 def replay(*arguments: str) -> tuple[int, str, str]:
-    result = CliRunner().invoke(command_line(["scenario"]), ["scenario", "replay", *arguments])
+    result = CliRunner().invoke(build_command_line(["scenario"]), ["scenario", "replay", *arguments])
     return result.exit_code, result.stdout, result.stderr
 
 

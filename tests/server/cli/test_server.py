@@ -9,10 +9,10 @@ from unittest.mock import patch
 import httpx
 import pytest
 
-from incident_commander.bench.process_group import processes
-from incident_commander.server.cli.server import fingerprint, serve
-from incident_commander.server.operating.preflight import port_problem
-from incident_commander.web.ui.hosting.cache import locked
+from incident_commander.bench.process_group import list_running_processes
+from incident_commander.server.cli.server import hash_build_inputs, serve
+from incident_commander.server.operating.preflight import find_port_problem
+from incident_commander.web.ui.hosting.cache import hold_file_lock
 from tests import http_client
 from tests.running import ProcessGroup, free_port, wait_until
 
@@ -32,9 +32,9 @@ from tests.running import ProcessGroup, free_port, wait_until
 def test_a_changed_file(tmp_path, file, builds):
     (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / file).write_text("old")
-    before = fingerprint(tmp_path, {})
+    before = hash_build_inputs(tmp_path, {})
     (tmp_path / file).write_text("new")
-    assert (fingerprint(tmp_path, {}) != before) == builds
+    assert (hash_build_inputs(tmp_path, {}) != before) == builds
 
 
 @pytest.mark.parametrize(
@@ -48,7 +48,7 @@ def test_a_changed_file(tmp_path, file, builds):
     ],
 )
 def test_a_changed_setting(tmp_path, name, builds):
-    assert (fingerprint(tmp_path, {name: "1"}) != fingerprint(tmp_path, {name: "2"})) == builds
+    assert (hash_build_inputs(tmp_path, {name: "1"}) != hash_build_inputs(tmp_path, {name: "2"})) == builds
 
 
 def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
@@ -65,14 +65,14 @@ def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
 @pytest.mark.parametrize("is_ready", [True, False], ids=["serving", "starting"])
 def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
     def child_of(parent):
-        return next((pid for pid, its_parent, _ in processes() if its_parent == parent), None)
+        return next((pid for pid, its_parent, _ in list_running_processes() if its_parent == parent), None)
 
     cache, port = tmp_path / "cache", free_port()
     env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
     env |= {"IC_CACHE_DIR": str(cache), "IC_DATA_DIR": str(tmp_path / "data")}
     command = [Path(sys.executable).with_name("incident-commander"), "up", "--port", port]
     with (
-        locked(cache / "tools/build.lock"),  # so that no pages are built
+        hold_file_lock(cache / "tools/build.lock"),  # so that no pages are built
         ProcessGroup(command, log=tmp_path / "log", cwd=tmp_path, env=env) as up,
         httpx.Client(timeout=http_client.HUNG_AFTER_SECONDS) as client,  # its connection stays open
     ):
@@ -83,4 +83,4 @@ def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
         os.kill(server, signal.SIGKILL)
         os.kill(up.pid, signal.SIGKILL)
         wait_until(lambda: not up.members(), 120, "every process to end")
-        assert not port_problem("127.0.0.1", port)
+        assert not find_port_problem("127.0.0.1", port)

@@ -5,14 +5,14 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 
 PAGE = Path(__file__).parents[3] / "docs" / "reference/settings.md"
 
 
 def printed(*options: str) -> str:
     """What the command prints."""
-    result = CliRunner().invoke(command_line(["settings"]), ["settings", *options])
+    result = CliRunner().invoke(build_command_line(["settings"]), ["settings", *options])
     assert result.exit_code == 0, result.output
     return result.output
 

@@ -9,7 +9,7 @@ import pytest
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.event import INSTALLATION, Event, EventKind, NewEvent
 from incident_commander.core.fixes.plan import Authorisation
-from incident_commander.core.store import Database, migrate
+from incident_commander.core.store import Database, upgrade_schema
 from tests.core.store.databases import incident
 from tests.fixes.consensus.ballot_box import NOW
 from tests.fixes.sites import SCALE, certify
@@ -30,7 +30,7 @@ def database(home: Path) -> Database:
 def home(tmp_path: Path) -> Path:
     """A folder with an installation's data, and one incident whose plan was only advised."""
     (tmp_path / ".data").mkdir()
-    migrate(f"sqlite:///{tmp_path / '.data' / 'incident-commander.db'}")
+    upgrade_schema(f"sqlite:///{tmp_path / '.data' / 'incident-commander.db'}")
     certificate = certify(SCALE)
     outcome: JsonObject = {
         "incident_id": "inc-1", "round": 1, "votes": {SCALE.digest: ["detection"]}, "abstained": [], "missing": [],

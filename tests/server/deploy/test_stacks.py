@@ -17,17 +17,17 @@ import pytest
 from botocore.session import get_session
 from typer.testing import CliRunner
 
-from incident_commander.alerts.sources.aws_changes import change_kinds
+from incident_commander.alerts.sources.aws_changes import list_change_event_types
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.aws.telemetry.permissions import READING
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.server.deploy import DeployFailed, cloudformation, frontend, steps
 from incident_commander.server.deploy.regions import REGIONS
-from incident_commander.server.deploy.smoke import SmokeTestResult, smoke_tests
+from incident_commander.server.deploy.smoke import SmokeTestResult, run_smoke_tests
 from incident_commander.server.deploy.stages import SET_BY_STACK, load_stage
-from incident_commander.server.deploy.synthesis import Blueprint, synthesise
+from incident_commander.server.deploy.synthesis import Blueprint, synthesise_templates
 from incident_commander.server.process import KEEP_ALIVE_SECONDS
 from tests.running import REPOSITORY
 
@@ -49,7 +49,7 @@ for blueprint in map(Blueprint.model_validate_json, sys.stdin):
 
 def deploy(file: Path, *options: str, **variables: str):
     arguments = ["deploy", "production", "--file", str(file), *options]
-    return CliRunner().invoke(command_line(["deploy"]), arguments, env=variables, catch_exceptions=False)
+    return CliRunner().invoke(build_command_line(["deploy"]), arguments, env=variables, catch_exceptions=False)
 
 
 @pytest.fixture(scope="module")
@@ -245,9 +245,9 @@ def test_own_alarms_and_the_budget_reach_people_directly(find):
 @pytest.fixture
 def again(stages, templates, monkeypatch):
     """Deploys the templates with one page. tests/e2e/hosting/test_aws_stack.py has real pages and smoke tests."""
-    monkeypatch.setattr("incident_commander.server.cli.deploy.synthesise", lambda *_: supported(templates))
-    monkeypatch.setattr(frontend, "export", lambda *_: {"index.html": b"page"})
-    monkeypatch.setattr(steps, "smoke_tests", lambda *_: [SmokeTestResult("health", True, "ready")])
+    monkeypatch.setattr("incident_commander.server.cli.deploy.synthesise_templates", lambda *_: supported(templates))
+    monkeypatch.setattr(frontend, "export_frontend", lambda *_: {"index.html": b"page"})
+    monkeypatch.setattr(steps, "run_smoke_tests", lambda *_: [SmokeTestResult("health", True, "ready")])
     return lambda *options: deploy(stages, *options)
 
 
@@ -271,7 +271,12 @@ def test_a_deployment_publishes_the_pages_and_the_dashboard_and_can_be_repeated(
 def test_the_queue_gets_alarms_and_changes_but_not_our_own_alarms(again, find):
     assert again().exit_code == 0
     alarm = "CloudWatch Alarm State Change"
-    sent = {"checkout": alarm, f"{PREFIX}-NoLeader": alarm, "TargetTracking-low": alarm, "change": change_kinds()[0]}
+    sent = {
+        "checkout": alarm,
+        f"{PREFIX}-NoLeader": alarm,
+        "TargetTracking-low": alarm,
+        "change": list_change_event_types()[0],
+    }
     entries = [
         {"Source": "test", "DetailType": kind, "Detail": json.dumps({"alarmName": name})} for name, kind in sent.items()
     ]
@@ -294,7 +299,9 @@ def refusing():
 
 
 def test_a_deployment_fails_if_its_smoke_tests_reach_nothing(again, monkeypatch, refusing):
-    monkeypatch.setattr(steps, "smoke_tests", lambda _pages, _api, token: smoke_tests(refusing, refusing, token))
+    monkeypatch.setattr(
+        steps, "run_smoke_tests", lambda _pages, _api, token: run_smoke_tests(refusing, refusing, token)
+    )
     done = again()
     assert done.exit_code == 1
     assert re.findall("FAILED ([^:]+)", done.output) == ["health", "pages", "WebSocket", "practice incident"]
@@ -341,11 +348,11 @@ async def test_a_deployed_redis_stays_until_its_removal_is_asked_for(stages, tmp
 
     async def deployed(templates, **options):
         shown = []
-        await steps.plan(aws, stage, templates, shown.append, **options)
-        await steps.apply(aws, stage, templates, tmp_path, shown.append, **options)
+        await steps.plan_deployment(aws, stage, templates, shown.append, **options)
+        await steps.apply_deployment(aws, stage, templates, tmp_path, shown.append, **options)
         return "\n".join(shown), set((await cloudformation.Stack(aws, data, print).deployed())["Resources"])
 
-    monkeypatch.setattr(frontend, "export", lambda *_: {})
+    monkeypatch.setattr(frontend, "export_frontend", lambda *_: {})
     monkeypatch.setattr(steps, "_publish", published)
     stage = load_stage(stages, "staging").model_copy(update={"budget_usd": 0})
     data, app = (f"{stage.prefix}-{part}" for part in stage.stacks)
@@ -387,7 +394,7 @@ async def test_a_failed_first_creation_names_the_resource_and_can_be_corrected_a
             )
         assert await stack.deployed() == {}
         await stack.apply(queue(), {"a": "b"})
-        assert cloudformation.changes(await stack.deployed(), queue(DelaySeconds=1)) == [
+        assert cloudformation.diff_stack_templates(await stack.deployed(), queue(DelaySeconds=1)) == [
             "~ AWS::SQS::Queue One: DelaySeconds"
         ]
         await stack.apply(queue(DelaySeconds=1), {"a": "b"})
@@ -430,7 +437,9 @@ def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path
     for stage in stages:
         templates = {part: template_in(tmp_path / stage.region, part) for part in stage.stacks}
         assert sum("Budget" in each["Resources"] for each in templates.values()) == 1
-        assert ("cloudfront/" in cloudformation.body_of(templates["app"])) == (stage.region not in REGIONS.opt_in)
+        assert ("cloudfront/" in cloudformation.serialise_stack_template(templates["app"])) == (
+            stage.region not in REGIONS.opt_in
+        )
     assert "Budget" in template_in(tmp_path / "eu-west-1", "app")["Resources"]  # where released stages have it
 
 
@@ -440,4 +449,4 @@ def test_a_finding_of_cdk_nag_stops_the_synthesis(tmp_path):
     any_secret = {"IC_LOKI_TOKEN": "arn:aws:secretsmanager:eu-west-1:111122223333:secret:*-AbCdEf"}
     stage = load_stage(EXAMPLE, "staging").model_copy(update={"secrets": any_secret})
     with pytest.raises(DeployFailed, match="AwsSolutions-IAM5"):
-        synthesise(Blueprint(stage=stage, permissions=()), tmp_path, tmp_path)
+        synthesise_templates(Blueprint(stage=stage, permissions=()), tmp_path, tmp_path)

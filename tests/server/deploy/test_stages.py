@@ -3,9 +3,9 @@
 import pytest
 
 from incident_commander.server.deploy import synthesis
-from incident_commander.server.deploy.availability import differences
-from incident_commander.server.deploy.cost import estimate
-from incident_commander.server.deploy.stages import Stage, StageError, load_stage
+from incident_commander.server.deploy.availability import list_region_limitations
+from incident_commander.server.deploy.cost import estimate_stage_cost
+from incident_commander.server.deploy.stages import DeploymentStage, StageError, load_stage
 from tests.running import REPOSITORY
 
 from ..operating.commands import run
@@ -54,12 +54,15 @@ def test_the_settings_of_the_deploying_machine_do_not_reach_the_tasks(monkeypatc
 
 
 def test_a_budget_below_the_idle_cost_is_pointed_out():
-    assert "below the idle cost" in estimate(load_stage(EXAMPLE, "staging").model_copy(update={"budget_usd": 9}))[-1]
+    assert (
+        "below the idle cost"
+        in estimate_stage_cost(load_stage(EXAMPLE, "staging").model_copy(update={"budget_usd": 9}))[-1]
+    )
 
 
 def test_models_that_the_region_lacks_are_pointed_out():
     stage = load_stage(EXAMPLE, "staging").model_copy(update={"region": "sa-east-1", "settings": {"IC_AI": "aws"}})
-    (line,) = differences(stage, stage.task_settings(EXAMPLE.parent))
+    (line,) = list_region_limitations(stage, stage.task_settings(EXAMPLE.parent))
     assert line.startswith("Bedrock does not offer nova-micro, nova-lite, nova-pro in sa-east-1; ")
 
 
@@ -73,4 +76,4 @@ def test_the_command_names_a_missing_file_and_the_missing_extra(capsys, monkeypa
 
 def test_every_key_is_documented():
     text = (REPOSITORY / "docs/reference/file-formats.md").read_text().partition("## Stages file")[2]
-    assert [key for key in Stage.model_fields if f"| `{key}` |" not in text] == ["name"]
+    assert [key for key in DeploymentStage.model_fields if f"| `{key}` |" not in text] == ["name"]

@@ -9,9 +9,9 @@ from starlette.applications import Starlette
 
 from incident_commander.core.settings import Settings
 from incident_commander.server.manual import route
-from incident_commander.server.manual.build import build, built_manual
+from incident_commander.server.manual.build import build_site, ensure_manual_built
 from incident_commander.server.manual.moved import MOVED_PAGES
-from incident_commander.server.manual.sources import Sources
+from incident_commander.server.manual.sources import ManualSources
 from incident_commander.web.ui.components.help import TOPICS
 from incident_commander.web.ui.hosting.cache import BuildFailed
 from tests.running import REPOSITORY
@@ -59,7 +59,7 @@ async def test_every_link_of_the_pages_leads_to_its_page_and_heading(tmp_path, m
 def test_a_broken_link_fails_the_strict_build(top, tmp_path, link, message):
     (top / "docs/index.md").write_text(f"# Manual\n\n[Broken]({link})\n")
     with pytest.raises(BuildFailed, match=message):
-        build(Sources(top), tmp_path / "site", strict=True)
+        build_site(ManualSources(top), tmp_path / "site", strict=True)
 
 
 async def test_the_site_has_new_pages_linked_files_and_search_below_a_sub_path(top, tmp_path, monkeypatch):
@@ -79,10 +79,10 @@ async def test_the_site_has_new_pages_linked_files_and_search_below_a_sub_path(t
 
 def test_an_installed_package_builds_without_the_linked_files_and_only_once(top, tmp_path):
     (top / "proxy.cfg").unlink()
-    site = built_manual(tmp_path / "cache", top)
+    site = ensure_manual_built(tmp_path / "cache", top)
     assert "Example (<code>proxy.cfg</code> in the repository)" in (site / "how-to/paging.html").read_text()
     shutil.rmtree(tmp_path / "cache/tools")  # as in the container image
-    assert built_manual(tmp_path / "cache", top) == site
+    assert ensure_manual_built(tmp_path / "cache", top) == site
     assert not (tmp_path / "cache/tools").exists()
 
 
@@ -90,7 +90,7 @@ async def test_pages_can_be_read_while_the_site_is_being_built(top, tmp_path, mo
     finish = threading.Event()
     (tmp_path / "index.html").write_text("the site")
     monkeypatch.setattr(route, "WAIT_SECONDS", 0)
-    monkeypatch.setattr(route, "built_manual", lambda *_: finish.wait(60) and tmp_path)
+    monkeypatch.setattr(route, "ensure_manual_built", lambda *_: finish.wait(60) and tmp_path)
     (top / "secret.md").write_text("# Not in the manual")
     async with client_of(top, tmp_path / "cache") as client:
         page = (await client.get("/manual/")).text
@@ -108,7 +108,7 @@ async def test_the_old_address_of_a_moved_page_leads_to_the_new_page(top, tmp_pa
     monkeypatch.setattr(route, "WAIT_SECONDS", 300)
     monkeypatch.setitem(MOVED_PAGES, "old/pager.md", "how-to/paging.md")
     if has_site:
-        site = built_manual(tmp_path / "cache", top)
+        site = ensure_manual_built(tmp_path / "cache", top)
         assert "url=../how-to/paging.html" in (site / "old/pager.html").read_text()
     else:
         (tmp_path / "cache").write_text("a file is in the way")

@@ -9,8 +9,8 @@ from zipfile import ZipFile
 import pytest
 
 from incident_commander.core.release import RELEASE
-from incident_commander.core.store import shown_url
-from incident_commander.core.store.dialect import migration_engine
+from incident_commander.core.store import describe_database_url
+from incident_commander.core.store.dialect import create_migration_engine
 from tests.core.store.databases import Home
 from tests.incidents.serving import commander, ended, post
 from tests.running import REPOSITORY
@@ -97,7 +97,7 @@ def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command:
 def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Command, restored: str, monkeypatch):
     # The worker would leave this test's captured stream in the log handlers of later tests.
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
-    with migration_engine(restored).begin() as connection:
+    with create_migration_engine(restored).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE later AS SELECT 7 AS answer")
         connection.exec_driver_sql("UPDATE alembic_version SET version_num = '9999'")
     command("backup", "newer.zip")
@@ -122,4 +122,4 @@ def test_the_documented_drill_verifies_the_restored_copy_and_not_the_live_databa
     status, output = command(*last)
     assert (status, re.findall("valid: .*", output)) == (0, at_backup), output
     assert f"to sqlite {Path('restored').resolve()}" in output
-    assert f"checked {shown_url(restored)}" in command("ledger", "verify")[1]
+    assert f"checked {describe_database_url(restored)}" in command("ledger", "verify")[1]

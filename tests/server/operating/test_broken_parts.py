@@ -12,15 +12,15 @@ import httpx
 import pytest
 from dbos import DBOS
 
-from incident_commander.bench.chaos.servers import receiver
+from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.fixes.consensus.keys import FileKeys
-from incident_commander.incidents.people.assignment import take
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.workflows.engine import Engine
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.server.cli.checks.machine import _workflow_database
-from incident_commander.server.cli.checks.notifications import notifications
-from incident_commander.web.views.on_call.overview import overview
+from incident_commander.server.cli.checks.notifications import check_notifications
+from incident_commander.web.views.on_call.overview import build_on_call_overview
 from tests.core.store.databases import Home, sqlite_home
 from tests.incidents.serving import commander, handed_over, post
 
@@ -45,7 +45,7 @@ def quick_checks(monkeypatch):
 def pages():
     """The bodies that a receiver got, and the settings that send to it."""
     received = []
-    with receiver(received) as port:
+    with open_http_receiver(received) as port:
         yield received, {"notify_urls": [f"json://127.0.0.1:{port}"]}
 
 
@@ -77,7 +77,7 @@ async def test_paging_works_with_a_damaged_workflow_file_and_investigations_foll
     async with commander(sqlite_home(tmp_path), **settings) as serving:
         (first,) = await post(serving, CRITICAL)
         assert b"The investigation has not started yet." in (await until(lambda: received))[0]
-        await take(serving.database, first, "ana", "ana")
+        await record_acknowledgement(serving.database, first, "ana", "ana")
         assert (await load_record(serving.database, first)).incident.taken_by == "ana"
         assert await get(serving, "/health/ready") == {"ready": True, "leader": True, "reason": ""}
         (doctor,) = _workflow_database(serving.settings)
@@ -224,8 +224,10 @@ async def test_a_standby_reports_other_routes_the_leaders_problems_and_a_silent_
     async with commander(home, notify_file=files["ana"]) as leader, commander(home, notify_file=files["ben"]) as other:
         said = await until(lambda: problem(other, "routes"))
         assert "changed: route 1" in said
-        assert (await overview(other.database, other.notifications, "", other.database.now())).routes_difference == said
-        assert said in [row.detail for row in await asyncio.to_thread(notifications, other.settings)]
+        assert (
+            await build_on_call_overview(other.database, other.notifications, "", other.database.now())
+        ).routes_difference == said
+        assert said in [row.detail for row in await asyncio.to_thread(check_notifications, other.settings)]
         assert not await problem(leader, "routes")
         files["ben"].write_text(files["ana"].read_text())
 

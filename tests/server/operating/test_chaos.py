@@ -5,7 +5,7 @@ import json
 import pytest
 
 from incident_commander.bench.chaos import faults
-from incident_commander.core.store.dialect import migration_engine
+from incident_commander.core.store.dialect import create_migration_engine
 
 from .commands import Command
 
@@ -37,7 +37,7 @@ def test_the_work_survives(command: Command, options: str, request: pytest.Fixtu
 def test_a_lost_alert_is_reported(command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
     def lose(site):
         def inject() -> float:
-            with migration_engine(site.database_url).begin() as connection:
+            with create_migration_engine(site.database_url).begin() as connection:
                 connection.exec_driver_sql("UPDATE alerts SET name = 'another' WHERE id = 1")
             return 0.0
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.settings import Settings
-from incident_commander.server.composition import build
-from incident_commander.server.operating.keys import public_keys
+from incident_commander.server.composition import build_commander
+from incident_commander.server.operating.keys import load_voter_public_keys
 
 from .commands import Command
 
@@ -36,5 +36,5 @@ def test_a_secret_gives_each_voter_its_own_key_also_from_a_file(command: Command
 @pytest.mark.parametrize("voters", ["together", pytest.param("processes", marks=pytest.mark.full)])
 def test_no_private_key_is_written(tmp_path: Path, voters: str) -> None:
     settings = Settings(data_dir=tmp_path, secret_key=SECRET, voters=voters)
-    assert build(settings).voters.public_keys() == public_keys(settings)
+    assert build_commander(settings).voters.public_keys() == load_voter_public_keys(settings)
     assert not list(tmp_path.rglob("*.pem"))

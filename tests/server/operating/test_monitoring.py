@@ -10,8 +10,8 @@ import pytest
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
 from incident_commander.bench.chaos.installation import Installation
-from incident_commander.bench.chaos.servers import receiver
-from incident_commander.bench.chaos.workload import Workload
+from incident_commander.bench.chaos.servers import open_http_receiver
+from incident_commander.bench.chaos.workload import ChaosWorkload
 from tests.running import REPOSITORY, require_program
 
 ALARMS = REPOSITORY / "incident_commander" / "operating" / "alarms.yml"
@@ -21,10 +21,10 @@ NAMES = re.findall(r"alert: (\w+)", ALARMS.read_text())
 @pytest.mark.usefixtures("processes", "forked_workers")
 def test_an_incident_is_in_the_logs_metrics_and_traces_of_a_worker(tmp_path: Path) -> None:
     exported: list[bytes] = []
-    with receiver(exported) as port, contextlib.ExitStack() as stack:
+    with open_http_receiver(exported) as port, contextlib.ExitStack() as stack:
         site = Installation(stack, tmp_path, short=True)
         variables = {"IC_LOG_FORMAT": "json", "OTEL_EXPORTER_OTLP_ENDPOINT": f"http://127.0.0.1:{port}", "IC_PROT": "1"}
-        group, work = site.start(variables=variables).group, Workload(site)
+        group, work = site.start(variables=variables).group, ChaosWorkload(site)
         assert work.alert()
         group.wait_until(lambda: '"communicate"' in group.log_tail(), 300, "the last stage")
         assert site.get("/health/ready").json() == {"ready": True, "leader": True, "reason": ""}

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy.exc import DatabaseError
 
-from incident_commander.core.store.dialect import snapshot
+from incident_commander.core.store.dialect import open_database_snapshot
 from tests.core.store.databases import Home, tamper
 from tests.incidents.serving import commander, first
 
@@ -17,7 +17,7 @@ from .commands import Command
 
 
 def column(url: str, query: str) -> set[object]:
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         return set(connection.exec_driver_sql(query).scalars())
 
 
@@ -64,7 +64,7 @@ def test_archiving_does_not_hide_an_earlier_change(command: Command, restored: s
 @pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
 def test_the_leader_archives_by_the_setting(restored: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("incident_commander.server.operating.retention.cutoff", lambda days: datetime.now(UTC))
+    monkeypatch.setattr("incident_commander.server.operating.retention.compute_cutoff", lambda days: datetime.now(UTC))
 
     async def serve() -> None:
         async with commander(Home(restored, Path(".data/key")), retention_days=30) as serving:

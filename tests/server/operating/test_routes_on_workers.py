@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from incident_commander.bench.chaos.installation import Installation
-from incident_commander.bench.chaos.servers import receiver
+from incident_commander.bench.chaos.servers import open_http_receiver
 from tests.running import wait_until
 
 pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs", "forked_workers")]
@@ -31,7 +31,7 @@ def test_a_change_through_one_worker_applies_on_the_other_which_refuses_an_outda
     leader, follower = site.start(), site.start()
     inboxes = {"ana": [], "ben": [], "cleo": []}
     people = {
-        name: {"notify": f"json://127.0.0.1:{site.stack.enter_context(receiver(inbox))}"}
+        name: {"notify": f"json://127.0.0.1:{site.stack.enter_context(open_http_receiver(inbox))}"}
         for name, inbox in inboxes.items()
     }
 

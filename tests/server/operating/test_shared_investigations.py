@@ -11,9 +11,15 @@ import pytest
 
 from incident_commander.bench.chaos.installation import Installation
 from incident_commander.bench.chaos.servers import NotInstalled
-from incident_commander.bench.performance.growth import preloaded_prometheus
-from incident_commander.bench.performance.investigations import _DOUBLED, _FINISHED, SERVICES, alert, delayed
-from incident_commander.core.base import utc_now
+from incident_commander.bench.performance.growth import open_growth_prometheus
+from incident_commander.bench.performance.investigations import (
+    _DOUBLED,
+    _FINISHED,
+    SERVICES,
+    alert,
+    open_delaying_proxy,
+)
+from incident_commander.core.base import get_utc_now
 from incident_commander.incidents.spreading.follower import PART
 from tests.running import wait_until
 
@@ -59,12 +65,12 @@ def outcomes(site, leader, outcome):
 
 
 def test_nothing_is_lost_or_doubled_when_a_follower_freezes_and_then_the_leader_dies(site, tmp_path):
-    began = utc_now() - timedelta(minutes=15)
+    began = get_utc_now() - timedelta(minutes=15)
     try:
-        prometheus = site.stack.enter_context(preloaded_prometheus(tmp_path, SERVICES[:3], began, timedelta(hours=1)))
+        prometheus = site.stack.enter_context(open_growth_prometheus(tmp_path, SERVICES[:3], began, timedelta(hours=1)))
     except NotInstalled as error:
         pytest.skip(str(error))
-    site.settings["IC_PROMETHEUS_URL"] = site.stack.enter_context(delayed(prometheus))
+    site.settings["IC_PROMETHEUS_URL"] = site.stack.enter_context(open_delaying_proxy(prometheus))
     leader, follower = site.start(), site.start()
 
     def open_incidents(first, last):
@@ -96,14 +102,14 @@ def start_with_and_without_logs(site, tmp_path, order):
     for name in ("with", "without"):
         (tmp_path / name).mkdir()
         (tmp_path / name / "topology.toml").write_text('[services.shop]\nlogs = ["shop.log"]\n')
-    (tmp_path / "with" / "shop.log").write_text(f"{utc_now().isoformat()} INFO started\n")
+    (tmp_path / "with" / "shop.log").write_text(f"{get_utc_now().isoformat()} INFO started\n")
     return [site.start(variables={"IC_TOPOLOGY_FILE": str(tmp_path / name / "topology.toml")}) for name in order]
 
 
 def test_a_leader_without_the_log_files_leaves_the_diagnosis_to_a_follower(site, tmp_path):
     leader, _ = start_with_and_without_logs(site, tmp_path, ("without", "with"))
     wait_until(lambda: beat(site) > 5, PATIENCE, "an offer that the leader has seen")
-    site.post("/api/alerts/alertmanager", {"alerts": [alert(0, utc_now())]})
+    site.post("/api/alerts/alertmanager", {"alerts": [alert(0, get_utc_now())]})
     wait_until(lambda: count(site, _FINISHED) == 1, PATIENCE, "the investigation")
     assert outcomes(site, leader, "delivered") == 1
     diagnoses = "SELECT count(*) FROM ledger_events WHERE kind = 'diagnosis.made' AND payload NOT LIKE '%shop.log%'"

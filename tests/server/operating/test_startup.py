@@ -12,13 +12,13 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.bench.chaos.servers import receiver
+from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.store import DatabaseUnusable, migrate
-from incident_commander.core.store.dialect import migration_engine
+from incident_commander.core.store import DatabaseUnusable, upgrade_schema
+from incident_commander.core.store.dialect import create_migration_engine
 from incident_commander.fixes.policy.gate import Gate, Unauthorised
 from incident_commander.oncall.routes.routing_file import RoutingError
-from incident_commander.server.composition import build, running
+from incident_commander.server.composition import build_commander, open_worker
 from incident_commander.server.operating import startup
 from incident_commander.server.operating.parts import ESSENTIAL, PARTS
 from incident_commander.server.operating.startup import prepare_start, read_server_settings, wait_for_port
@@ -91,7 +91,7 @@ def start(**variables):
 
 @contextlib.asynccontextmanager
 async def server(**variables):
-    async with running(build(start(**variables))) as serving:
+    async with open_worker(build_commander(start(**variables))) as serving:
         yield serving
 
 
@@ -142,7 +142,7 @@ def test_a_server_is_built_although_every_other_setting_is_wrong():
     text = [name for name, field in Settings.model_fields.items() if field.annotation is str and not field.metadata]
     accepted = {name for name in wrong if not settings.switched_off(name)} - {*text, *FOLDERS, "notify_file"}
     assert accepted == {"pagerduty_api_token"}
-    commander = build(settings)
+    commander = build_commander(settings)
     assert commander.notifications.routing.person("ana")
     assert (commander.executor, commander.model.services, commander.queues) == (None, None, None)
     assert (settings.memory, settings.alert_expiry_hours, settings.retention_days) == ("off", 0, None)
@@ -190,10 +190,10 @@ def test_a_server_that_could_page_nobody_does_not_start():
 @pytest.mark.parametrize("kind", ["sqlite", POSTGRESQL])
 def test_a_database_on_which_a_server_has_run_counts_even_with_an_empty_data_folder(request, kind):
     url = "sqlite:///shared.db" if kind == "sqlite" else request.getfixturevalue("postgres").database("template0")
-    migrate(url)
+    upgrade_schema(url)
     with pytest.raises(BadSettings, match="IC_MEMORY"):
         start(database_url=url, memory="all")
-    with migration_engine(url).begin() as connection:
+    with create_migration_engine(url).begin() as connection:
         connection.exec_driver_sql("""INSERT INTO named_values VALUES ('leader', '{"at": "2026-01-01T00:00:00Z"}')""")
     assert start(database_url=url, memory="all").memory == "off"
 
@@ -201,7 +201,7 @@ def test_a_database_on_which_a_server_has_run_counts_even_with_an_empty_data_fol
 @pytest.mark.usefixtures("quick_looks")
 async def test_routes_names_and_urls_fall_back_to_the_last_good_ones_and_routes_recover(tmp_path):
     received = []
-    with receiver(received) as port:
+    with open_http_receiver(received) as port:
         write("topology.toml", 'services.billing = { aliases = ["billing-v2"], logs = "*.log" }')
         routes = f'people.ana.notify = "json://127.0.0.1:{port}/hunter2"\n[[routes]]\nservices = ["billing"]\n'
         write("routes.toml", routes := routes + 'notify = "ana"\n[[routes]]\nnotify = []')
@@ -229,7 +229,7 @@ async def test_a_policy_that_breaks_is_reported_and_allows_no_new_action_until_i
     write("policy.toml", policy)
     held, plan = sites.incident(), sites.SCALE
     certificate = sites.certify(plan, held)
-    with receiver(received) as port:
+    with open_http_receiver(received) as port:
         variables = {"notify_file": write_routes(port), "policy_file": "policy.toml"}
         async with server(**variables) as serving:
             gate = Gate(sites.CATALOGUE, sites.prove, sites.MemoryRegister(), serving.parts.why_no_actions)
@@ -263,7 +263,7 @@ async def test_a_problem_is_reported_once_until_it_has_been_corrected():
     def count(text):
         return sum(text.encode() in body for body in received)
 
-    with receiver(received) as port:
+    with open_http_receiver(received) as port:
         for wrong, subject in (
             ({"memory": "all", "status_file": "missing"}, "status page, memory"),
             ({"memory": "all", "log_level": "loud"}, "IC_LOG_LEVEL"),
@@ -290,7 +290,7 @@ async def test_the_sender_of_a_broken_file_is_asked_to_retry_and_other_senders_a
 async def test_a_broken_plugin_is_reported_and_wrong_plugin_settings_enable_none(install):  # noqa: F811
     install("alert_sources", "raise ImportError('no client')")
     received = []
-    with receiver(received) as port:
+    with open_http_receiver(received) as port:
         async with server(notify_file=write_routes(port)):
             await until(lambda: any(b"not working: plugin acme" in body for body in received))
     async with server(disabled_plugins="acme") as serving:
@@ -400,7 +400,7 @@ def test_a_worker_with_every_file_broken_pages_and_notifies_the_admins_once(tmp_
         assert http_client.post(f"{url}/api/alerts/generic", json=alert).is_success
         group.wait_until(lambda: find(name), 120, "the page")
 
-    with receiver(received) as receiving:
+    with open_http_receiver(received) as receiving:
         with worker(IC_NOTIFY_FILE=write_routes(receiving)):
             pass
         write("routes.toml", NONSENSE)

@@ -7,15 +7,15 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from incident_commander.core.kubernetes import Autoscaler, Event, Node, Pod, Service
+from incident_commander.core.kubernetes import Autoscaler, KubernetesEvent, KubernetesService, Node, Pod
 from incident_commander.core.telemetry import LAST_WORDS
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.incidents.export.case_secrets import without_any_secret
-from incident_commander.platforms.kubernetes.client.redaction import redacted
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
+from incident_commander.platforms.kubernetes.client.redaction import redact_cluster_state
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.case_folder.dump import files
 from incident_commander.web.views.terminal.case_report import diagnose_folder
-from incident_commander.web.views.terminal.case_text import case_text
+from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.platforms.kubernetes.defects.shop import NOW, Shop, ago
 
 WARNING = "Warning: v1 Endpoints is deprecated\nE0304 12:00:00.000000 1 memcache.go:287] couldn't get resources\n"
@@ -98,7 +98,7 @@ def test_every_form_gives_the_same_state(tmp_path, name, form):
     seen = read(tmp_path, FORMS[name][form](shop.items), name)
 
     (state,) = seen.clusters
-    assert state.objects == {kind: found for kind, found in redacted(shop.state()).objects.items() if found}
+    assert state.objects == {kind: found for kind, found in redact_cluster_state(shop.state()).objects.items() if found}
     assert (state.at, gaps(seen)) == (NOW, [])
     assert (state.lists_all(Pod, "shop"), state.lists_all(Node), state.lists_all(Pod, "other")) == (True, True, False)
 
@@ -153,7 +153,7 @@ def test_other_versions_are_converted_and_custom_kinds_are_kept_apart(tmp_path):
     (state,) = read(tmp_path, as_json(as_list(items))).clusters
 
     assert list(state.objects) == ["Event", "HorizontalPodAutoscaler", "Service.serving.knative.dev"]
-    assert (state.of(Event)[0].message, state.at.isoformat()) == ("Pulling", ago(-5))
+    assert (state.of(KubernetesEvent)[0].message, state.at.isoformat()) == ("Pulling", ago(-5))
     assert state.of(Autoscaler)[0].status.condition("ScalingLimited", "True")
 
 
@@ -165,8 +165,8 @@ def test_a_broken_object_is_skipped_and_its_list_is_not_complete(tmp_path):
     seen = read(tmp_path, as_json(as_list(shop.items)))
 
     (state,) = seen.clusters
-    assert [each.name for each in state.of(Service)] == ["web", "store"]
-    assert (state.lists_all(Service, "shop"), state.lists_all(Pod, "shop")) == (False, True)
+    assert [each.name for each in state.of(KubernetesService)] == ["web", "store"]
+    assert (state.lists_all(KubernetesService, "shop"), state.lists_all(Pod, "shop")) == (False, True)
     assert "2 objects skipped, the first at Deployment 'web': its field 'spec.containers' is not valid" in gaps(seen)[0]
 
 
@@ -210,7 +210,7 @@ def test_one_object_or_one_page_does_not_prove_that_others_are_absent(tmp_path):
     page = as_list(shop.items) | {"metadata": {"continue": "abc"}}
     for document in (shop.get("Service", "cart"), page):
         (state,) = read(tmp_path, as_json(document)).clusters
-        assert (bool(state.of(Service)), state.complete) == (True, frozenset())
+        assert (bool(state.of(KubernetesService)), state.complete) == (True, frozenset())
 
 
 BOMB = "kind: List\na0: &a0 [x]\n" + "".join(f"a{n + 1}: &a{n + 1} [*a{n}, *a{n}, *a{n}]\n" for n in range(40))
@@ -245,10 +245,10 @@ def test_an_export_holds_each_cluster_and_gives_the_same_diagnosis(tmp_path, com
     shop = broken_shop()
     shop.get("Service", "store")["spec"]["selector"] = {"app": "stores"}
     other = replace(Shop().state(without=("Node",)), name="staging", names={"*": "*-staging"})
-    seen = replace(shop.observations(), clusters=(redacted(shop.state()), redacted(other)))
+    seen = replace(shop.observations(), clusters=(redact_cluster_state(shop.state()), redact_cluster_state(other)))
     case = CaseFolder(CaseAlert(service="web", fired_at=seen.onset_hint), seen, diagnosed_at=NOW)
 
-    write_case(tmp_path, without_any_secret(case), compress=compress)
+    write_case(tmp_path, hide_case_secrets(case), compress=compress)
     diagnosed = diagnose_folder(tmp_path)
 
     again = diagnosed.case.observations
@@ -256,7 +256,10 @@ def test_an_export_holds_each_cluster_and_gives_the_same_diagnosis(tmp_path, com
         assert read_back.objects == {kind: found for kind, found in state.objects.items() if found}
         assert all(getattr(read_back, key) == getattr(state, key) for key in ("name", "at", "complete", "names"))
     assert (again.changes, gaps(again)) == ((), [])
-    causes, live = diagnosed.findings.diagnosis.hypotheses, diagnose(seen, case.alerting, None).diagnosis.hypotheses
+    causes, live = (
+        diagnosed.findings.diagnosis.hypotheses,
+        diagnose_from_telemetry(seen, case.alerting, None).diagnosis.hypotheses,
+    )
     assert causes[0].defect is not None
     assert [(each.defect, each.probability) for each in causes] == [(each.defect, each.probability) for each in live]
 
@@ -269,7 +272,7 @@ def test_the_diagnosis_of_a_case_prints_the_fix_the_command_and_side_notes(tmp_p
 
     diagnosed = diagnose_folder(tmp_path)
 
-    report, (cause, notes) = diagnosed.report(), case_text(diagnosed).split("\nSide notes")
+    report, (cause, notes) = diagnosed.report(), format_case_report(diagnosed).split("\nSide notes")
     assert (report.hypotheses[0].defect.service, [each.service for each in report.side_notes]) == ("cart", ["reports"])
     assert "Fix:           Roll back cart to revision 1" in cause
     assert "Command:       kubectl -n shop rollout undo deployment/cart --to-revision=1\n" in cause

@@ -3,14 +3,14 @@
 from dataclasses import replace
 
 from incident_commander.core.telemetry import AlertSignal, Observations, Window
-from incident_commander.diagnosis.root_cause.pipeline import analyse
-from incident_commander.incidents.export.case_secrets import without_any_secret
-from incident_commander.incidents.export.host_history import host_as_of
-from incident_commander.platforms.hosts.telemetry.changes import host_changes
+from incident_commander.diagnosis.root_cause.pipeline import analyse_incident
+from incident_commander.incidents.export.case_secrets import hide_case_secrets
+from incident_commander.incidents.export.host_history import rewind_host_state
+from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.case_folder.hosts import MAX_HOSTS
 from incident_commander.web.views.terminal.case_report import diagnose_folder
-from incident_commander.web.views.terminal.case_text import case_text
+from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.diagnosis.observations.test_hosts import ALERT, NOW, TOPOLOGY, at, edit, host, stop
 
 
@@ -25,7 +25,7 @@ def telemetry(*hosts):
 
 def export(folder, seen):
     case = CaseFolder(CaseAlert(service="proxy", metric="", fired_at=ALERT), seen, diagnosed_at=NOW)
-    write_case(folder, without_any_secret(case))
+    write_case(folder, hide_case_secrets(case))
 
 
 def test_an_exported_case_has_the_same_hosts_and_the_same_cause(tmp_path):
@@ -34,7 +34,7 @@ def test_an_exported_case_has_the_same_hosts_and_the_same_cause(tmp_path):
     export(tmp_path, live)
     stored = read_case(tmp_path).observations
     assert (stored.hosts, stored.gaps) == (live.hosts, ())
-    causes = [analyse(each, {"proxy": ALERT}).diagnosis.cause for each in (live, stored)]
+    causes = [analyse_incident(each, {"proxy": ALERT}).diagnosis.cause for each in (live, stored)]
     assert causes[0].defect == causes[1].defect is not None
 
 
@@ -42,8 +42,8 @@ def test_the_report_does_not_rule_out_the_change_that_it_blames(tmp_path):
     live = telemetry(
         host("worker", {"state": "failed"}, file_changes=[edit("worker")], service_events=[stop("worker")])
     )
-    export(tmp_path, replace(live, changes=tuple(host_changes(live.hosts, live.window))))
-    report = " ".join(case_text(diagnose_folder(tmp_path)).split())
+    export(tmp_path, replace(live, changes=tuple(list_host_changes(live.hosts, live.window))))
+    report = " ".join(format_case_report(diagnose_folder(tmp_path)).split())
     assert "On app1, restore the previous version of /etc/worker/app.conf" in report
     assert "1 host, " in report
     assert "ruled out" not in report
@@ -74,10 +74,10 @@ def test_an_export_after_the_fix_shows_the_host_as_it_was():
         now=at(900),
         sampled_at=at(900),
     )
-    then = host_as_of(fixed, NOW).report
+    then = rewind_host_state(fixed, NOW).report
     assert [(each.state, each.exit_reason, len(each.samples)) for each in then.services] == [
         ("failed", "exit-code 1", 1)
     ]
     assert (len(then.file_changes), len(then.service_events), then.listeners[0].waiting) == (1, 1, 0)
-    assert host_as_of(fixed, at(895)) == fixed
-    assert host_as_of(fixed, at(-9900)).report is None
+    assert rewind_host_state(fixed, at(895)) == fixed
+    assert rewind_host_state(fixed, at(-9900)).report is None

@@ -14,7 +14,7 @@ from incident_commander.telemetry.case_folder import metrics as reader
 from incident_commander.telemetry.case_folder.documents import Skipped
 from incident_commander.telemetry.case_folder.metric_cells import Notation
 from incident_commander.telemetry.case_folder.metric_columns import read_columns
-from incident_commander.telemetry.case_folder.metric_rows import Block, Layout, Rows, read_row_by_row
+from incident_commander.telemetry.case_folder.metric_rows import Layout, LineBlock, Rows, read_row_by_row
 from incident_commander.telemetry.case_folder.metric_series import SeriesBuilder, unit_of
 from incident_commander.telemetry.case_folder.metrics import read_metrics
 
@@ -53,7 +53,7 @@ ANY_VALUE = VALUES | st.sampled_from(("inf", "-nan", "abc", "1_0", "1e999"))
 @settings(max_examples=150, deadline=None)
 def test_rows_read_as_columns_are_those_read_one_by_one_or_left_to_that(rows: list[str]) -> None:
     content = "".join(f"{row}\n" for row in rows).encode()
-    block = Block(content, 2, len(rows))
+    block = LineBlock(content, 2, len(rows))
     skipped = Skipped("metrics.csv", "metrics", "rows")
     one_by_one = read_row_by_row(block, LAYOUT, skipped)
     at_once = read_columns(block, LAYOUT) if rows else None
@@ -65,7 +65,7 @@ def test_rows_read_as_columns_are_those_read_one_by_one_or_left_to_that(rows: li
 @given(st.lists(st.tuples(CLOCKS, NAMES, NAMES, VALUES).map(",".join), min_size=1, max_size=12))
 @settings(max_examples=50, deadline=None)
 def test_rows_without_a_fault_are_always_read_as_columns(rows: list[str]) -> None:
-    assert read_columns(Block("".join(f"{row}\n" for row in rows).encode(), 2, len(rows)), LAYOUT) is not None
+    assert read_columns(LineBlock("".join(f"{row}\n" for row in rows).encode(), 2, len(rows)), LAYOUT) is not None
 
 
 def test_order_line_ends_quotes_a_byte_order_mark_and_more_columns_change_nothing(tmp_path: Path) -> None:
@@ -213,7 +213,9 @@ def test_series_do_not_depend_on_how_rows_fall_into_blocks_or_on_the_way_they_ar
             names = sorted({f"s{owner}" for _, owner, _ in part})
             builder.add(
                 read_row_by_row(
-                    Block("".join(f"{NINE + at * spread},s{o},m,{v!r}\n" for at, o, v in part).encode(), 1, len(part)),
+                    LineBlock(
+                        "".join(f"{NINE + at * spread},s{o},m,{v!r}\n" for at, o, v in part).encode(), 1, len(part)
+                    ),
                     LAYOUT,
                     Skipped("", "metrics", "rows"),
                 )

@@ -13,7 +13,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import AlertSignal, Gap, Window
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import CaseFolder, documents, metrics, read_case, write_case
 from incident_commander.web.views.terminal.case_report import diagnose_folder
 
@@ -63,7 +63,7 @@ def test_a_written_case_is_the_same_and_has_the_same_diagnosis(tmp_path: Path, c
     assert_same(case.observations, again.case.observations)
     assert (again.case.impact, again.case.diagnosed_at) == (case.impact, case.diagnosed_at)
     assert again.case.alerting == {ORDERS: case.alert.fired_at, FRONTEND: case.alert.fired_at + timedelta(minutes=1)}
-    assert again.findings == diagnose(case.observations, case.alerting, case.impact)
+    assert again.findings == diagnose_from_telemetry(case.observations, case.alerting, case.impact)
     assert (tmp_path / "other" / "metrics.csv").exists() is not compress
 
 
@@ -108,7 +108,7 @@ def test_an_instance_column_keeps_instances_apart_and_gives_the_service_one_seri
 def test_a_broken_file_of_an_export_is_a_gap(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, content: bytes, reason: str
 ) -> None:
-    monkeypatch.setattr(documents, "MOST_UNPACKED_BYTES", 100_000)
+    monkeypatch.setattr(documents, "MAX_UNPACKED_BYTES", 100_000)
     write_case(tmp_path / "other", live_case(tmp_path / "one"), compress=True)
     (tmp_path / "other" / name).write_bytes(content)
     gaps = diagnose_folder(tmp_path / "other").findings.diagnosis.gaps

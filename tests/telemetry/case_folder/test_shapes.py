@@ -14,7 +14,13 @@ from incident_commander.telemetry.case_folder.context import read_commits, read_
 from incident_commander.telemetry.case_folder.logs import read_logs, read_patterns
 from incident_commander.telemetry.case_folder.status import read_status
 from incident_commander.telemetry.case_folder.traces import read_traces
-from incident_commander.telemetry.fields import moment, number, seconds, shown, text
+from incident_commander.telemetry.fields import (
+    coerce_number,
+    coerce_text,
+    format_field_value,
+    parse_time_field,
+    parse_unix_seconds,
+)
 
 NOON = datetime(2026, 3, 2, 12, tzinfo=UTC)
 
@@ -35,25 +41,27 @@ def test_a_time_is_the_same_in_every_spelling(at: datetime) -> None:
         f"{at:%Y-%m-%d %H:%M:%S} UTC",
         f"{at:%Y-%m-%dT%H:%M:%S}",
     ):
-        assert moment(spelling) == at
+        assert parse_time_field(spelling) == at
     for scale in (1, 1000, 10**6, 10**9):
-        assert seconds(int(stamp) * scale) == pytest.approx(stamp)
-        assert seconds(str(int(stamp) * scale)) == pytest.approx(stamp)
+        assert parse_unix_seconds(int(stamp) * scale) == pytest.approx(stamp)
+        assert parse_unix_seconds(str(int(stamp) * scale)) == pytest.approx(stamp)
 
 
 @pytest.mark.parametrize(
     "value", [None, True, "", "soon", [], {}, 0, -5, "1e999", 10**400, "9999-12-31T23:59:59Z", "0001-01-01"]
 )
 def test_what_is_no_time_is_none(value: JsonValue) -> None:
-    assert moment(value) is None
+    assert parse_time_field(value) is None
 
 
 def test_texts_and_numbers_are_taken_as_far_as_they_go() -> None:
-    assert [number(each) for each in (1, "2.5", " 3 ", True, "x", 10**400, "inf", None)] == [1, 2.5, 3] + [None] * 5
-    assert text("\ud800a") == "?a"
-    assert len(text("x" * 50_000)) == 20_000
-    assert text({"b": 1, "a": [True]}) == '{"a": [true], "b": 1}'
-    assert shown("\x1b[2J") == r"'\x1b[2J'"
+    assert [coerce_number(each) for each in (1, "2.5", " 3 ", True, "x", 10**400, "inf", None)] == [1, 2.5, 3] + [
+        None
+    ] * 5
+    assert coerce_text("\ud800a") == "?a"
+    assert len(coerce_text("x" * 50_000)) == 20_000
+    assert coerce_text({"b": 1, "a": [True]}) == '{"a": [true], "b": 1}'
+    assert format_field_value("\x1b[2J") == r"'\x1b[2J'"
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 from incident_commander.core.diagnosis.risk import CapacityPort
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.risks import assess
+from incident_commander.diagnosis.risks import assess_capacity_risk
 
 from .organisation import Reported
 
@@ -43,7 +43,7 @@ async def test_a_filling_disk_is_a_risk_and_can_be_read_again(source, server):
     assert (read.queries, len(server.requests), read.cursor, await source.scan_cost(100)) == (4, 4, "", None)
     [query] = server.requests[-1].body["data"]["attributes"]["queries"]
     assert query["query"] == "max:system.disk.in_use{env:prod} by {host,device}.rollup(max)"
-    [risk] = filter(None, (assess(each, END) for each in read.found))
+    [risk] = filter(None, (assess_capacity_risk(each, END) for each in read.found))
     assert (risk.service, risk.kind, (risk.expected_at - END).days) == ("db1", "disk", 2)
     assert risk.id in {each.id for each in await source.capacities_of((risk.locator,), WINDOW)}
 

@@ -10,9 +10,9 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Incomplete, MetricSeries, Window
 from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
-from incident_commander.telemetry.datadog.client import Group, QueriedSeries
-from incident_commander.telemetry.datadog.readings import MetricDefinition
-from incident_commander.telemetry.datadog.series import by_service
+from incident_commander.telemetry.datadog.client import DatadogQueryResult, DatadogSeries
+from incident_commander.telemetry.datadog.readings import DatadogMetricDefinition
+from incident_commander.telemetry.datadog.series import convert_to_service_series
 
 from ..json_server import JsonServer, Reply
 from .organisation import NANOSECOND, SECOND, Organisation, Reported
@@ -129,10 +129,10 @@ async def test_samples_have_the_end_of_their_interval_and_missing_ones_are_left_
 
 @pytest.mark.parametrize(("minutes", "reach"), [((0, 40), 60), ((0, 7, 31), 60), (range(0, 45, 5), 300)])
 def test_intervals_without_data_do_not_move_the_samples(minutes: list[int], reach: float) -> None:
-    reading = MetricDefinition(metric="queue_depth", unit="count", by="max", name="waiting")
+    reading = DatadogMetricDefinition(metric="queue_depth", unit="count", by="max", name="waiting")
     times = 60.0 * np.array(minutes)
-    answer = QueriedSeries(times, (Group(0, {"service": "mail"}, np.ones(times.size)),))
-    ends, _, interval = by_service([reading], answer, 60)["mail"]
+    answer = DatadogQueryResult(times, (DatadogSeries(0, {"service": "mail"}, np.ones(times.size)),))
+    ends, _, interval = convert_to_service_series([reading], answer, 60)["mail"]
     assert (ends.tolist(), interval) == ((times + reach).tolist(), reach)
 
 

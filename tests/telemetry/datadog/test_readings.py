@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.telemetry.datadog.readings import ReadingsError, chosen, load_readings
+from incident_commander.telemetry.datadog.readings import DatadogReadingsError, choose_metric_definitions, load_readings
 
 
 def test_only_what_exists_is_read() -> None:
     names = ["system.cpu.idle", "trace.web.request.hits", "trace.web.request.errors", "aws.lambda.errors"]
-    choice = chosen(load_readings(), names)
+    choice = choose_metric_definitions(load_readings(), names)
     assert {reading.metric for reading in choice.readings} == {
         "request_rate", "error_ratio", "latency_p50_ms", "latency_p99_ms", "latency_mean_ms", "node_cpu_utilization",
     }  # fmt: skip
@@ -31,7 +31,7 @@ def test_only_what_exists_is_read() -> None:
 )
 def test_a_mistake_is_named_with_its_file(tmp_path: Path, text: str, said: str) -> None:
     (tmp_path / "own.toml").write_text(text)
-    with pytest.raises(ReadingsError) as caught:
+    with pytest.raises(DatadogReadingsError) as caught:
         load_readings(tmp_path / "own.toml")
     assert said in str(caught.value)
     assert "own.toml" in str(caught.value)

@@ -8,16 +8,16 @@ import pytest
 
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Topology
-from incident_commander.diagnosis.logs.patterns import rising_patterns
+from incident_commander.diagnosis.logs.patterns import find_rising_patterns
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.server.connections import sources_of
-from incident_commander.server.health import telemetry_rows
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.server.connections import create_telemetry_sources
+from incident_commander.server.health import build_telemetry_rows
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.prometheus.queries import load_queries
 from incident_commander.telemetry.source import SourceMisconfigured
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.setup.starter_files import starter_files
+from incident_commander.web.setup.starter_files import build_starter_files
 from tests.running import REPOSITORY
 
 from ..loki.server import fake_loki
@@ -31,13 +31,13 @@ LISTED = '[services.web]\nlogs = "web.log"\n'
 async def test_a_past_incident_is_observed_with_its_counts_and_without_secrets(tmp_path: Path) -> None:
     error = "ERROR cannot reach postgres://shop:hunter22@db/shop"
     (tmp_path / "web.log").write_bytes(b"".join(line(error, at) for at in (-9000, -600, *range(20), 900)))
-    sources = sources_of(Settings(topology_file=file(tmp_path, LISTED)), NoTelemetry())
-    seen, _ = await observe(sources.live(DenyAll()), AT, AT + timedelta(minutes=5))
-    (pattern,) = rising_patterns(seen.logs, seen.window.start, AT, seen.window.end)
+    sources = create_telemetry_sources(Settings(topology_file=file(tmp_path, LISTED)), NoTelemetry())
+    seen, _ = await collect_telemetry(sources.live(DenyAll()), AT, AT + timedelta(minutes=5))
+    (pattern,) = find_rising_patterns(seen.logs, seen.window.start, AT, seen.window.end)
     assert (pattern.service, pattern.before, pattern.after) == ("web", 1, 20)
     assert "hunter22" not in pattern.sentence
     assert not [gap for gap in seen.gaps if gap.signal == "logs"]
-    assert {row.name: row.state for row in telemetry_rows(await sources.check())}["log files"] == "ok"
+    assert {row.name: row.state for row in build_telemetry_rows(await sources.check())}["log files"] == "ok"
 
 
 async def test_files_are_read_beside_a_log_server(tmp_path: Path) -> None:
@@ -45,15 +45,17 @@ async def test_files_are_read_beside_a_log_server(tmp_path: Path) -> None:
     (tmp_path / "web.log").write_text(f"{(now - timedelta(minutes=4)).isoformat()} ERROR from the file")
     with fake_loki() as loki:
         loki.push(ago(5), "error: from Loki", app="cart")
-        sources = sources_of(Settings(loki_url=loki.url, topology_file=file(tmp_path, LISTED)), NoTelemetry())
-        seen, _ = await observe(sources.live(DenyAll()), now - timedelta(minutes=6), now)
+        sources = create_telemetry_sources(
+            Settings(loki_url=loki.url, topology_file=file(tmp_path, LISTED)), NoTelemetry()
+        )
+        seen, _ = await collect_telemetry(sources.live(DenyAll()), now - timedelta(minutes=6), now)
         await sources.close()
     assert [each.message for each in seen.logs] == ["error: from Loki", "ERROR from the file"]
 
 
 def test_the_example_in_the_manual_connects_logs(tmp_path: Path) -> None:
     example = (REPOSITORY / "docs/integrations/log-files.md").read_text().split("```toml")[1].split("```")[0]
-    assert len(sources_of(Settings(topology_file=file(tmp_path, example)), NoTelemetry()).logs) == 1
+    assert len(create_telemetry_sources(Settings(topology_file=file(tmp_path, example)), NoTelemetry()).logs) == 1
 
 
 @pytest.mark.parametrize("key", ["logs", "journal"])
@@ -64,8 +66,8 @@ def test_the_prometheus_queries_file_cannot_list_logs(tmp_path: Path, key: str) 
 
 def test_a_discovered_name_cannot_add_logs_to_the_starter_topology(tmp_path: Path) -> None:
     name = 'web"]\nlogs = "web.log"\n[services."other'
-    (text,) = (each.text for each in starter_files([name], Topology()) if each.setting == "topology_file")
-    assert sources_of(Settings(topology_file=file(tmp_path, text)), NoTelemetry()).logs == ()
+    (text,) = (each.text for each in build_starter_files([name], Topology()) if each.setting == "topology_file")
+    assert create_telemetry_sources(Settings(topology_file=file(tmp_path, text)), NoTelemetry()).logs == ()
 
 
 def test_a_case_folder_cannot_list_logs(tmp_path: Path) -> None:

@@ -47,7 +47,7 @@ async def test_old_compressed_files_are_not_opened(tmp_path: Path) -> None:
 
 
 async def test_only_the_window_of_a_compressed_file_is_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(files, "MOST_UNPACKED_BYTES", 2**20)
+    monkeypatch.setattr(files, "MAX_UNPACKED_BYTES", 2**20)
     old, new = (line("x" * 200, at) * 10_000 for at in (-9000, 9000))
     (tmp_path / "web.log.1.gz").write_bytes(gzip.compress(old + line("up") + new, 1)[:-100])
     records = await source(tmp_path).logs(WINDOW)
@@ -140,7 +140,7 @@ async def test_the_check_names_each_problem_and_the_other_files_are_still_read(
 
 
 async def test_the_limits_on_time_and_memory_are_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reading, "MOST_HELD", 1)
+    monkeypatch.setattr(reading, "MAX_ENTRIES_IN_MEMORY", 1)
     (tmp_path / "web.log.1").write_bytes(line("earlier", -1))
     records = await read(tmp_path, line("up"))
     assert (messages(records), reasons(records)) == (["up"], ["web logged too many lines to read all of its files"])
@@ -173,7 +173,7 @@ async def test_the_check_reads_only_the_beginning_of_a_compressed_file(tmp_path:
 def test_decompression_stops_at_its_time_limit(tmp_path: Path) -> None:
     (tmp_path / "web.log.1.gz").write_bytes(gzip.compress(line("up") * 40_000))
     with (tmp_path / "web.log.1.gz").open("rb") as file:
-        log, lost = files.content(file, WINDOW.start.timestamp(), WINDOW.end.timestamp(), most_seconds=0)
+        log, lost = files.read_log_content(file, WINDOW.start.timestamp(), WINDOW.end.timestamp(), most_seconds=0)
     assert lost == "decompressing it took too long"
     assert 0 < log.size < len(line("up")) * 40_000
 
@@ -182,7 +182,7 @@ async def test_a_disk_that_hangs_blocks_neither_the_event_loop_nor_the_diagnosis
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     released = threading.Event()
-    monkeypatch.setattr(reading, "listed", lambda pattern: released.wait(60) and [])
+    monkeypatch.setattr(reading, "find_log_files", lambda pattern: released.wait(60) and [])
     monkeypatch.setattr(source_module, "ABANDON_SECONDS", 0.05)
     try:
         with pytest.raises(SourceUnavailable, match="did not finish"):

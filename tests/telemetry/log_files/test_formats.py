@@ -10,8 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.core.telemetry import Window
-from incident_commander.telemetry.log_files.entries import entries_of
-from incident_commander.telemetry.log_files.lines import LONGEST_ENTRY, parse
+from incident_commander.telemetry.log_files.entries import group_log_entries
+from incident_commander.telemetry.log_files.lines import MAX_ENTRY_LENGTH, parse_log_line
 
 from .logs import AT, line, messages, read, reasons
 
@@ -109,13 +109,13 @@ async def test_bad_bytes_a_bom_crlf_colours_and_nul_runs_are_tolerated(tmp_path:
 
 
 async def test_a_very_long_line_is_cut_and_hides_no_other(tmp_path: Path) -> None:
-    long = json.dumps({"time": AT.isoformat(), "level": "error", "msg": "word " * LONGEST_ENTRY}).encode()
+    long = json.dumps({"time": AT.isoformat(), "level": "error", "msg": "word " * MAX_ENTRY_LENGTH}).encode()
     first, second = await read(tmp_path, long + b"\n" + line("next", 1))
     assert (first.level, second.message) == ("ERROR", "next")
-    assert len(first.message) <= LONGEST_ENTRY
+    assert len(first.message) <= MAX_ENTRY_LENGTH
 
 
 @given(st.sampled_from([case[2] for case in CASES]), st.integers(0, 60), st.integers(0, 4), st.text(ODD, max_size=4))
 def test_a_damaged_line_raises_no_error(written: str, at: int, removed: int, inserted: str) -> None:
-    damaged = parse(written[:at] + inserted + written[at + removed :], AT.timestamp())
-    assert len(list(entries_of([damaged], 0, 1e10))) == bool(damaged.at and damaged.text)
+    damaged = parse_log_line(written[:at] + inserted + written[at + removed :], AT.timestamp())
+    assert len(list(group_log_entries([damaged], 0, 1e10))) == bool(damaged.at and damaged.text)

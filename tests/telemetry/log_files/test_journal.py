@@ -86,7 +86,7 @@ async def test_the_entries_of_a_unit_are_read_with_their_levels() -> None:
 
 @pytest.mark.usefixtures("journal")
 async def test_a_busy_period_is_cut_without_hiding_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reading, "MOST_BYTES", 5500 * reading.PARTS)
+    monkeypatch.setattr(reading, "MAX_WINDOW_BYTES", 5500 * reading.PARTS)
     records = await units("web").logs(WINDOW)
     assert [message[:12] for message in messages(records)] == ["app: started", "app: long lo"]
     assert reasons(records) == ["the journal of web has too many entries in the time range, so it was sampled"]

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from incident_commander.telemetry.log_files import seeking
 from incident_commander.telemetry.log_files import service_logs as reading
-from incident_commander.telemetry.log_files.entries import entries_of
+from incident_commander.telemetry.log_files.entries import group_log_entries
 from incident_commander.telemetry.log_files.seeking import DISORDER_SECONDS, Log
 
 from .logs import AT, WINDOW, line, messages, read, reasons, source
@@ -23,7 +23,7 @@ NOW = AT.timestamp()
 def texts_in(log: Log, start: float, end: float) -> list[str]:
     spans, is_sampled = log.spans(start, end)
     assert not is_sampled
-    return [entry.text for span in reversed(spans) for entry in entries_of(log.lines(*span), start, end)]
+    return [entry.text for span in reversed(spans) for entry in group_log_entries(log.lines(*span), start, end)]
 
 
 @settings(max_examples=40)
@@ -98,7 +98,7 @@ async def test_a_file_of_ten_gigabytes_is_examined_and_read_at_little_more_cost(
 async def test_a_flood_is_sampled_without_hiding_the_time_before_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(seeking, "MOST_BYTES", 240_000)
+    monkeypatch.setattr(seeking, "MAX_WINDOW_BYTES", 240_000)
     before = b"".join(line("ERROR usual", second) for second in range(-1800, 0, 60))
     flood = b"".join(line(f"ERROR flood {number} {'x' * 200}", 1500 + number // 20) for number in range(4000))
     records = await read(tmp_path, before + flood)
@@ -110,8 +110,8 @@ async def test_a_flood_is_sampled_without_hiding_the_time_before_it(
 
 
 async def test_a_sample_keeps_proportions_and_rare_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reading, "MOST_COMPLAINTS", 200)
-    monkeypatch.setattr(reading, "MOST_OTHERS", 50)
+    monkeypatch.setattr(reading, "MAX_WARNINGS_AND_ERRORS", 200)
+    monkeypatch.setattr(reading, "MAX_OTHER_ENTRIES", 50)
     lines = [line(f"{level} order {at}", at) for at in range(-300, 900) for level in ("ERROR", "INFO")]
     lines.insert(701, line("FATAL disk is full", 50))
     records = await read(tmp_path, b"".join(lines))

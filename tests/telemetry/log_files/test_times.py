@@ -14,12 +14,12 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Window
-from incident_commander.server.cli.checks.sources import source_checks
-from incident_commander.telemetry.log_files.dates import USUAL_STYLE, TimeStyle, unix_time
-from incident_commander.telemetry.log_files.lines import parse
+from incident_commander.server.cli.checks.sources import check_sources_and_queues
+from incident_commander.telemetry.log_files.dates import USUAL_STYLE, TimeStyle, compute_unix_time
+from incident_commander.telemetry.log_files.lines import parse_log_line
 from incident_commander.telemetry.log_files.service_logs import LogScan
 from incident_commander.telemetry.log_files.source import LogFilesSource
-from incident_commander.telemetry.log_files.time_formats import KnownFormat, compiled, known_formats
+from incident_commander.telemetry.log_files.time_formats import KnownFormat, compile_time_format, load_time_formats
 from incident_commander.telemetry.log_files.time_zones import ABBREVIATIONS
 from incident_commander.telemetry.topology_file import ServiceFacts
 from incident_commander.web.setup.saved import Saved
@@ -49,13 +49,13 @@ async def times(folder: Path, window: Window = WINDOW, **stated: str) -> tuple[l
     return [record.at.replace(microsecond=0) for record in records], "; ".join(reasons(records))
 
 
-@pytest.mark.parametrize("known", known_formats(), ids=lambda known: known.format)
+@pytest.mark.parametrize("known", load_time_formats(), ids=lambda known: known.format)
 def test_the_example_of_each_format_is_read(known: KnownFormat) -> None:
     style = TimeStyle(last_written=NOW)
-    match = compiled(known.format).fullmatch(known.example)
-    line = parse(f"{known.example} up", NOW, style)
+    match = compile_time_format(known.format).fullmatch(known.example)
+    line = parse_log_line(f"{known.example} up", NOW, style)
     assert match
-    assert (line.at, line.text) == (unix_time(match, NOW, style), "up")
+    assert (line.at, line.text) == (compute_unix_time(match, NOW, style), "up")
     assert int(line.at or 0) == NOW - (0 if "%R" not in known.format else 5)
 
 
@@ -101,7 +101,7 @@ def test_every_abbreviation_of_the_time_zone_database_is_known() -> None:
     ],
 )
 def test_a_timestamp_is_found(written: str) -> None:
-    assert int(parse(written, NOW).at or 0) == NOW
+    assert int(parse_log_line(written, NOW).at or 0) == NOW
 
 
 @pytest.mark.parametrize(
@@ -116,13 +116,13 @@ def test_a_timestamp_is_found(written: str) -> None:
     ],
 )
 def test_a_time_that_is_only_data_is_no_timestamp(written: str) -> None:
-    assert parse(written, NOW).at is None
+    assert parse_log_line(written, NOW).at is None
 
 
 @pytest.mark.parametrize("piece", ["1", "1:", "[", "a ", "09:30:05 ", "Mar 7 ", "1-1-", "a=1709803805 ", "( ", "é"])
 def test_a_hostile_line_is_parsed(piece: str) -> None:
     for style in (USUAL_STYLE, TimeStyle(is_anywhere=True, format="%b %d %H:%M")):
-        assert parse(piece * 65_536 + "0:00", NOW, style).text
+        assert parse_log_line(piece * 65_536 + "0:00", NOW, style).text
 
 
 @pytest.mark.parametrize(
@@ -284,7 +284,7 @@ def test_doctor_shows_the_newest_entry_of_each_log_without_secrets(tmp_path: Pat
     write(tmp_path / "db.log", lines("%Y-%m-%d %H:%M:%S %Z FATAL: no postgres://shop:hunter22@db", "Europe/Berlin"))
     write(tmp_path / "web.log", lines(PLAIN))
     settings = Settings(topology_file=file(tmp_path, '[services.web]\nlogs = "*.log"'))
-    database, web = (row.detail for row in source_checks(settings, Saved()) if row.name == "log")
+    database, web = (row.detail for row in check_sources_and_queues(settings, Saved()) if row.name == "log")
     assert database.startswith(
         f"{tmp_path}/db.log (web): the newest entry is from 2024-03-07 09:30:05 UTC (written in CET), "
         "has the level FATAL, and says: FATAL: no postgres://"

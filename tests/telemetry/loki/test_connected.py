@@ -7,9 +7,9 @@ from pydantic import SecretStr
 
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.server.connections import sources_of
-from incident_commander.server.health import telemetry_rows
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.server.connections import create_telemetry_sources
+from incident_commander.server.health import build_telemetry_rows
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..json_server import Reply
@@ -24,10 +24,10 @@ async def test_an_incident_is_observed_with_its_logs_or_their_gap(loki: FakeLoki
     settings = Settings(
         loki_url=loki.url, loki_token=SecretStr("t0ken" if right else "old"), loki_match='cluster="prod"'
     )
-    sources = sources_of(settings, NoTelemetry())
+    sources = create_telemetry_sources(settings, NoTelemetry())
     now = datetime.now(UTC)
-    seen, _ = await observe(sources.live(DenyAll()), now - timedelta(minutes=6), now)
-    (row,) = telemetry_rows(sources.seen())
+    seen, _ = await collect_telemetry(sources.live(DenyAll()), now - timedelta(minutes=6), now)
+    (row,) = build_telemetry_rows(sources.seen())
     await sources.close()
     assert [each.message for each in seen.logs] == (["error: refused"] if right else [])
     remedies = [gap.remedy for gap in seen.gaps if gap.signal == "logs"]

@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.bench.performance.sources import LONG_LINES
 from incident_commander.core.telemetry import Incomplete, Suspect, Window
-from incident_commander.telemetry.log_parsing.records import fields_in
+from incident_commander.telemetry.log_parsing.records import parse_line_fields
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 
 from ..json_server import Reply
@@ -181,7 +181,7 @@ async def test_lines_that_were_read_count_if_the_rest_fails(loki: FakeLoki, sour
 
 @pytest.mark.parametrize("line", LONG_LINES, ids=range(len(LONG_LINES)))
 def test_a_long_line_that_is_not_logfmt_is_plain_text(line: str) -> None:
-    assert fields_in(line) is None
+    assert parse_line_fields(line) is None
 
 
 async def test_the_routine_lines_of_a_service_without_errors_can_be_read(loki: FakeLoki, source: LokiSource) -> None:

@@ -4,7 +4,7 @@ import re
 from datetime import timedelta
 
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.risks.assessing import duplicates_among, readings_of
+from incident_commander.incidents.risks.assessing import assess_capacities, mark_duplicate_risks
 
 from .past import source_at
 
@@ -142,8 +142,8 @@ async def reported(url, world, end):
     async with source_at(url, world) as source:
         read = await source.capacities(Window(start=end - timedelta(days=14), end=end), 100)
     assert (read.gaps, read.cursor) == ((), "")
-    results = readings_of(read.found, {}, end, ())
-    results |= duplicates_among([(each, results[each.id]) for each in read.found if each.id in results])
+    results = assess_capacities(read.found, {}, end, ())
+    results |= mark_duplicate_risks([(each, results[each.id]) for each in read.found if each.id in results])
     texts = {}
     for risk in sorted((each.risk for each in results.values()), key=lambda risk: risk.service, reverse=True):
         if risk.name == results[risk.resource].risk.name:

@@ -3,7 +3,7 @@
 import promql_parser as promql
 import pytest
 
-from incident_commander.telemetry.prometheus.alert_rules.conditions import conditions_of
+from incident_commander.telemetry.prometheus.alert_rules.conditions import extract_rule_conditions
 
 
 @pytest.mark.parametrize(
@@ -20,5 +20,5 @@ from incident_commander.telemetry.prometheus.alert_rules.conditions import condi
     ],
 )
 def test_a_factor_of_the_dividend_scales_the_whole_quotient(rule, unit):
-    (condition,) = conditions_of(promql.parse(rule))
+    (condition,) = extract_rule_conditions(promql.parse(rule))
     assert condition.unit == unit

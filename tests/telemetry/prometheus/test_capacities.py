@@ -7,7 +7,7 @@ import pytest
 from incident_commander.core.diagnosis.risk import CapacityPort
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.risks import assess, is_clear
+from incident_commander.diagnosis.risks import assess_capacity_risk, is_clear
 from incident_commander.telemetry.prometheus.capacity import capacities
 from tests.running import free_port
 
@@ -139,7 +139,7 @@ async def test_the_pods_of_a_workload_are_one_resource_that_outlives_a_restart(s
         before = (await source.capacities(Window(start=window.start, end=restart), 100)).found
         after = await source.capacities_of(tuple(each.locator for each in before), window)
     [cart] = [each for each in before if each.series.instance == "cart-xxxxx"]
-    assert assess(cart, restart) is not None
+    assert assess_capacity_risk(cart, restart) is not None
     replaced = restart + timedelta(minutes=5)  # this history has no staleness markers, so the old pods linger
     assert is_clear(next(each for each in after if each.id == cart.id), replaced, window.end)
     assert (len(before), {each.id for each in after} < {each.id for each in before}) == (6, True)
@@ -168,7 +168,7 @@ async def test_a_limit_that_was_raised_once_does_not_hide_a_risk(shop):
     url, window = shop
     async with source_at(url, "pods") as source:
         [raised] = [each for each in (await source.capacities(window, 100)).found if each.series.instance == "db-1"]
-    assert assess(raised, window.end).limit == 1000
+    assert assess_capacity_risk(raised, window.end).limit == 1000
 
 
 async def test_scans_with_a_small_budget_continue_until_every_resource_is_read(shop, monkeypatch):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.telemetry.prometheus.connection import address_of, matchers_of
+from incident_commander.telemetry.prometheus.connection import parse_label_matchers, parse_prometheus_url
 from incident_commander.telemetry.source import SourceMisconfigured
 
 
@@ -18,12 +18,12 @@ from incident_commander.telemetry.source import SourceMisconfigured
     ],
 )
 def test_matchers_are_understood_with_or_without_braces_and_quotes(match: str) -> None:
-    assert matchers_of(match) == ['zone="west"', 'team=~"a|b"']
+    assert parse_label_matchers(match) == ['zone="west"', 'team=~"a|b"']
 
 
 @pytest.mark.parametrize("matcher", ['a="x, y}"', "a='b'", 'a=""', 'a!~"[0-9]{2}\\\\.b"', 'a="\\""', '"k8s.zone"="b"'])
 def test_a_valid_matcher_is_kept_as_it_is(matcher: str) -> None:
-    assert matchers_of(matcher) == [matcher]
+    assert parse_label_matchers(matcher) == [matcher]
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def test_a_valid_matcher_is_kept_as_it_is(matcher: str) -> None:
 )
 def test_anything_else_is_refused_by_the_name_of_the_setting(match: str) -> None:
     with pytest.raises(SourceMisconfigured, match="IC_PROMETHEUS_MATCH"):
-        matchers_of(match)
+        parse_label_matchers(match)
 
 
 @pytest.mark.parametrize(
@@ -60,4 +60,4 @@ def test_anything_else_is_refused_by_the_name_of_the_setting(match: str) -> None
     ],
 )
 def test_the_address_of_a_page_or_an_endpoint_gives_that_of_the_server(url: str, address: str) -> None:
-    assert address_of(url) == address
+    assert parse_prometheus_url(url) == address

@@ -14,12 +14,12 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from incident_commander.fixes.agents.diagnosis import diagnose
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, discovery
 from incident_commander.telemetry.prometheus.readings import VERSION_LABELS
-from incident_commander.telemetry.sources import Sources, with_prometheus
+from incident_commander.telemetry.sources import Sources, add_prometheus_source
 
 from ..json_server import Reply, Request, json_server
 from .past import Past, remembering
@@ -139,8 +139,8 @@ async def test_an_incident_has_the_catalogue_for_each_instance_of_its_suspects(s
     past, url = server
     source = PrometheusSource(PrometheusAt(url, match='world="shop"'))
     alerts = alert_of(past, "cart")
-    environment = with_prometheus(Sources(), source).live(DenyAll())
-    seen, _ = await observe(environment, alerts[0].starts_at, past.window.end, alerts)
+    environment = add_prometheus_source(Sources(), source).live(DenyAll())
+    seen, _ = await collect_telemetry(environment, alerts[0].starts_at, past.window.end, alerts)
     await source.close()
     assert ends(seen.instances)["latency_mean_ms", "a:80"] == ("ms", 100, 100)
     assert ends(seen.instances)["latency_mean_ms", "b:80"] == ("ms", 100, 2000)
@@ -152,11 +152,11 @@ async def test_a_bad_release_is_found_from_the_version_labels_of_its_pods(server
     past, url = server
     source = PrometheusSource(PrometheusAt(url, match=f'world="{label}"'))
     alerts = alert_of(past, "offers")
-    seen, _ = await observe(
-        with_prometheus(Sources(), source).live(DenyAll()), alerts[0].starts_at, past.window.end, alerts
+    seen, _ = await collect_telemetry(
+        add_prometheus_source(Sources(), source).live(DenyAll()), alerts[0].starts_at, past.window.end, alerts
     )
     await source.close()
-    first = diagnose(seen, {"offers": alerts[0].starts_at}).diagnosis.hypotheses[0]
+    first = diagnose_from_telemetry(seen, {"offers": alerts[0].starts_at}).diagnosis.hypotheses[0]
     assert (first.service, first.fault, first.change) == ("offers", "bad_deploy", "2.0")
     compared = "30% of requests fail on the new instance of offers, compared with 0% on the 2 old ones."
     assert first.evidence[0].what == compared
@@ -170,7 +170,7 @@ async def test_the_process_of_an_exporter_is_not_taken_for_the_database(server) 
 
 async def test_with_too_many_series_the_largest_metrics_are_left_out_and_reported(server, monkeypatch) -> None:
     past, url = server
-    monkeypatch.setattr(discovery, "MOST_SERIES", 5)
+    monkeypatch.setattr(discovery, "MAX_SERIES_PER_SERVICE", 5)
     found = await details(url, past.window, "ledger")
     assert [series.metric for series in found.discovered] == ["pg_locks"]
     assert [(gap.signal, "pg_table_rows" in gap.reason) for gap in found.gaps] == [("details", True)]
@@ -224,8 +224,8 @@ async def test_a_failed_read_of_details_is_a_separate_gap_and_loses_no_metrics(s
     past, url = server
     source = PrometheusSource(PrometheusAt(url, match='world="shop"'))
     alerts = alert_of(past, "cart")
-    environment = replace(with_prometheus(Sources(), source).live(DenyAll()), details=(Failing(), source))
-    seen, _ = await observe(environment, alerts[0].starts_at, past.window.end, alerts)
+    environment = replace(add_prometheus_source(Sources(), source).live(DenyAll()), details=(Failing(), source))
+    seen, _ = await collect_telemetry(environment, alerts[0].starts_at, past.window.end, alerts)
     await source.close()
     assert seen.metrics
     assert seen.discovered

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from tests.loopback.monitoring import prometheus
 
@@ -27,4 +27,4 @@ async def test_alerts_and_metrics_of_hours_ago_are_found(tmp_path: Path) -> None
         await source.close()
     assert {each.service for each in metrics} == {"orders"}
     assert firing.labels == {"alertname": "Big", "world": "then"}
-    assert (firing.start, firing.end) == (from_epoch(past.start + 600), past.window.end)
+    assert (firing.start, firing.end) == (convert_epoch_to_utc(past.start + 600), past.window.end)

@@ -8,12 +8,12 @@ import pytest
 
 from incident_commander.core.telemetry import Observations
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.model.tools import tools_for
+from incident_commander.incidents.model.tools import build_incident_tools
 from incident_commander.llm.investigation.citations import Section, Shown
 from incident_commander.llm.investigation.tools import ToolError
 from incident_commander.llm.masking import Masks
 from incident_commander.telemetry.prometheus.alert_rules import signals
-from incident_commander.telemetry.sources import Sources, with_prometheus
+from incident_commander.telemetry.sources import Sources, add_prometheus_source
 from tests.telemetry.prometheus.past import MINUTES, Past, remembering, source_at
 
 ONSET = MINUTES * 60 - 600
@@ -38,11 +38,13 @@ def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) ->
 async def run(server: tuple[Past, str], query: str, world: str = "shop") -> Section:
     past, url = server
     async with source_at(url, world) as source:
-        environment = with_prometheus(Sources(), source).live(DenyAll())
+        environment = add_prometheus_source(Sources(), source).live(DenyAll())
         case = SimpleNamespace(observations=Observations(past.window, past.window.end - timedelta(minutes=10)))
         onset = case.observations.onset_hint
-        assert "query_metrics" not in [each.name for each in tools_for(case, environment, onset, within=["shop"])]
-        (tool,) = (each for each in tools_for(case, environment, onset) if each.name == "query_metrics")
+        assert "query_metrics" not in [
+            each.name for each in build_incident_tools(case, environment, onset, within=["shop"])
+        ]
+        (tool,) = (each for each in build_incident_tools(case, environment, onset) if each.name == "query_metrics")
         return await tool.run({"query": query})
 
 
@@ -105,7 +107,7 @@ async def test_the_model_is_told_why_a_query_has_no_result(server: tuple[Past, s
 
 
 async def test_too_many_series_are_not_read(server: tuple[Past, str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(signals, "MOST_SERIES", 29)
+    monkeypatch.setattr(signals, "MAX_SERIES", 29)
     with pytest.raises(ToolError, match="it selects 30 series, and the limit for its range is 29"):
         await run(server, "sum(shard_lag)")
 
@@ -115,8 +117,8 @@ async def test_a_query_can_begin_before_the_collected_window(server: tuple[Past,
     onset = past.window.end - timedelta(minutes=10)
     late = Observations(past.window.updated({"start": onset + timedelta(minutes=2)}), onset)
     async with source_at(url, "shop") as source:
-        environment = with_prometheus(Sources(), source).live(DenyAll())
-        *_, tool = tools_for(SimpleNamespace(observations=late), environment, onset)
+        environment = add_prometheus_source(Sources(), source).live(DenyAll())
+        *_, tool = build_incident_tools(SimpleNamespace(observations=late), environment, onset)
         narrow, wide = [await tool.run({"query": "queue_depth", "minutes": each}) for each in (0, 15)]
     assert "no value before, 900 since" in narrow.lines[0]
     assert "3 before, 900 since" in wide.lines[0]

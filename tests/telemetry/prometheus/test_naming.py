@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.alerts.naming.identity import service
+from incident_commander.alerts.naming.identity import find_service_in_labels
 from incident_commander.core.settings import Settings
 from incident_commander.server.cli.checks.coverage import print_coverage
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource, load_queries
@@ -71,7 +71,7 @@ def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) ->
 
 @pytest.mark.parametrize("name", NAMED)
 def test_an_alert_and_a_series_with_the_same_labels_name_the_same_service(name: str) -> None:
-    assert (service(NAMED[name]), load_queries().naming.service_of(NAMED[name])) == (name, name)
+    assert (find_service_in_labels(NAMED[name]), load_queries().naming.service_of(NAMED[name])) == (name, name)
 
 
 async def test_prometheus_gives_each_series_to_its_service(server: tuple[Past, str]) -> None:

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.demo.simulator.archive import COLUMNS
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.telemetry.prometheus import QueriesError, load_queries
 
 READING = 'metric = "x"\nunit = "count"\nexporter = "y"\n'
@@ -19,7 +19,7 @@ def test_analysis_knows_what_every_shipped_metric_means() -> None:
     unknown = {
         reading.metric
         for reading in load_queries().readings
-        if meaning_of(reading.metric, reading.unit).kind == "other"
+        if infer_metric_meaning(reading.metric, reading.unit).kind == "other"
     }
     assert unknown == {"goroutines"}, "which tells of a leak by its name alone"
 

@@ -3,16 +3,16 @@
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.telemetry.prometheus.capacity.limits import KnownLimit, known_limits
+from incident_commander.telemetry.prometheus.capacity.limits import KnownLimit, load_known_limits
 from incident_commander.telemetry.prometheus.dotted_names import DottedNames
-from incident_commander.telemetry.prometheus.readings import selected_names
+from incident_commander.telemetry.prometheus.readings import list_selected_metrics
 
 from .past import remembering
 from .running_out import EXPECTED, reported, write
 
 QUERIES = [
     query
-    for row in known_limits().limits
+    for row in load_known_limits().limits
     for query in (row.used, row.limit, row.reset_at and row.reset_at.setting)
     if query and isinstance(query, str)
 ]
@@ -20,7 +20,7 @@ QUERIES = [
 
 def write_every_limit(past):
     write(past)
-    for metric in {name for query in QUERIES for name in selected_names(query)}:
+    for metric in {name for query in QUERIES for name in list_selected_metrics(query)}:
         past.gauge(metric, "steady", 5, job="steady", instance="a:1")
 
 

@@ -11,13 +11,13 @@ import pytest
 from incident_commander.core.alert import Alert
 from incident_commander.core.fixes.plan import Check, Registered
 from incident_commander.core.ports import Environment
-from incident_commander.core.telemetry import AlertSignal, Observations, from_epoch
+from incident_commander.core.telemetry import AlertSignal, Observations, convert_epoch_to_utc
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.backtest.past import PastClock
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.incidents.fixing.verification import watch_checks
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
-from incident_commander.telemetry.sources import Sources, with_prometheus
+from incident_commander.telemetry.sources import Sources, add_prometheus_source
 from tests.loopback.monitoring import Rule
 
 from .past import Past, remembering
@@ -77,12 +77,12 @@ def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) ->
 @pytest.fixture
 async def live(server: tuple[Past, str]) -> AsyncIterator[Environment]:
     source = PrometheusSource(PrometheusAt(server[1], match='world="ours"'))
-    yield with_prometheus(Sources(), source).live(DenyAll())
+    yield add_prometheus_source(Sources(), source).live(DenyAll())
     await source.close()
 
 
 def alert(past: Past, name: str, linked: str = "", **labels: str) -> Alert:
-    fired = from_epoch(past.start + FIRED)
+    fired = convert_epoch_to_utc(past.start + FIRED)
     return Alert.model_validate(
         {
             "fingerprint": "0" * 16,
@@ -102,7 +102,11 @@ def alert(past: Past, name: str, linked: str = "", **labels: str) -> Alert:
 
 
 async def seen(live: Environment, past: Past, *alerts: Alert) -> Observations:
-    return (await observe(live, alerts[0].starts_at, from_epoch(past.end) - timedelta(seconds=1), alerts))[0]
+    return (
+        await collect_telemetry(
+            live, alerts[0].starts_at, convert_epoch_to_utc(past.end) - timedelta(seconds=1), alerts
+        )
+    )[0]
 
 
 def ends(signal: AlertSignal) -> tuple[float, float]:
@@ -226,7 +230,7 @@ async def test_a_storm_of_rules_gets_a_bounded_number_of_queries(server, live) -
 async def test_a_fix_is_verified_by_the_rule_of_a_resolved_alert_and_never_by_its_link(
     server, live, name, is_met
 ) -> None:
-    past, fixed = server[0], from_epoch(server[0].start + FIXED)
+    past, fixed = server[0], convert_epoch_to_utc(server[0].start + FIXED)
     sent = alert(past, name, "resident_bytes > 500", pod="old").updated({"status": "resolved"})
     check = Check(
         service="db",

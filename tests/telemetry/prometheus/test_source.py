@@ -11,7 +11,7 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, Suspect, Window
 from incident_commander.core.utilities.breaker import Breaker
-from incident_commander.telemetry.json_api import AT_ONCE
+from incident_commander.telemetry.json_api import MAX_CONCURRENT_REQUESTS
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.source import SourceMisconfigured
 
@@ -101,9 +101,9 @@ async def test_a_server_that_says_nothing_costs_its_time_once_and_then_nothing(
     gap = await gap_of(source)
     assert "gave no answer in time (0.5 s)" in gap.reason
     assert "IC_PROMETHEUS_URL" in gap.remedy
-    for _ in range(2 * AT_ONCE):
+    for _ in range(2 * MAX_CONCURRENT_REQUESTS):
         assert "asked again in" in (await gap_of(source)).reason
-    assert len(server.requests) <= AT_ONCE, "nobody is asked while it rests"
+    assert len(server.requests) <= MAX_CONCURRENT_REQUESTS, "nobody is asked while it rests"
     assert source.seen().state == "down"
     await source.close()
 

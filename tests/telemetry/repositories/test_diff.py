@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.telemetry.repositories.diff import Comparison, FilePatch, diff_of
+from incident_commander.telemetry.repositories.diff import CommitComparison, FilePatch, build_diff
 
 HUNK = "@@ -1 +1 @@\n-a = 1\n+a = 2\n"
 
@@ -13,7 +13,7 @@ def file(path: str, patch: str = HUNK, *, left_out: bool = False) -> FilePatch:
 
 
 def test_code_comes_before_dependencies_and_documentation() -> None:
-    diff = diff_of(Comparison((file("README.md"), file("go.mod"), file("app.py"))), ())
+    diff = build_diff(CommitComparison((file("README.md"), file("go.mod"), file("app.py"))), ())
     assert [line for line in diff.text.splitlines() if line.startswith("+++")] == [
         "+++ b/app.py",
         "+++ b/go.mod",
@@ -24,35 +24,35 @@ def test_code_comes_before_dependencies_and_documentation() -> None:
 
 def test_hunks_beyond_the_limit_are_left_out_whole_and_named() -> None:
     big = "@@ -1 +1 @@\n" + "+x = 1\n" * 1000
-    diff = diff_of(Comparison((file("big.py", big + HUNK), file("README.md"))), (), most=500)
+    diff = build_diff(CommitComparison((file("big.py", big + HUNK), file("README.md"))), (), most=500)
     assert diff.text == f"--- a/big.py\n+++ b/big.py\n{HUNK}"
     assert diff.left_out == ("big.py",)
 
 
 def test_a_large_file_does_not_displace_small_changes() -> None:
     big = "@@ -1 +1 @@\n" + "+x = 1\n" * 50
-    diff = diff_of(Comparison((file("a.py", big), file("b.py"), file("c.py"))), (), most=400)
+    diff = build_diff(CommitComparison((file("a.py", big), file("b.py"), file("c.py"))), (), most=400)
     assert diff.left_out == ("a.py",)
     assert diff.text.count("+++") == 2
 
 
 def test_without_the_code_documentation_does_not_make_a_deploy_look_harmless() -> None:
     for comparison in (
-        Comparison((file("README.md"), file("app.py", "", left_out=True))),
-        Comparison((file("README.md"),), complete=False),
+        CommitComparison((file("README.md"), file("app.py", "", left_out=True))),
+        CommitComparison((file("README.md"),), complete=False),
     ):
-        diff = diff_of(comparison, ())
+        diff = build_diff(comparison, ())
         assert diff.text == ""
         assert diff.left_out != ()
 
 
 def test_a_path_cannot_add_lines() -> None:
-    diff = diff_of(Comparison((file("a\n+b = 3\n.py"),)), ())
+    diff = build_diff(CommitComparison((file("a\n+b = 3\n.py"),)), ())
     assert "\n+b = 3" not in diff.text
 
 
 def test_a_folder_is_not_the_beginning_of_another_name() -> None:
-    diff = diff_of(Comparison((file("cart/a.py"), file("cartoon/a.py"), file("cart"))), ("cart",))
+    diff = build_diff(CommitComparison((file("cart/a.py"), file("cartoon/a.py"), file("cart"))), ("cart",))
     assert set(diff.files) == {"cart/a.py", "cart"}
 
 

@@ -10,7 +10,7 @@ from pydantic import SecretStr
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change, Gap, Incomplete
-from incident_commander.diagnosis.changes.effects import effects_of
+from incident_commander.diagnosis.changes.effects import find_change_effects
 from incident_commander.telemetry.repositories import DeployDiffs, RepositoriesAt
 from incident_commander.telemetry.source import SourceMisconfigured
 from tests.core.store.databases import NOON
@@ -69,13 +69,13 @@ async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost
     assert new.detail.startswith("source=ci\ndiff ")
     assert "-    size = 50\n+    size = 5\n" in new.detail
     assert new.files == ("app/db.py", "README.md")
-    assert effects_of(new)[0].description == "lowers size from 50 to 5"
+    assert find_change_effects(new)[0].description == "lowers size from 50 to 5"
 
 
 @pytest.mark.usefixtures("processes")
 async def test_a_rollback_has_the_diff_that_undoes_the_release(host: CodeHost, repository: str) -> None:
     (_, back), _ = await added(diffs(host, repository), deploy("v1.1.0"), deploy("v1.0.0", 30))
-    assert effects_of(back)[0].description == "raises size from 5 to 50"
+    assert find_change_effects(back)[0].description == "raises size from 5 to 50"
 
 
 @pytest.mark.usefixtures("processes")
@@ -93,7 +93,7 @@ async def test_between_branches_the_commits_of_the_old_one_are_undone(
 async def test_only_the_folders_of_the_service_count(host: CodeHost, shop: Repository) -> None:
     entry = '{"checkout": {"repository": "acme/shop", "paths": ["cart"]}}'
     (_, new), _ = await added(diffs(host, entry), deploy("v1.0.0"), deploy("v1.1.0", 30))
-    assert effects_of(new)[0].description == "changes nothing at run time"
+    assert find_change_effects(new)[0].description == "changes nothing at run time"
     shop.commit({"cart/cart.py": "RETRIES = 9\n", "app/db.py": "def pool():\n    return 7\n"}, "v1.2.0")
     (_, new), _ = await added(diffs(host, entry), deploy("v1.1.0"), deploy("v1.2.0", 30))
     assert new.files == ("cart/cart.py",)

@@ -12,10 +12,10 @@ from typer.testing import CliRunner
 from incident_commander.alerts.sources.pagerduty import parse_pagerduty_change
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.changes.effects import effects_of
+from incident_commander.diagnosis.changes.effects import find_change_effects
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.server.cli import command_line
-from incident_commander.server.connections import sources_of
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.recorded_changes import RecordedChanges
 from incident_commander.telemetry.repositories.mapping import load_repositories
 from tests.core.store.databases import NOON, opened
@@ -44,12 +44,12 @@ async def test_reported_deploys_get_their_diffs_in_the_live_environment(tmp_path
                 github_token=SecretStr(TOKEN),
                 gitlab_url=host.url,
             )
-            sources = sources_of(settings, reported, reported.deploys_before)
+            sources = create_telemetry_sources(settings, reported, reported.deploys_before)
             environment = sources.live(DenyAll())
             (change,) = await environment.changes.changes(Window(start=NOON, end=NOON + timedelta(hours=1)))
             states = sources.seen()
             await sources.close()
-    assert effects_of(change)[0].description == "lowers size from 50 to 5"
+    assert find_change_effects(change)[0].description == "lowers size from 50 to 5"
     assert [(each.name, each.state) for each in states] == [("repositories", "ok")]
 
 
@@ -71,9 +71,9 @@ def test_doctor_shows_the_repositories(tmp_path: Path, monkeypatch: pytest.Monke
     Repository(tmp_path / "shop").commit(FIRST)
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
     monkeypatch.setenv("IC_REPOSITORIES", json.dumps({"checkout": str(tmp_path / "shop")}))
-    said = CliRunner().invoke(command_line(["doctor"]), ["doctor"]).output
+    said = CliRunner().invoke(build_command_line(["doctor"]), ["doctor"]).output
     assert "ok        repositories     All repositories of 1 service can be read" in said
     monkeypatch.setenv("IC_REPOSITORIES", '{"checkout": "shop"}')
-    refused = CliRunner().invoke(command_line(["doctor"]), ["doctor"])
+    refused = CliRunner().invoke(build_command_line(["doctor"]), ["doctor"])
     assert refused.exit_code == 1
     assert "IC_REPOSITORIES: checkout is 'shop'" in refused.output

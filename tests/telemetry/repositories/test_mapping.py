@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.telemetry.repositories.mapping import Repository, load_repositories
+from incident_commander.telemetry.repositories.mapping import CodeRepository, load_repositories
 from incident_commander.telemetry.source import SourceMisconfigured
 
 
@@ -15,14 +15,16 @@ def test_a_toml_file_names_a_repository_and_folders(tmp_path: Path) -> None:
         '[cart]\nrepository = "gitlab:acme/group/cart.git"\npaths = ["./services/cart/", "libs"]\n'
     )
     assert load_repositories(str(file), "github") == {
-        "checkout": Repository("github", "acme/shop"),
-        "stock": Repository("local", "/srv/clones/stock"),
-        "cart": Repository("gitlab", "acme/group/cart", ("services/cart", "libs")),
+        "checkout": CodeRepository("github", "acme/shop"),
+        "stock": CodeRepository("local", "/srv/clones/stock"),
+        "cart": CodeRepository("gitlab", "acme/group/cart", ("services/cart", "libs")),
     }
 
 
 def test_json_works_too_and_the_host_may_be_left_out() -> None:
-    assert load_repositories('{"checkout": "acme/shop"}', "gitlab") == {"checkout": Repository("gitlab", "acme/shop")}
+    assert load_repositories('{"checkout": "acme/shop"}', "gitlab") == {
+        "checkout": CodeRepository("gitlab", "acme/shop")
+    }
 
 
 @pytest.mark.parametrize(

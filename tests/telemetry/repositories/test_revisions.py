@@ -4,7 +4,11 @@ import pytest
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
-from incident_commander.telemetry.repositories.revisions import Revision, previous_revision_of, revision_of
+from incident_commander.telemetry.repositories.revisions import (
+    CodeRevision,
+    find_deployed_revision,
+    find_previous_revision,
+)
 from tests.core.store.databases import NOON
 
 SHA = "4f2a91c0d5e6b7a8091a2b3c4d5e6f708192a3b4"
@@ -37,7 +41,7 @@ def deploy(reference: str = "build", detail: str = "", summary: str = "checkout 
     ],
 )
 def test_a_deploy_names_its_revision_as_a_commit_a_version_or_an_image(change: Change, name: str) -> None:
-    revision = revision_of(change)
+    revision = find_deployed_revision(change)
     assert revision is not None
     assert revision.names[0] == name
 
@@ -61,22 +65,22 @@ def test_a_deploy_names_its_revision_as_a_commit_a_version_or_an_image(change: C
     ],
 )
 def test_other_identifiers_are_no_revision(change: Change) -> None:
-    assert revision_of(change) is None
+    assert find_deployed_revision(change) is None
 
 
 def test_a_deploy_may_say_what_it_replaced() -> None:
     change = deploy("4f2a91c", "commit=4f2a91c\nprevious_commit=aaaaaaa\n")
-    assert previous_revision_of(change) == Revision(("aaaaaaa",))
-    assert previous_revision_of(deploy("4f2a91c")) is None
+    assert find_previous_revision(change) == CodeRevision(("aaaaaaa",))
+    assert find_previous_revision(deploy("4f2a91c")) is None
 
 
 def test_a_version_is_looked_up_with_and_without_v_and_with_the_name_of_the_service() -> None:
-    revision = revision_of(deploy("1.2.3"))
+    revision = find_deployed_revision(deploy("1.2.3"))
     assert revision is not None
     assert revision.names == ("1.2.3", "v1.2.3", "checkout-v1.2.3")
 
 
 def test_an_abbreviated_commit_is_the_same_revision_as_its_full_hash() -> None:
-    assert Revision((SHA,)).same(Revision((SHA[:7],)))
-    assert not Revision((SHA,)).same(Revision(("4f2a91d",)))
-    assert Revision(("1.2.3", "v1.2.3")).same(Revision(("v1.2.3", "1.2.3")))
+    assert CodeRevision((SHA,)).same(CodeRevision((SHA[:7],)))
+    assert not CodeRevision((SHA,)).same(CodeRevision(("4f2a91d",)))
+    assert CodeRevision(("1.2.3", "v1.2.3")).same(CodeRevision(("v1.2.3", "1.2.3")))

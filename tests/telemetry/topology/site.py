@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from tests.lab.connected import connected
 from tests.lab.prometheus.vectors import Vector
 from tests.lab.recording import LogFile, Recording
@@ -81,4 +81,4 @@ async def serving(folder, targets=SITE, logs=None, stated=""):
 async def seen_at(folder, alerts=(), **site):
     """Return what an investigation would read."""
     async with serving(folder, **site) as (sources, scene):
-        return (await observe(sources.live(DenyAll()), scene.now(), scene.now(), alerts))[0]
+        return (await collect_telemetry(sources.live(DenyAll()), scene.now(), scene.now(), alerts))[0]

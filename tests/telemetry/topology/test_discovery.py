@@ -4,12 +4,12 @@ import asyncio
 
 import pytest
 
-from incident_commander.core.telemetry import Suspect, Window, from_epoch
+from incident_commander.core.telemetry import Suspect, Window, convert_epoch_to_utc
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 from incident_commander.telemetry.prometheus.services import inventory, survey
 from incident_commander.telemetry.topology_file import Statements, TopologyFileError
-from incident_commander.web.setup.corrections import with_corrections
+from incident_commander.web.setup.corrections import add_saved_corrections
 
 from .site import END, SITE, START, seen_at, serving
 
@@ -79,7 +79,7 @@ async def test_a_users_own_definition_takes_precedence_over_a_derived_one(tmp_pa
     )
     async with serving(tmp_path) as (_, scene):
         source = PrometheusSource(PrometheusAt(scene.settings.prometheus_url, queries=file))
-        read = await source.metrics(Window(start=from_epoch(START), end=scene.now()))
+        read = await source.metrics(Window(start=convert_epoch_to_utc(START), end=scene.now()))
         await source.close()
     assert [each.values[-1] for each in read if (each.service, each.metric) == ("shop", "request_rate")] == [1]
 
@@ -88,7 +88,7 @@ async def test_all_series_of_a_suspect_include_those_of_its_probe(tmp_path):
     async with serving(tmp_path) as (sources, scene):
         (port,) = sources.live(DenyAll()).details
         found = await port.details(
-            [Suspect("shop"), Suspect("redis")], Window(start=from_epoch(START), end=scene.now())
+            [Suspect("shop"), Suspect("redis")], Window(start=convert_epoch_to_utc(START), end=scene.now())
         )
     assert ("shop", "probe_http_status_code") in {(each.service, each.metric) for each in found.discovered}
     assert ("redis", "redis_up") in {(each.service, each.metric) for each in found.discovered}
@@ -154,7 +154,7 @@ async def test_a_probed_dns_port_is_the_known_dns_server_which_its_machine_uses(
 async def test_a_correction_adds_to_the_assumed_calls_but_a_list_in_the_file_replaces_them(tmp_path):
     targets = {("blog", "app1:80"): ['blog_requests_total{code="200"} 1'], ("redis", "redis:9121"): ["redis_up{} 1"]}
     async with serving(tmp_path, targets) as (sources, _):
-        corrected = with_corrections(sources, Statements(calls=("blog -> mail",)))
+        corrected = add_saved_corrections(sources, Statements(calls=("blog -> mail",)))
         assert set((await corrected.live(DenyAll()).topology.topology()).callees("blog")) == {"mail", "redis"}
     listed = await seen_at(tmp_path, targets=targets, stated='calls = ["blog -> mail"]')
     assert listed.topology.callees("blog") == ("mail",)
@@ -203,7 +203,7 @@ async def test_the_number_of_queries_does_not_grow_with_the_server(tmp_path):
     }
     async with serving(tmp_path, SITE | many) as (sources, scene):
         found = await sources.every[0].service_names()
-        assert len(scene.prometheus.requests) <= survey.MOST_QUERIES
+        assert len(scene.prometheus.requests) <= survey.MAX_QUERIES
     assert len(found.services) > 300
 
 

@@ -2,14 +2,19 @@
 
 import pytest
 
-from incident_commander.core.discovery.hosts import ip_hash
-from incident_commander.core.telemetry import LogRecord, Service, Suspect, Topology, Window, from_epoch
+from incident_commander.core.discovery.hosts import hash_ip_address
+from incident_commander.core.telemetry import LogRecord, Service, Suspect, Topology, Window, convert_epoch_to_utc
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.prometheus.queries import load_queries
 from incident_commander.telemetry.prometheus.services.inventory import inventory_of
-from incident_commander.telemetry.prometheus.services.survey import COMPOSE_LABELS, Sample, Survey, measures_of
-from incident_commander.telemetry.topology.logged_calls import with_logged_calls
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.prometheus.services.survey import (
+    COMPOSE_LABELS,
+    SeriesSurvey,
+    SurveyedSeries,
+    interpret_metrics,
+)
+from incident_commander.telemetry.topology.logged_calls import add_logged_calls
+from incident_commander.telemetry.topology.merging import merge_topologies
 
 from .site import START, serving
 
@@ -17,7 +22,7 @@ from .site import START, serving
 def target(job, instance, exposes=None, **labels):
     """Return the series of a target. `exposes` holds the values of the metrics that show what it is."""
     labels |= {"job": job, "instance": instance}
-    return [Sample(labels | {"__name__": name}, value) for name, value in ({"up": 1} | (exposes or {})).items()]
+    return [SurveyedSeries(labels | {"__name__": name}, value) for name, value in ({"up": 1} | (exposes or {})).items()]
 
 
 def pod(service, name, container, instance="10.1.0.1:80", namespace="shop"):
@@ -29,17 +34,17 @@ def machine(name, instance=""):
 
 
 def probe(address, ip=""):
-    return target("blackbox", address, {"probe_success": 1, "probe_ip_addr_hash": ip_hash(ip)})
+    return target("blackbox", address, {"probe_success": 1, "probe_ip_addr_hash": hash_ip_address(ip)})
 
 
 def discovered(*targets, backends=()):
     samples = [each for several in targets for each in several]
     of_proxy = {"__name__": "haproxy_backend_http_responses_total", "job": "haproxy", "instance": "edge1:8404"}
-    survey = Survey(
+    survey = SeriesSurvey(
         targets=[each for each in samples if each.name == "up"],
         roles=[each for each in samples if each.name != "up"],
-        peers=[Sample(of_proxy | {"proxy": name}, 1) for name in backends],
-        measures=measures_of(frozenset([of_proxy["__name__"]]), {}),
+        peers=[SurveyedSeries(of_proxy | {"proxy": name}, 1) for name in backends],
+        measures=interpret_metrics(frozenset([of_proxy["__name__"]]), {}),
     )
     return inventory_of(survey, load_queries(None).naming, "Prometheus").topology
 
@@ -128,13 +133,13 @@ def joins_in(topology):
 
 def with_series(*targets, containers=()):
     """Discover targets that are each given with the labels of one of its series."""
-    series = [Sample(up.labels | labels, 1) for (up,), labels in targets]
-    survey = Survey(
+    series = [SurveyedSeries(up.labels | labels, 1) for (up,), labels in targets]
+    survey = SeriesSurvey(
         targets=[up for (up,), _ in targets],
         own=series,
         peers=series,
-        measures=measures_of(frozenset(each.name for each in series), {}),
-        containers=[Sample(dict(zip(COMPOSE_LABELS, each, strict=True)), 1) for each in containers],
+        measures=interpret_metrics(frozenset(each.name for each in series), {}),
+        containers=[SurveyedSeries(dict(zip(COMPOSE_LABELS, each, strict=True)), 1) for each in containers],
     )
     return inventory_of(survey, load_queries(None).naming, "Prometheus").topology
 
@@ -199,8 +204,8 @@ def test_a_backend_is_not_joined_to_a_service_with_a_similar_name():
 
 def test_a_workload_keeps_its_name_beside_traces_but_not_beside_a_persons_choice():
     traces = listed("cart-http", "web", calls=(("web", "cart-http"),))
-    assert merged_topology([traces, discovered(CART)]).calls == (("web", "cart"),)
-    assert names(merged_topology([listed("cart-http", is_stated=True), discovered(CART)])) == {"cart-http"}
+    assert merge_topologies([traces, discovered(CART)]).calls == (("web", "cart"),)
+    assert names(merge_topologies([listed("cart-http", is_stated=True), discovered(CART)])) == {"cart-http"}
 
 
 @pytest.mark.parametrize(
@@ -213,7 +218,7 @@ def test_a_workload_keeps_its_name_beside_traces_but_not_beside_a_persons_choice
     ],
 )
 def test_the_name_of_a_software_means_only_its_only_instance(known, expected):
-    assert names(merged_topology([known, discovered(machine("kv1"), REDIS)])) == expected
+    assert names(merge_topologies([known, discovered(machine("kv1"), REDIS)])) == expected
 
 
 def test_a_proxys_log_leads_from_a_site_to_the_program_at_an_ip_address():
@@ -224,7 +229,7 @@ def test_a_proxys_log_leads_from_a_site_to_the_program_at_an_ip_address():
         "[error] 7#7: *9 upstream timed out, client: 192.0.2.1, server: find.example.org, "
         'request: "GET /?to=cart:81 HTTP/1.1", upstream: "http://10.0.0.6:81/?to=cart:81", host: "buy.example.org"'
     )
-    learned = with_logged_calls(topology, [LogRecord(from_epoch(START), "nginx", "ERROR", line)])
+    learned = add_logged_calls(topology, [LogRecord(convert_epoch_to_utc(START), "nginx", "ERROR", line)])
     assert set(learned.calls) - set(topology.calls) == {("nginx", "search"), ("find.example.org", "search")}
     assert learned.main_names()["10.0.0.6:81"] == "search"
 
@@ -243,7 +248,7 @@ async def test_a_workload_has_the_requests_of_its_service_and_the_memory_of_its_
         ],
     }
     async with serving(tmp_path, targets) as (sources, scene):
-        live, window = sources.live(DenyAll()), Window(start=from_epoch(START), end=scene.now())
+        live, window = sources.live(DenyAll()), Window(start=convert_epoch_to_utc(START), end=scene.now())
         metrics = await live.metrics.metrics(window)
         details = await live.details[0].details([Suspect("cart")], window)
     assert {each.service for each in metrics} == {"cart"}

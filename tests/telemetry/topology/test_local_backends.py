@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.core.telemetry import Service, Topology
-from incident_commander.telemetry.topology.assumed_calls import with_assumed_calls
+from incident_commander.telemetry.topology.assumed_calls import add_assumed_calls
 
 
 @pytest.mark.parametrize(
@@ -14,5 +14,5 @@ def test_a_proxy_serves_the_only_application_on_its_machine(machines, is_assumed
     applications = (Service(name=name, kind="unknown", runs_on=(machine,)) for name, machine in machines.items())
     services = (Service(name="caddy", kind="edge", runs_on=("web1",)), Service(name="db", kind="database"))
     topology = Topology(services=(*services, *applications), calls=(("shop", "db"),)).with_unknown_calls()
-    assumed = {(each.service, each.value) for each in with_assumed_calls(topology, ()).inferred if each.is_assumed}
+    assumed = {(each.service, each.value) for each in add_assumed_calls(topology, ()).inferred if each.is_assumed}
     assert assumed == ({("caddy", "shop")} if is_assumed else set())

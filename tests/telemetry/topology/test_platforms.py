@@ -7,18 +7,18 @@ import numpy as np
 import pytest
 
 from incident_commander.alerts.grouping.correlation import CallPaths
-from incident_commander.alerts.grouping.matching import subject
-from incident_commander.alerts.naming.identity import service
+from incident_commander.alerts.grouping.matching import identify_alert_subject
+from incident_commander.alerts.naming.identity import find_service_in_labels
 from incident_commander.core.alert import DISCOVERED_SERVICE, Alert
-from incident_commander.core.base import ServiceName, utc_now
-from incident_commander.core.kubernetes.state import ClusterState, service_name
+from incident_commander.core.base import ServiceName, get_utc_now
+from incident_commander.core.kubernetes.state import ClusterState, map_workload_to_service
 from incident_commander.core.telemetry import Suspect
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.former_names import with_inherited_telemetry
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.former_names import add_inherited_telemetry
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.telemetry.prometheus import load_queries
-from incident_commander.telemetry.prometheus.services.splits import separation_of
-from incident_commander.telemetry.prometheus.services.survey import Sample, Survey
+from incident_commander.telemetry.prometheus.services.splits import find_program_separation
+from incident_commander.telemetry.prometheus.services.survey import SeriesSurvey, SurveyedSeries
 from tests.lab.connected import connected
 from tests.lab.prometheus.vectors import Vector
 from tests.lab.recording import Recording
@@ -92,16 +92,16 @@ async def serving(folder, series):
     recording = Recording("site", START, END, STEP, Vector.of(rows, SAMPLES), logs={})
     async with connected(replace(toy_system(folder), logs={}), recording, END, "") as (sources, scene):
         environment = sources.live(DenyAll())
-        yield environment, (await observe(environment, scene.now(), scene.now()))[0]
+        yield environment, (await collect_telemetry(environment, scene.now(), scene.now()))[0]
 
 
 def named(labels, topology):
     """The alert with these labels, as it is stored."""
-    now = utc_now()
+    now = get_utc_now()
     fields = {"fingerprint": "f", "name": "Down", "severity": "high", "status": "firing", "source": "alertmanager"}
     times = {"starts_at": now, "received_at": now, "ends_at": None}
-    sent = Alert(**fields, **times, service=service(labels), labels=labels, annotations={})
-    return subject(sent, CallPaths(topology)).alert
+    sent = Alert(**fields, **times, service=find_service_in_labels(labels), labels=labels, annotations={})
+    return identify_alert_subject(sent, CallPaths(topology)).alert
 
 
 @pytest.mark.parametrize("scheme", SCHEMES)
@@ -118,10 +118,10 @@ async def test_metrics_and_alerts_get_the_name_of_their_program(tmp_path, scheme
         alert = named(labels, seen.topology)
         assert (alert.service, alert.established_services, alert.original_service) == (
             name,
-            (service(labels),),
-            service(labels),
+            (find_service_in_labels(labels),),
+            find_service_in_labels(labels),
         )
-        assert name == service(labels) or alert.labels[DISCOVERED_SERVICE] == name
+        assert name == find_service_in_labels(labels) or alert.labels[DISCOVERED_SERVICE] == name
 
 
 @pytest.mark.parametrize(
@@ -157,9 +157,9 @@ async def test_programs_that_name_themselves_leave_no_service_for_their_job(tmp_
 
 async def test_a_workload_in_two_namespaces_has_the_names_of_its_metrics(tmp_path):
     async with serving(tmp_path, scraped(labels for _, labels in SCHEMES["namespaces"])) as (_, seen):
-        cluster = ClusterState("main", utc_now(), {}, names={"maps/api": "atlas"})
-    (cluster,) = with_inherited_telemetry(replace(seen, clusters=(cluster,)), ()).clusters
-    assert [service_name(cluster.names, each, "api") for each in ("maps", "tolls")] == ["atlas", "api-tolls"]
+        cluster = ClusterState("main", get_utc_now(), {}, names={"maps/api": "atlas"})
+    (cluster,) = add_inherited_telemetry(replace(seen, clusters=(cluster,)), ()).clusters
+    assert [map_workload_to_service(cluster.names, each, "api") for each in ("maps", "tolls")] == ["atlas", "api-tolls"]
     assert named({"namespace": "tolls", "pod": "api-5c7b9d6f44-q8w2z"}, seen.topology).service == "api-tolls"
 
 
@@ -177,9 +177,9 @@ async def test_each_namespace_joins_its_own_kubernetes_service_and_workload(tmp_
 
 def test_labels_of_ones_own_are_not_split(tmp_path):
     (tmp_path / "own.toml").write_text('labels = [{ label = "job" }]')
-    survey = Survey(targets=[Sample(labels, 1) for _, labels in SCHEMES["ecs-discovery"]])
-    assert separation_of(survey, load_queries(tmp_path / "own.toml").naming).splits == ()
-    assert separation_of(survey, load_queries().naming).splits
+    survey = SeriesSurvey(targets=[SurveyedSeries(labels, 1) for _, labels in SCHEMES["ecs-discovery"]])
+    assert find_program_separation(survey, load_queries(tmp_path / "own.toml").naming).splits == ()
+    assert find_program_separation(survey, load_queries().naming).splits
 
 
 CLIENTS = [

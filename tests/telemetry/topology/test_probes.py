@@ -5,9 +5,9 @@ from dataclasses import dataclass
 import pytest
 
 from incident_commander.alerts import parse_alertmanager
-from incident_commander.core.telemetry import Topology, from_epoch
+from incident_commander.core.telemetry import Topology, convert_epoch_to_utc
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.oncall.matching import SERVICE_OR_MACHINE, Matcher, RouteCriteria, label_matchers
+from incident_commander.oncall.matching import SERVICE_OR_MACHINE, Matcher, RouteCriteria, parse_alert_matchers
 from tests.alerts.intake_bench import IntakeBench
 from tests.alerts.worlds import Worlds
 from tests.core.store.databases import opened
@@ -61,7 +61,7 @@ async def test_a_discovered_name_routes_but_never_mutes_or_widens_a_right(bench)
     def matches(name, mutes):
         matchers = (
             Matcher(SERVICE_OR_MACHINE, (name,), mutes=mutes),
-            *label_matchers([f"service={name}"], mutes=mutes),
+            *parse_alert_matchers([f"service={name}"], mutes=mutes),
         )
         return [each.matches(criteria) for each in matchers]
 
@@ -100,8 +100,8 @@ async def test_a_silence_for_a_machine_still_covers_a_probe_that_now_has_a_servi
     ],
 )
 async def test_the_failing_phase_of_a_probe_is_stated(tmp_path, lines, others, ending):
-    entry = {"status": "firing", "labels": SHOP, "startsAt": from_epoch(END - 60).isoformat()}
-    alerts = parse_alertmanager({"version": "4", "alerts": [entry]}, from_epoch(END)).alerts
+    entry = {"status": "firing", "labels": SHOP, "startsAt": convert_epoch_to_utc(END - 60).isoformat()}
+    alerts = parse_alertmanager({"version": "4", "alerts": [entry]}, convert_epoch_to_utc(END)).alerts
     probe = {(SHOP["job"], SHOP["instance"]): ["probe_success{} 1 0", *lines]}
     (signal,) = (await seen_at(tmp_path, alerts, targets=SITE | probe | others)).alerts
     assert signal.finding.startswith("The probe of https://shop.example.org/health ")

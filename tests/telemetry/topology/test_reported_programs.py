@@ -1,8 +1,8 @@
 """Each program that an agent, an exporter or a platform reports on is a service with its own metrics."""
 
-from incident_commander.alerts.naming.identity import service
+from incident_commander.alerts.naming.identity import find_service_in_labels
 from incident_commander.core.telemetry import AccountNames, Service, Topology
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.topology.merging import merge_topologies
 
 from .test_platforms import named, serving
 
@@ -32,12 +32,12 @@ async def test_reported_programs_have_their_own_metrics_and_alerts(tmp_path):
     for name, _, labels in REPORTS:
         alert = named(labels, seen.topology)
         assert alert.service == name
-        assert name == service(labels) or name not in alert.established_services
+        assert name == find_service_in_labels(labels) or name not in alert.established_services
 
 
 async def test_a_resource_that_aws_also_lists_is_one_service(tmp_path):
     account = AccountNames(account="1", region="eu-west-1", resources=(("trips", "trip-store"),))
     in_aws = Topology(services=(Service(name="trip-store", kind="database"),), accounts=(account,))
     async with serving(tmp_path, SERIES) as (_, seen):
-        names = {each.name for each in merged_topology([in_aws, seen.topology]).services}
+        names = {each.name for each in merge_topologies([in_aws, seen.topology]).services}
     assert names & {"trips", "trip-store"} == {"trip-store"}

@@ -12,13 +12,19 @@ import pytest
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, Window
 from incident_commander.telemetry.source import SourceMisconfigured
-from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, sampling, tempo_source
+from incident_commander.telemetry.traces import (
+    ServerAt,
+    TracesSource,
+    create_jaeger_source,
+    create_tempo_source,
+    sampling,
+)
 
 from ..json_server import JsonServer, Reply, Request, json_server
 from ..timeouts import time_out
 from .shop import hour, jaeger, otlp, tempo, traces
 
-both = pytest.mark.parametrize("made", [tempo_source, jaeger_source])
+both = pytest.mark.parametrize("made", [create_tempo_source, create_jaeger_source])
 
 
 @pytest.fixture
@@ -116,7 +122,7 @@ async def test_a_busy_server_is_asked_again_when_it_says(server: JsonServer, wai
         return behaving(asked)
 
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert found
@@ -133,7 +139,7 @@ async def test_a_dropped_connection_leaves_no_gap(server: JsonServer) -> None:
         return Reply("", dropped=True)
 
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert found
@@ -151,7 +157,7 @@ async def test_what_fails_for_some_traces_is_a_gap_next_to_the_others(server: Js
         return behaving(asked)
 
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert len(found) > 100
@@ -183,7 +189,7 @@ async def test_a_slow_server_returns_what_it_can_in_the_time(
     wait = asyncio.wait
     monkeypatch.setattr(asyncio, "wait", until_five_traces)
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert len({span.trace_id for span in found}) == 5
@@ -203,7 +209,7 @@ async def test_requests_end_when_the_time_for_reading_is_over() -> None:
 async def test_one_slow_search_does_not_stop_the_others(server: JsonServer, monkeypatch: pytest.MonkeyPatch) -> None:
     server.answer = tempo(hour(time.time()))
     time_out(monkeypatch, lambda url: "error" in url.params.get("q", ""), after=6)
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert len(found) > 50
@@ -222,7 +228,7 @@ async def test_a_part_of_a_trace_is_used_and_the_rest_is_a_gap(server: JsonServe
         return Reply(json.dumps({"trace": trace, "status": "PARTIAL", "message": "too large"}))
 
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert found
@@ -243,7 +249,7 @@ async def test_an_older_tempo_is_read_by_its_first_api(server: JsonServer) -> No
         return behaving(asked)
 
     server.answer = answer
-    source = tempo_source(ServerAt(server.url))
+    source = create_tempo_source(ServerAt(server.url))
     found = await source.traces(window())
     assert len(found) > 100
     assert not isinstance(found, Incomplete)
@@ -256,9 +262,9 @@ async def test_an_older_tempo_is_read_by_its_first_api(server: JsonServer) -> No
 async def test_more_services_than_are_searched_for_is_a_gap(
     server: JsonServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("incident_commander.telemetry.traces.jaeger.MOST_SERVICES", 1)
+    monkeypatch.setattr("incident_commander.telemetry.traces.jaeger.MAX_SERVICES", 1)
     server.answer = jaeger(hour(time.time()))
-    source = jaeger_source(ServerAt(server.url))
+    source = create_jaeger_source(ServerAt(server.url))
     found = await source.traces(window())
     await source.close()
     assert found
@@ -278,7 +284,7 @@ async def test_more_services_than_are_searched_for_is_a_gap(
 async def test_credentials_go_with_every_request(
     server: JsonServer, made: Callable[[ServerAt], TracesSource], at: dict[str, str], header: str, value: str
 ) -> None:
-    server.answer = tempo(hour(time.time())) if made is tempo_source else jaeger(hour(time.time()))
+    server.answer = tempo(hour(time.time())) if made is create_tempo_source else jaeger(hour(time.time()))
     source = made(ServerAt(server.url, **at))  # type: ignore[arg-type]
     assert await source.traces(window())
     await source.close()
@@ -288,7 +294,7 @@ async def test_credentials_go_with_every_request(
 @pytest.mark.parametrize("match", ['resource.env = "prod"', '{resource.env = "prod"}'])
 async def test_a_condition_of_the_user_is_in_every_search(server: JsonServer, match: str) -> None:
     server.answer = tempo(hour(time.time()))
-    source = tempo_source(ServerAt(server.url, match=match))
+    source = create_tempo_source(ServerAt(server.url, match=match))
     await source.traces(window())
     await source.close()
     queries = {asked.parameters["q"] for asked in server.requests if "q" in asked.parameters}
@@ -299,7 +305,7 @@ async def test_a_condition_of_the_user_is_in_every_search(server: JsonServer, ma
 
 async def test_a_condition_that_tempo_refuses_is_named(server: JsonServer) -> None:
     server.answer = lambda asked: Reply("invalid TraceQL query: parse error at line 1", status=400)
-    source = tempo_source(ServerAt(server.url, match="env is prod"))
+    source = create_tempo_source(ServerAt(server.url, match="env is prod"))
     state = await source.check()
     await source.close()
     assert state.state == "down"

@@ -10,9 +10,9 @@ from typer.testing import CliRunner
 
 from incident_commander.core.settings import read_settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.server.cli import command_line
-from incident_commander.server.connections import sources_of
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..json_server import JsonServer, json_server
@@ -35,9 +35,9 @@ def servers(monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[JsonServer, JsonS
 async def test_an_incident_is_observed_through_both_and_no_span_counts_twice(
     servers: tuple[JsonServer, JsonServer],
 ) -> None:
-    sources = sources_of(read_settings(), NoTelemetry())
+    sources = create_telemetry_sources(read_settings(), NoTelemetry())
     now = datetime.now(UTC)
-    seen, _ = await observe(sources.live(DenyAll()), now - timedelta(minutes=5), now)
+    seen, _ = await collect_telemetry(sources.live(DenyAll()), now - timedelta(minutes=5), now)
     await sources.close()
     assert {gap.signal for gap in seen.gaps} == {"metrics", "logs", "changes", "impact"}
     assert len(seen.traces) == len({(span.trace_id, span.span_id) for span in seen.traces})
@@ -50,9 +50,9 @@ async def test_one_that_is_down_is_a_gap_next_to_the_traces_of_the_other(
     servers: tuple[JsonServer, JsonServer], monkeypatch: pytest.MonkeyPatch, port: int
 ) -> None:
     monkeypatch.setenv("IC_JAEGER_URL", f"http://127.0.0.1:{port}")
-    sources = sources_of(read_settings(), NoTelemetry())
+    sources = create_telemetry_sources(read_settings(), NoTelemetry())
     now = datetime.now(UTC)
-    seen, _ = await observe(sources.live(DenyAll()), now - timedelta(minutes=5), now)
+    seen, _ = await collect_telemetry(sources.live(DenyAll()), now - timedelta(minutes=5), now)
     await sources.close()
     assert len(seen.traces) > 100
     assert {gap.signal for gap in seen.gaps if "Jaeger" in gap.reason} == {"traces", "topology"}
@@ -60,7 +60,7 @@ async def test_one_that_is_down_is_a_gap_next_to_the_traces_of_the_other(
 
 @pytest.mark.usefixtures("processes")
 def test_doctor_shows_both_and_no_secret(servers: tuple[JsonServer, JsonServer]) -> None:
-    result = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json"])
+    result = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--json"])
     rows = {row["name"]: row for row in json.loads(result.stdout)["checks"]}
     for name, server in zip(("Tempo", "Jaeger"), servers, strict=True):
         row = rows[f"{name} {server.url.removeprefix('http://')}"]

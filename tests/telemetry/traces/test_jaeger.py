@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.telemetry import Window
-from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
+from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
 from incident_commander.telemetry.traces import ServerAt, TracesSource
-from incident_commander.telemetry.traces.access import client_of
+from incident_commander.telemetry.traces.access import create_traces_client
 from incident_commander.telemetry.traces.jaeger import JaegerReader
 
 from ..recorded import replaying
@@ -37,7 +37,7 @@ async def source(url: str) -> AsyncIterator[TracesSource]:
 
 
 def source_at(url: str, now: datetime) -> TracesSource:
-    client = client_of("Jaeger", ServerAt(url), 60, None)
+    client = create_traces_client("Jaeger", ServerAt(url), 60, None)
     return TracesSource(client, JaegerReader(client), now.timestamp)
 
 
@@ -48,7 +48,7 @@ async def test_failed_slow_and_ordinary_requests_point_to_the_database(source: T
     assert sum(span.error for span in requests) == sum(span.duration_ms > 3000 for span in requests) == 5
     assert len([span for span in requests if span.start < SINCE - timedelta(minutes=20)]) >= 10
     assert error_origins(spans, SINCE.timestamp()) == {"orders-db": 1.0}
-    assert request_changes(spans, SINCE.timestamp()).suspects() == ("orders-db",)
+    assert find_request_changes(spans, SINCE.timestamp()).suspects() == ("orders-db",)
     failed = next(span for span in spans if span.service == "orders-db" and span.error)
     assert ("error.message", "connection refused") in failed.attributes
 

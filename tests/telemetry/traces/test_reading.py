@@ -11,7 +11,7 @@ from pydantic import JsonValue
 
 from incident_commander.telemetry.traces.jaeger_spans import JaegerTrace, read_jaeger
 from incident_commander.telemetry.traces.otlp import OtlpTraces, read_otlp
-from incident_commander.telemetry.traces.spans import services_in, spans_of
+from incident_commander.telemetry.traces.spans import build_spans, list_span_services
 
 AT = datetime(2026, 3, 1, 12, 0, 0, 250_000, UTC)
 NANO = 1_772_366_400_250_000_000
@@ -161,8 +161,8 @@ def test_what_has_no_tracing_gets_a_span_under_the_name_that_callers_use(
     tags: dict[str, str], callee: str | None, kind: str
 ) -> None:
     written = [{"key": key, "value": value} for key, value in {**tags, "span.kind": "client"}.items()]
-    spans = spans_of(read_jaeger(jaeger({"tags": written}))[0], "x")
-    called = [each for each in services_in(spans) if each.name != "cart"]
+    spans = build_spans(read_jaeger(jaeger({"tags": written}))[0], "x")
+    called = [each for each in list_span_services(spans) if each.name != "cart"]
     assert [(each.name, each.kind) for each in called] == ([(callee, kind)] if callee else [])
 
 
@@ -189,4 +189,4 @@ def test_no_span_stops_the_reading(documents: list[JsonValue]) -> None:
     assert len(found) + unreadable == len(documents)
     found, unreadable = read_jaeger(JaegerTrace.model_validate({"spans": documents}))
     assert len(found) + unreadable == len(documents)
-    spans_of(found, "x")
+    build_spans(found, "x")

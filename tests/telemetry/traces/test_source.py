@@ -8,8 +8,8 @@ import pytest
 
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Incomplete, Span, Window
-from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
-from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, tempo_source
+from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
+from incident_commander.telemetry.traces import ServerAt, TracesSource, create_jaeger_source, create_tempo_source
 
 from ..json_server import JsonServer, Reply, Request, json_server
 from .origins import error_origins
@@ -20,8 +20,8 @@ CALLS = {("gateway", "checkout"), ("checkout", "orders-db")}
 SERVERS: dict[
     str, tuple[Callable[[Sequence[Made]], Callable[[Request], Reply]], Callable[[ServerAt], TracesSource]]
 ] = {
-    "tempo": (tempo, tempo_source),
-    "jaeger v3": (jaeger, jaeger_source),
+    "tempo": (tempo, create_tempo_source),
+    "jaeger v3": (jaeger, create_jaeger_source),
 }
 
 
@@ -71,7 +71,7 @@ async def test_the_analysis_finds_the_database_that_reports_no_spans_itself(sour
     spans = await source.traces(window())
     since = time.time() - TROUBLE_SECONDS
     assert error_origins(spans, since) == {"orders-db": 1.0}
-    assert request_changes(spans, since).suspects() == ("orders-db",)
+    assert find_request_changes(spans, since).suspects() == ("orders-db",)
     failed = next(span for span in spans if span.service == "orders-db" and span.error)
     assert ("error.message", "connection refused") in failed.attributes
     assert len(failed.trace_id) == 32
@@ -118,7 +118,7 @@ async def test_a_check_is_not_ok_if_no_trace_can_be_fetched(
 async def test_calls_that_jaeger_does_not_list_are_a_gap(server: JsonServer) -> None:
     behaving = jaeger(hour(time.time()))
     server.answer = lambda asked: Reply("not here", status=404) if "dependencies" in asked.path else behaving(asked)
-    source = jaeger_source(ServerAt(server.url))
+    source = create_jaeger_source(ServerAt(server.url))
     found, state = await source.topology(), await source.check()
     await source.close()
     assert set(found.calls) == CALLS
@@ -129,7 +129,7 @@ async def test_calls_that_jaeger_does_not_list_are_a_gap(server: JsonServer) -> 
 async def test_an_error_beside_the_traces_of_jaeger_is_a_gap(server: JsonServer) -> None:
     partial = Reply('{"data": [], "errors": [{"msg": "storage is slow"}]}')
     server.answer = lambda asked: Reply('{"data": ["gateway"]}') if "services" in asked.path else partial
-    source = jaeger_source(ServerAt(server.url))
+    source = create_jaeger_source(ServerAt(server.url))
     state = await source.check()
     await source.close()
     assert state.state == "down"
@@ -138,7 +138,7 @@ async def test_an_error_beside_the_traces_of_jaeger_is_a_gap(server: JsonServer)
 
 async def test_the_topology_of_jaeger_also_has_the_calls_that_it_lists(server: JsonServer) -> None:
     server.answer = jaeger(hour(time.time()), calls=[("nightly", "reports"), ("reports", "reports")])
-    source = jaeger_source(ServerAt(server.url))
+    source = create_jaeger_source(ServerAt(server.url))
     found = await source.topology()
     await source.close()
     assert set(found.calls) == {*CALLS, ("nightly", "reports")}

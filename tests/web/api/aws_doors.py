@@ -14,7 +14,7 @@ from incident_commander.core.ports import Environment
 from incident_commander.core.store import Database
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.recorded_changes import RecordedChanges
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.api import ApiServices, build_api
 from tests.alerts.sources.sns_sender import SnsSender
 from tests.core.store.databases import opened
@@ -54,7 +54,7 @@ class AwsDoors:
 async def aws_doors(folder: Path, *topics: str) -> AsyncIterator[AwsDoors]:
     """The doors over a database in a folder, taking these topics alone where some are named."""
     async with opened(folder) as database:
-        live = live_environment(DenyAll(), RecordedChanges(database))
+        live = build_live_environment(DenyAll(), RecordedChanges(database))
         sender = SnsSender()
         called: list[IncidentId] = []
 

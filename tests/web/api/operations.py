@@ -14,7 +14,7 @@ from incident_commander.core.ports import UnknownPracticeRun
 from incident_commander.core.practice import ApproverKind, PracticeRun
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.demo.replay.run_report import RunReport
-from incident_commander.demo.simulator.scenarios import scenario_named
+from incident_commander.demo.simulator.scenarios import get_scenario
 from incident_commander.incidents.ledger_verifier import LedgerVerifier
 from incident_commander.incidents.people.assignees import Assignees
 from incident_commander.incidents.risks.service import UnknownRisk
@@ -74,7 +74,7 @@ class MockedOperations(Operations):
                 HealthRow(name="telemetry", state="off", detail=""),
             )
         )
-        self.company.scenarios.return_value = (scenario_named("database_cascade"), scenario_named("memory_leak"))
+        self.company.scenarios.return_value = (get_scenario("database_cascade"), get_scenario("memory_leak"))
         self.company.start.side_effect = _start
         self.company.exposition.return_value = '# TYPE request_rate gauge\nrequest_rate{service="checkout"} 5\n'
         self.demos.start.return_value, self.demos.seconds = None, 45

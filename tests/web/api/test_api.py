@@ -16,9 +16,9 @@ from incident_commander.alerts import MAX_BODY_BYTES
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.fixes.consensus.certificate_file import CertificateFile
-from incident_commander.fixes.consensus.examination import examine
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.examination import examine_certificate
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 from tests.core.store.databases import opened, tamper
 from tests.fixes.consensus.ballot_box import KEYS, NOW, RIGHT, ballot, poll, sent, signed
 
@@ -50,14 +50,16 @@ async def test_a_certificate_is_to_be_had_as_a_file_that_can_be_checked(served: 
     url = f"/api/incidents/{key}/certificate"
     assert_refused(await served.client.get(url), 404, "round")
     cast = [signed(ballot(voter, RIGHT.digest, incident=key, round_number=2)) for voter in VOTERS]
-    certificate = tally(poll(incident=key, round_number=2), sent(cast), rule(), KEYS.public_keys, NOW).certificate
+    certificate = tally_ballots(
+        poll(incident=key, round_number=2), sent(cast), load_quorum_rule(), KEYS.public_keys, NOW
+    ).certificate
     assert certificate is not None
     async with served.database.write() as unit:
         await unit.certificates.save(certificate, RIGHT)
     assert_refused(await served.client.get(f"{url}?round=1"), 404, "round")
     held = CertificateFile.model_validate_json((await served.client.get(f"{url}?round=2")).content)
     assert held == CertificateFile.model_validate_json((await served.client.get(url)).content)
-    assert all(finding.holds for finding in examine(held.certificate, held.plan, KEYS.public_keys, key))
+    assert all(finding.holds for finding in examine_certificate(held.certificate, held.plan, KEYS.public_keys, key))
 
 
 async def test_a_method_that_is_not_there_is_answered_with_those_that_are(served: Served) -> None:

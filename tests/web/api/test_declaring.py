@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 
 from incident_commander.telemetry.unconfigured import NoTelemetry
-from incident_commander.web.ui.ops.incident.commands import carry_out
-from incident_commander.web.views.pages.declaring import known_services, preview
+from incident_commander.web.ui.ops.incident.commands import run_incident_command
+from incident_commander.web.views.pages.declaring import list_known_services, preview_declaration
 from tests.alerts.worlds import FixedTopology
 from tests.core.access.team import URL, team_in
 from tests.loopback.slack import SIGNING_SECRET, signed_command
@@ -86,14 +86,16 @@ async def test_a_declaration_never_lets_a_limited_role_into_another_teams_incide
 async def test_the_dialog_suggests_services_and_says_who_would_be_paged(team):
     operations, incident = team.commander.operations, await team.incident("checkout")
     await team.ana.post(f"/api/incidents/{incident}/take", json={})
-    assert await known_services(operations, None) == ["checkout", "db"]
-    assert await known_services(operations, ("checkout",)) == ["checkout"]
+    assert await list_known_services(operations, None) == ["checkout", "db"]
+    assert await list_known_services(operations, ("checkout",)) == ["checkout"]
     typed = {"title": "", "service": "db-1", "severity": "high"}
-    assert await preview(operations, "Ana", typed, None) == (True, "This pages dora.")
-    assert (await preview(operations, "Ana", typed, ("checkout",))).sentence.startswith("Your role does not cover db-1")
-    joining = await preview(operations, "Ana", typed | {"service": "checkout"}, None)
+    assert await preview_declaration(operations, "Ana", typed, None) == (True, "This pages dora.")
+    assert (await preview_declaration(operations, "Ana", typed, ("checkout",))).sentence.startswith(
+        "Your role does not cover db-1"
+    )
+    joining = await preview_declaration(operations, "Ana", typed | {"service": "checkout"}, None)
     assert joining.sentence.endswith("which Ana has acknowledged, it does not escalate.")
-    mild = await preview(operations, "Ana", typed | {"service": "checkout", "severity": "medium"}, None)
+    mild = await preview_declaration(operations, "Ana", typed | {"service": "checkout", "severity": "medium"}, None)
     assert mild.sentence.endswith("which Ana has acknowledged, nobody is paged.")
 
 
@@ -109,7 +111,9 @@ async def test_a_responder_answers_without_taking_the_incident(team, way):
             link = team.commander.notifications.links.link(incident, "dora", team.commander.database.now())
             assert "You have joined as a responder" in (await team.visitor().post(link.removeprefix(URL))).text
         elif way == "page":
-            done = await carry_out(team.commander.operations, "Dora Diaz", {"do": "take", "incident": incident})
+            done = await run_incident_command(
+                team.commander.operations, "Dora Diaz", {"do": "take", "incident": incident}
+            )
             assert done.notice.startswith("You have joined as a responder.")
         else:
             as_dora = {"Incident-Commander-Operator": "dora"}

@@ -14,7 +14,7 @@ from incident_commander.core.access.slack_signature import SlackSignatures
 from incident_commander.core.base import JsonObject
 from incident_commander.core.store import UnknownIncident
 from incident_commander.incidents.fixing.approvals import NotAwaiting
-from incident_commander.incidents.slack.message import question
+from incident_commander.incidents.slack.message import build_approval_message
 from incident_commander.oncall.channels import SlackOverHttps
 from incident_commander.web.api import SlackApp
 from tests.core.store.databases import opened
@@ -58,7 +58,7 @@ class Channel:
 @pytest.fixture
 async def channel(tmp_path: Path, theirs: LoopbackSlack) -> AsyncIterator[Channel]:
     ours = SlackOverHttps(theirs.webhook, None, "", "https://slack.com/api")
-    await ours.post(question(asked(), "http://127.0.0.1:8000/ops"))
+    await ours.post(build_approval_message(asked(), "http://127.0.0.1:8000/ops"))
     app = SlackApp(SlackSignatures(SIGNING_SECRET), ours)
     async with opened(tmp_path) as database:
         operations = MockedOperations(database)
@@ -168,7 +168,7 @@ async def test_a_button_that_names_no_question_is_refused(channel: Channel, valu
 
 async def test_where_approvers_are_named_nobody_else_answers(tmp_path: Path, theirs: LoopbackSlack) -> None:
     ours = SlackOverHttps(theirs.webhook, None, "", "https://slack.com/api")
-    await ours.post(question(asked(), "http://127.0.0.1:8000/ops"))
+    await ours.post(build_approval_message(asked(), "http://127.0.0.1:8000/ops"))
     app = SlackApp(SlackSignatures(SIGNING_SECRET), ours, frozenset({"U0ADA"}))
     async with opened(tmp_path) as database:
         operations = MockedOperations(database)

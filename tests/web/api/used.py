@@ -6,7 +6,7 @@ from decimal import Decimal
 from incident_commander.core.base import IncidentId
 from incident_commander.core.llm.usage import Cost, Usage
 from incident_commander.core.provenance import Provenance
-from incident_commander.incidents.impact.usage import Call, usage_figures
+from incident_commander.incidents.impact.usage import AttributedCall, compute_usage_figures
 from incident_commander.web.views.usage import BudgetState, IncidentUsage, UsageReport
 
 AT = datetime(2026, 1, 31, 12, tzinfo=UTC)
@@ -41,9 +41,9 @@ def budget(limit: str = "10", spent: str = "0.00035") -> BudgetState:
     )
 
 
-def reported(*calls: Call) -> UsageReport:
+def reported(*calls: AttributedCall) -> UsageReport:
     """What some calls add up to."""
-    return UsageReport(figures=usage_figures(calls, 100, {"classify": 500.0}, "claude-sonnet"), day=budget())
+    return UsageReport(figures=compute_usage_figures(calls, 100, {"classify": 500.0}, "claude-sonnet"), day=budget())
 
 
 def asked_for(incident_id: IncidentId) -> IncidentUsage:

@@ -9,13 +9,13 @@ from typer.testing import CliRunner
 
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.settings import Settings
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.web.setup import model_terms as terms
 from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.live_model import LiveModel
-from incident_commander.web.setup.model_entry import ModelForm, model_entry
+from incident_commander.web.setup.model_entry import ModelForm, validate_model_entry
 from incident_commander.web.setup.saved import Saved, SavedModel, load_saved
-from incident_commander.web.views.setup.checklist import setup_view
+from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.core.access.team import team_in
 from tests.llm.endpoints import turn
 from tests.llm.model_server import MODEL, HttpError, model_server
@@ -35,13 +35,13 @@ async def test_a_model_is_tested_used_by_every_worker_and_disconnected_without_a
         async with team_in(tmp_path / "data", runbooks_dir=tmp_path) as team:
             commander, operations = team.commander, team.commander.operations
             other_worker = LiveModel(commander.database, commander.settings, other_text)
-            assert (await setup_view(operations)).ai.state == "todo"
+            assert (await build_setup_view(operations)).ai.state == "todo"
 
             result = await operations.setup.connect_model(
                 "Ada", ModelForm("openai", server.url, MODEL, KEY), True, report
             )
             await other_worker.use(await load_saved(commander.database, commander.settings))
-            view, usage = await setup_view(operations), await operations.usage.report()
+            view, usage = await build_setup_view(operations), await operations.usage.report()
             assert (other_worker.services.endpoint.endpoint.model, other_text.may_quote_model) == (MODEL, True)
             assert None not in (operations.conversations.model, commander.stages.models.investigations)
             assert [row.result for row in await operations.health() if row.name == "models"] == ["ok"]
@@ -97,11 +97,11 @@ async def test_a_key_is_sent_only_to_its_own_url(tmp_path):
 
 
 def test_a_key_is_not_kept_for_another_provider_and_a_query_is_kept_apart_from_the_url():
-    before = model_entry(ModelForm("openai", "http://gpu/api?code=s3cret", "m", KEY), None, Settings())
+    before = validate_model_entry(ModelForm("openai", "http://gpu/api?code=s3cret", "m", KEY), None, Settings())
     assert (before.url, "s3cret" in repr(before)) == ("http://gpu/api", False)
-    again = model_entry(ModelForm("openai", before.url, "other"), before, Settings())
+    again = validate_model_entry(ModelForm("openai", before.url, "other"), before, Settings())
     assert (again.key, again.applied_to(Settings()).ai_base_url) == (KEY, "http://gpu/api?code=s3cret")
-    assert model_entry(ModelForm("anthropic", before.url), before, Settings()).key == ""
+    assert validate_model_entry(ModelForm("anthropic", before.url), before, Settings()).key == ""
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,7 @@ def test_a_key_is_not_kept_for_another_provider_and_a_query_is_kept_apart_from_t
 )
 def test_a_mistake_in_the_form_says_what_to_enter(form, message):
     with pytest.raises(NotSaved, match=message) as refused:
-        model_entry(form, None, Settings(ai_region="eu-west-1"))
+        validate_model_entry(form, None, Settings(ai_region="eu-west-1"))
     assert "s3cret" not in str(refused.value)
 
 
@@ -130,7 +130,7 @@ async def test_the_environment_takes_precedence_even_if_it_says_off(tmp_path):
         saved = await load_saved(team.commander.database, Settings(ai="off", ai_text_in_messages=False))
     assert (saved.model, saved.text_in_messages) == (None, None)
     async with team_in(tmp_path / "locked", ai="off") as team:
-        assert (await setup_view(team.commander.operations)).model.is_locked
+        assert (await build_setup_view(team.commander.operations)).model.is_locked
         with pytest.raises(NotSaved, match="set by IC_AI"):
             await team.commander.operations.setup.changes.connect_model("Ada", form, None, None)
 
@@ -139,7 +139,7 @@ async def test_a_missing_package_is_explained_and_does_not_stop_a_worker(tmp_pat
     monkeypatch.setattr("incident_commander.llm.endpoints.endpoint.find_spec", lambda name: None)
     async with team_in(tmp_path) as team:
         await team.commander.model.use(Saved(model=SavedModel("openai", "http://gpu/v1", MODEL)))
-        view = await setup_view(team.commander.operations)
+        view = await build_setup_view(team.commander.operations)
     assert view.ai.state == "problem"
     assert all("scripts/setup server ai" in each for each in (view.ai.status, view.model.aws.missing))
 
@@ -149,7 +149,7 @@ async def test_saving_bedrock_switches_its_services_on(tmp_path):
         commander = team.commander
         await commander.operations.setup.changes.connect_model("Ada", ModelForm("aws", region="eu-west-1"), None, None)
         await commander.sources.reload()
-        view = await setup_view(commander.operations)
+        view = await build_setup_view(commander.operations)
         commander.model.close()
     assert commander.stages.advisor is not None
     assert "4 of 8 AWS AI services" in view.ai.status
@@ -160,13 +160,13 @@ def test_the_cost_of_an_incident_comes_from_the_benchmark_and_the_price_list():
     benchmarks = (Path(__file__).parents[3] / "docs/development/benchmarks.md").read_text()
     assert all(f"{tokens:,}" in benchmarks for tokens in (terms.MEDIAN_TOKENS, terms.LARGEST_TOKENS))
     assert f"{terms.MEDIAN_OUTPUT_TOKENS} of them" in benchmarks
-    assert "the median investigation costs $0.07" in terms.default_price_text("anthropic", Settings())
+    assert "the median investigation costs $0.07" in terms.describe_default_price("anthropic", Settings())
     assert "is not known" in terms.price_text("gpt-4o", "http://gpu/v1")
 
 
 def test_init_connects_a_model_that_doctor_then_uses(tmp_path, monkeypatch):
     def run(*words, typed=""):
-        return CliRunner().invoke(command_line([words[0]]), words, input=typed)
+        return CliRunner().invoke(build_command_line([words[0]]), words, input=typed)
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
@@ -193,7 +193,7 @@ def test_init_with_only_a_models_options_does_nothing_else(tmp_path, monkeypatch
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
     with model_server(reading_the_changes(), check=check) as server:
         words = ["init", "--model-provider", "openai", "--model-url", server.url, "--model", MODEL, "--model-key", KEY]
-        done = CliRunner().invoke(command_line(["init"]), words)
+        done = CliRunner().invoke(build_command_line(["init"]), words)
     assert (done.exit_code, list(tmp_path.glob("*.toml"))) == (0 if is_key_right else 1, [])
     assert "alertmanager" not in done.output.lower()
     terms_shown = [each in done.stdout for each in (terms.WHAT_IS_SENT, "The budgets are", f"The price of {MODEL}")]
@@ -211,6 +211,6 @@ def test_record_scenarios_uses_the_saved_model(tmp_path, monkeypatch):
         ["init", "--model-provider", "anthropic", "--model-key", KEY, "--no-test"],
         ["record-scenarios", "--with", "model"],
     ):
-        assert CliRunner().invoke(command_line(words[:1]), words).exit_code == 0
+        assert CliRunner().invoke(build_command_line(words[:1]), words).exit_code == 0
     variables = runs.call_args.kwargs["services"]
     assert (variables["IC_AI"], variables["IC_AI_API_KEY"]) == ("anthropic", KEY)

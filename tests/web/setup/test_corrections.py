@@ -11,10 +11,15 @@ from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
-from incident_commander.web.setup.changes import Changes
-from incident_commander.web.setup.corrections import Claim, digest_of, file_of, unconfirmed
+from incident_commander.web.setup.changes import SettingsEditor
+from incident_commander.web.setup.corrections import (
+    TopologyClaim,
+    get_file_topology,
+    hash_unconfirmed_claims,
+    list_unconfirmed_claims,
+)
 from incident_commander.web.setup.coverage import LatestCoverage, read_coverage
-from incident_commander.web.setup.entries import NotSaved, correction_entry
+from incident_commander.web.setup.entries import NotSaved, validate_correction_entry
 from incident_commander.web.setup.live import LiveConnections
 from tests.core.store.databases import opened, sqlite_home
 
@@ -30,7 +35,7 @@ class Worker:
 
     def __init__(self, database, *files):
         sources = Sources(topology=(Discovered(), *files))
-        self.changes = Changes(database, Settings())
+        self.changes = SettingsEditor(database, Settings())
         self.live = LiveConnections(database, Settings(), sources, sources.live(DenyAll()), Routing([]))
 
     async def coverage(self):
@@ -41,7 +46,9 @@ class Worker:
         return (await self.coverage()).topology
 
     async def correct(self, name, about, value=""):
-        claim = correction_entry(name, about, value, await self.coverage(), file_of(self.live.sources))
+        claim = validate_correction_entry(
+            name, about, value, await self.coverage(), get_file_topology(self.live.sources)
+        )
         await self.changes.state("Ada", [claim])
 
 
@@ -61,14 +68,19 @@ async def test_confirmed_items_count_for_the_policy_and_exclude_assumed_calls_an
     worker = Worker(database)
     before = await worker.coverage()
     assert before.topology.established().calls == ()
-    assert {*unconfirmed(before, assumed=True)} - {*unconfirmed(before)} == {Claim("web", "call", "cache")}
-    await worker.changes.state("Ada", unconfirmed(before))
+    assert {*list_unconfirmed_claims(before, assumed=True)} - {*list_unconfirmed_claims(before)} == {
+        TopologyClaim("web", "call", "cache")
+    }
+    await worker.changes.state("Ada", list_unconfirmed_claims(before))
 
     after = await worker.coverage()
     known = after.topology.established()
     assert (known.calls, known.kind_of("db")) == ((("proxy", "web"), ("web", "db")), "database")
     assert [each.value for each in after.topology.inferred if each.about == "alias"] == ["10.0.0.7:8000"]
-    assert (unconfirmed(after), digest_of(after) == digest_of(before)) == ([], False)
+    assert (list_unconfirmed_claims(after), hash_unconfirmed_claims(after) == hash_unconfirmed_claims(before)) == (
+        [],
+        False,
+    )
 
     await worker.changes.undo("Ada", "")
     assert await worker.coverage() == before
@@ -76,7 +88,7 @@ async def test_confirmed_items_count_for_the_policy_and_exclude_assumed_calls_an
 
 async def test_corrections_replace_what_was_confirmed_and_can_be_undone(database):
     worker = Worker(database)
-    await worker.changes.state("Ada", unconfirmed(await worker.coverage()))
+    await worker.changes.state("Ada", list_unconfirmed_claims(await worker.coverage()))
     await worker.correct("SHOP.example.com ", "not_call", "db")
     await worker.correct("web", "call", "mailer")
     await worker.correct("web", "machine", "host-2")
@@ -143,7 +155,7 @@ async def test_a_bad_correction_is_refused_with_the_reason(database, file):
         ("web", "call", "cachee"): "Did you mean cache",
     }.items():
         with pytest.raises(NotSaved, match=message):
-            correction_entry(*entered, coverage, file.stated)
+            validate_correction_entry(*entered, coverage, file.stated)
 
 
 async def test_the_page_does_not_wait_for_a_slow_source_and_shows_a_failure():

@@ -10,10 +10,10 @@ from incident_commander.core.telemetry import Inference, Service, Topology
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing_file import load_routing
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
-from incident_commander.web.setup.starter_files import starter_files
+from incident_commander.web.setup.starter_files import build_starter_files
 
 from .discovered import SHOP, Discovered
 
@@ -24,7 +24,7 @@ ODD = 'a "b" [*]\\ é'
 def run(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
-    return lambda *words, typed="": CliRunner().invoke(command_line([words[0]]), words, input=typed)
+    return lambda *words, typed="": CliRunner().invoke(build_command_line([words[0]]), words, input=typed)
 
 
 @pytest.mark.usefixtures("processes")
@@ -71,7 +71,7 @@ def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(
 @pytest.mark.parametrize(("answer", "said"), [("y", "The services are confirmed."), ("n", "Correct topology.toml")])
 def test_the_graph_is_printed_for_confirmation_and_written_with_its_reasons(run, tmp_path, monkeypatch, answer, said):
     sources = Sources(every=(Discovered(),), topology=(Discovered(),))
-    monkeypatch.setattr("incident_commander.server.connections.connected_sources", lambda *_: sources)
+    monkeypatch.setattr("incident_commander.server.connections.create_configured_sources", lambda *_: sources)
     printed = run("init", typed=f"\n\n{answer}\n").stdout
     assert all(each in printed for each in ("Found 4 services", "Calls: db, cache (assumed).", "your policy", said))
     web = json.loads(run("doctor", "--services", "--json").stdout)["services"][-1]
@@ -94,7 +94,7 @@ def test_no_name_or_reason_breaks_out_of_the_topology_file(tmp_path):
         not_services=(odd,),
         inferred=(Inference.model_construct(service=ODD, about="call", value="db", reason=odd),),
     )
-    text = starter_files([ODD, odd, "a, b"], topology)[1].text
+    text = build_starter_files([ODD, odd, "a, b"], topology)[1].text
     (tmp_path / "topology.toml").write_text(text)
     file = TopologyFile(tmp_path / "topology.toml")
     assert all(map(str.isprintable, text.split("\n")))

@@ -10,9 +10,9 @@ from typer.testing import CliRunner
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Topology
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.telemetry.sources import Sources
-from incident_commander.web.setup.checks import discover
+from incident_commander.web.setup.checks import discover_services
 from incident_commander.web.setup.coverage import read_coverage
 from incident_commander.web.views.setup import checklist as setup
 
@@ -46,10 +46,12 @@ def run(tmp_path, monkeypatch):
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
 
     def with_source(outcome, *words):
-        monkeypatch.setattr("incident_commander.server.connections.connected_sources", lambda *_: sources_that(outcome))
+        monkeypatch.setattr(
+            "incident_commander.server.connections.create_configured_sources", lambda *_: sources_that(outcome)
+        )
         if outcome == "hangs":
             monkeypatch.setattr("incident_commander.server.cli.init.SEARCH_SECONDS", 0.05)
-        return CliRunner().invoke(command_line([words[0]]), words)
+        return CliRunner().invoke(build_command_line([words[0]]), words)
 
     return with_source
 
@@ -81,7 +83,7 @@ def test_init_says_what_to_do_if_there_really_are_no_services(run, tmp_path):
 
 
 async def test_a_partial_answer_is_reported_with_its_reason():
-    discovery = await discover(sources_that("partial"))
+    discovery = await discover_services(sources_that("partial"))
     assert "Found 4 services: cache, db, proxy, web. The list may be incomplete" in discovery.summary
     assert EXPLANATION in discovery.rows[-1].detail.lower()
 

@@ -6,11 +6,11 @@ from incident_commander.core.llm.requests import Asked
 from incident_commander.core.settings import Settings
 from incident_commander.llm.chat import ANSWER, ToolUse
 from incident_commander.llm.costs.usage_ledger import UsageLedger
-from incident_commander.server.cli.checks.ai import ai_rows
+from incident_commander.server.cli.checks.ai import check_ai_configuration
 from incident_commander.server.cli.checks.iam import print_policy
-from incident_commander.web.views.ai import AiState, ai_view
-from incident_commander.web.views.dashboard.tiles import AiWork, ai_tiles
-from incident_commander.web.views.setup.checklist import setup_view
+from incident_commander.web.views.ai import AiState, build_ai_view
+from incident_commander.web.views.dashboard.tiles import AiWork, build_ai_tiles
+from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.core.access.team import team_in
 from tests.llm.endpoints import turn
 from tests.llm.model_server import HttpError, model_server
@@ -30,16 +30,16 @@ async def test_the_model_is_untested_until_it_answers_and_never_appears_as_aws(t
     with model_server(lambda sent: READY) as server:
         async with team_in(tmp_path, **server.settings, ai_api_key=KEY) as team:
             operations, database = team.commander.operations, team.commander.database
-            assert ((await health()).result, (await setup_view(operations)).ai.state) == ("untested", "todo")
+            assert ((await health()).result, (await build_setup_view(operations)).ai.state) == ("untested", "todo")
             server.script = reading_the_changes()
             assert (await operations.setup.test_model(AsyncMock())).state == "ok"
             tested = sum(each.input_tokens + each.output_tokens for each in await UsageLedger(database).latest(10))
-            assert ((await health()).result, (await setup_view(operations)).ai.state) == ("ok", "done")
+            assert ((await health()).result, (await build_setup_view(operations)).ai.state) == ("ok", "done")
 
             (call,) = (await turn(team.commander.model.services)).used
             usage, reported = await operations.usage.report(), (await team.operator.get("/api/usage")).json()
-            tile = ai_tiles(AiWork(operations.ai_services, (), usage, (), (), ()))[-1]
-            page = ai_view(AiState(operations.ai_services, (), usage))
+            tile = build_ai_tiles(AiWork(operations.ai_services, (), usage, (), (), ()))[-1]
+            page = build_ai_view(AiState(operations.ai_services, (), usage))
 
             server.script = refusing
             await turn(team.commander.model.services)
@@ -70,7 +70,7 @@ async def test_runbooks_are_searched_locally_even_if_aws_services_are_set(tmp_pa
 def test_doctor_asks_the_model_once_and_wants_no_permission_for_bedrock(tmp_path, capsys):
     with model_server(lambda sent: READY) as server:
         settings = Settings(**server.settings, data_dir=tmp_path, aws_regions=["eu-west-1"])
-        assert [(row.name, row.result) for row in ai_rows(settings)] == [("models", "ok")]
+        assert [(row.name, row.result) for row in check_ai_configuration(settings)] == [("models", "ok")]
     assert len(server.requests) == 1
     print_policy(settings, "")
     policy = capsys.readouterr().out

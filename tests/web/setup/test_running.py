@@ -7,16 +7,16 @@ import pytest
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.collecting.observe import has_telemetry
-from incident_commander.incidents.impact.periods import period_of
-from incident_commander.incidents.postmortem import root_cause
-from incident_commander.server.composition import build
-from incident_commander.web.setup.changes import Changes
+from incident_commander.incidents.impact.periods import parse_reporting_period
+from incident_commander.incidents.postmortem import write_root_cause_section
+from incident_commander.server.composition import build_commander
+from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.entries import NotSaved
 from incident_commander.web.setup.saved import load_saved
 from incident_commander.web.setup.starter_files import ask_first_policy
-from incident_commander.web.views.incident.findings import gap_rows
+from incident_commander.web.views.incident.findings import build_gap_rows
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.setup.checklist import setup_view
+from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.core.store.databases import opened, sqlite_home
 from tests.incidents.serving import commander, ended, first, handed_over, post
 
@@ -28,7 +28,7 @@ async def test_what_another_worker_saves_investigates_and_notifies_an_open_incid
     async with commander(sqlite_home(tmp_path)) as leader:
         (incident,) = await post(leader, ALERT)
         await handed_over(leader, incident)
-        other = build(leader.settings)
+        other = build_commander(leader.settings)
         await other.database.open()
         await other.operations.setup.changes.connect_prometheus("Ada", prometheus.url, "s3cret")
         await other.operations.setup.changes.add_channel("Ada", f"{receiver.webhook}/s3cret")
@@ -38,14 +38,14 @@ async def test_what_another_worker_saves_investigates_and_notifies_an_open_incid
         assert "metrics were connected" in [each.payload["reason"] for each in record.of_kind("round.opened")]
         assert "orders-db" in (await leader.operations.setup.test_metrics()).services
         assert "topology" not in {gap.signal for gap in record.diagnosis.gaps}
-        assert "no source of metrics is configured" not in {row.reason for row in gap_rows(record)}
-        assert "No metrics were available" not in root_cause(record)
+        assert "no source of metrics is configured" not in {row.reason for row in build_gap_rows(record)}
+        assert "No metrics were available" not in write_root_cause_section(record)
 
         async def paged():
             return next((each for each in receiver.posted("/s3cret") if "HighErrorRatio" in str(each)), None)
 
         await first(leader, paged)
-        view, health = await setup_view(leader.operations), await leader.operations.health()
+        view, health = await build_setup_view(leader.operations), await leader.operations.health()
         assert view.alerts.status.endswith("ago, from Alertmanager.")
         assert (view.notifications.state, view.prometheus_credentials) == ("done", "bearer token")
         async with leader.database.read() as unit:
@@ -64,7 +64,7 @@ async def test_what_another_worker_saves_investigates_and_notifies_an_open_incid
 async def test_credentials_are_only_ever_sent_to_their_own_url(home, prometheus):
     settings = Settings(prometheus_token="of-the-environment")
     async with opened(home) as database:
-        changes = Changes(database, settings)
+        changes = SettingsEditor(database, settings)
         await changes.connect_prometheus("Ada", f"{prometheus.url}/old", "s3cret")
         await changes.connect_prometheus("Ada", f"{prometheus.url}/old/")
         with pytest.raises(NotSaved, match="answered with status 500") as refusal:
@@ -79,15 +79,15 @@ async def test_credentials_are_only_ever_sent_to_their_own_url(home, prometheus)
 
 async def test_the_environment_takes_precedence(tmp_path, prometheus, receiver):
     async with opened(tmp_path) as database:
-        await Changes(database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
-        await Changes(database, Settings()).add_channel("Ada", receiver.webhook, test=False)
+        await SettingsEditor(database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
+        await SettingsEditor(database, Settings()).add_channel("Ada", receiver.webhook, test=False)
         settings = Settings(prometheus_url=prometheus.url, notify_urls=[receiver.webhook])
         saved = await load_saved(database, settings)
         assert (saved.prometheus, saved.channels) == (None, ())
         with pytest.raises(NotSaved, match="IC_PROMETHEUS_URL"):
-            await Changes(database, settings).connect_prometheus("Ada", prometheus.url)
+            await SettingsEditor(database, settings).connect_prometheus("Ada", prometheus.url)
         with pytest.raises(NotSaved, match="IC_NOTIFY_URLS"):
-            await Changes(database, settings).add_channel("Ada", receiver.webhook)
+            await SettingsEditor(database, settings).add_channel("Ada", receiver.webhook)
     assert (prometheus.credentials(), receiver.posted("/")) == (set(), [])
 
 
@@ -102,7 +102,7 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
         await serving.sources.reload()
         (problem,) = [row for row in await serving.operations.health() if row.state == "down"]
         assert "cannot be decrypted" in problem.detail
-        assert (await setup_view(serving.operations)).notifications.state == "problem"
+        assert (await build_setup_view(serving.operations)).notifications.state == "problem"
         await setup.changes.add_channel("Ada", receiver.webhook, "Team")
         await serving.sources.reload()
         assert [(each.channel, each.failure) for each in await setup.test_notifications("Ada", "")] == [("Team", "")]
@@ -112,11 +112,13 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
             assert (await unit.incidents.get(incident)).status == "closed"
             assert not await unit.alerts.any_firing(incident)
         assert not (await ended(serving, incident)).of_kind("outcome.remembered")
-        assert (await serving.operations.results.of(period_of("7d", serving.database.now()))).live.incidents == 0
+        assert (
+            await serving.operations.results.of(parse_reporting_period("7d", serving.database.now()))
+        ).live.incidents == 0
         assert (await Pages(serving.operations, None).dashboard()).only_practice
         decided = await setup.test_actions("checkout")
         assert (decided.keys(), decided["deny"]) == ({"needs_approval", "deny"}, ["pause"])
-        view = await setup_view(serving.operations)
+        view = await build_setup_view(serving.operations)
         assert (view.alerts.state, view.notifications.state, view.actions.state, view.done) == (
             "todo",
             "done",
@@ -130,7 +132,7 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
 @pytest.mark.usefixtures("processes")
 async def test_a_saved_prometheus_that_cannot_be_used_is_a_health_problem_and_stops_nothing(tmp_path, prometheus):
     async with commander(sqlite_home(tmp_path), prometheus_queries=tmp_path / "missing.toml") as serving:
-        await Changes(serving.database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
+        await SettingsEditor(serving.database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)
         await serving.sources.reload()
         (problem,) = [row for row in await serving.operations.health() if row.state == "down"]
         assert (problem.link, "missing.toml" in problem.detail) == ("/ops/setup#metrics", True)

@@ -10,7 +10,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
 from incident_commander.incidents.voting.faults import FaultChange
-from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.incident.live_vote import LiveVote
 from incident_commander.web.views.ops import OpsView
 from tests.web.api.operations import MockedOperations
@@ -43,7 +43,7 @@ class ToldOperations(MockedOperations):
 
     async def dashboard(self, within=None, *, is_signed_in=False) -> OpsView:
         self.dashboard_reads += 1
-        return OpsView(cards=agent_cards(()))
+        return OpsView(cards=build_agent_cards(()))
 
     async def page(self, address) -> OpsView:
         self.reads += 1

@@ -24,14 +24,14 @@ from incident_commander.core.incident import Incident, IncidentStatus, Stage
 from incident_commander.core.provenance import Figure, Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.incidents.impact.usage import Call
-from incident_commander.llm.services import configured
-from incident_commander.web.views.ai import AiState, ai_view
-from incident_commander.web.views.board import agent_row, figure_row
+from incident_commander.incidents.impact.usage import AttributedCall
+from incident_commander.llm.services import list_ai_service_states
+from incident_commander.web.views.ai import AiState, build_ai_view
+from incident_commander.web.views.board import build_agent_statistics_row, build_figure_row
 from incident_commander.web.views.ops import OpsView
 from incident_commander.web.views.pages.address import TABS
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view, top_view
+from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from incident_commander.web.views.results import TrendRow
 from tests.web.api.used import asked_for, called, reported
 
@@ -295,10 +295,14 @@ def view(until: int = len(TOLD), shown: Incident | None = None) -> OpsView:
     """The view after the first events of the story; with none, of a quiet installation."""
     subject = shown or incident()
     board = OpsView(
-        agents=tuple(agent_row(name, [RUN] if until else []) for name in AGENTS),
-        figures=tuple(TrendRow(**dict(figure_row(each)), key=each.name) for each in FIGURES),
+        agents=tuple(build_agent_statistics_row(name, [RUN] if until else []) for name in AGENTS),
+        figures=tuple(TrendRow(**dict(build_figure_row(each)), key=each.name) for each in FIGURES),
         health=HEALTH,
-        ai=ai_view(AiState(configured({"ai": "aws"}), (), reported(Call(called())), asked_for(subject.id))),
+        ai=build_ai_view(
+            AiState(
+                list_ai_service_states({"ai": "aws"}), (), reported(AttributedCall(called())), asked_for(subject.id)
+            )
+        ),
     )
     return (
         board | all_tabs(events(*TOLD[:until], id=subject.id), (alert(), alert("prometheus")), subject)
@@ -311,7 +315,7 @@ def all_tabs(happened, alerts=(), shown=None) -> OpsView:
     """An incident's page with all its tabs at once."""
     subject = shown or incident()
     data = IncidentData(subject.id, IncidentRecord(subject, tuple(happened)), alerts, Snapshot(), "working")
-    found = top_view(data, at(300))
+    found = build_incident_header(data, at(300))
     for tab in TABS["incident"]:
-        found |= tab_view(data, tab, RULE)
+        found |= build_incident_tab(data, tab, RULE)
     return found

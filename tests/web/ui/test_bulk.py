@@ -8,8 +8,8 @@ from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.incidents.people.manual import ManualControl, NotPossible
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.silences import moment
-from incident_commander.web.ui.ops.bulk.commands import MOST_INCIDENTS, carry_out_all
+from incident_commander.oncall.silences import read_silences_at
+from incident_commander.web.ui.ops.bulk.commands import MAX_INCIDENTS_PER_COMMAND, run_bulk_command
 from tests.core.store.databases import alert, incident, opened
 
 SERVICES = {"a": "shop", "b": "shop", "held": "shop", "seen": "mail", "secret": "bank"}
@@ -32,7 +32,7 @@ async def operations(tmp_path):
 
 async def groups(operations):
     async with operations.database.read() as unit:
-        now = await moment(unit, operations.database.now())
+        now = await read_silences_at(unit, operations.database.now())
         return [await unit.incident_list.group_of(name, now) for name in SERVICES]
 
 
@@ -46,7 +46,7 @@ async def groups(operations):
 )
 async def test_only_permitted_incidents_change_and_the_others_are_named(operations, form, said, group):
     before = await groups(operations)
-    result = await carry_out_all(operations, ADA, form | {"incidents": "a b a seen secret unknown"})
+    result = await run_bulk_command(operations, ADA, form | {"incidents": "a b a seen secret unknown"})
     assert result.notice.startswith(said)
     assert "“Title seen” was skipped: you need the responder role" in result.notice
     for name in ("secret", "unknown"):
@@ -54,15 +54,15 @@ async def test_only_permitted_incidents_change_and_the_others_are_named(operatio
     assert (result.done, result.about, result.is_partial) == (["a", "b"], "Title a; Title b", True)
     assert await groups(operations) == [group, group, *before[2:]]
 
-    assert not (await carry_out_all(operations, ADA, result.undo)).is_partial
+    assert not (await run_bulk_command(operations, ADA, result.undo)).is_partial
     assert await groups(operations) == (["working", "working", *before[2:]] if group == "over" else before)
 
 
 async def test_acknowledging_takes_nothing_from_others_and_undo_keeps_earlier_acknowledgements(operations):
-    await carry_out_all(operations, ADA, {"do": "acknowledge", "incidents": "a"})
-    result = await carry_out_all(operations, ADA, {"do": "acknowledge", "incidents": "a b held"})
+    await run_bulk_command(operations, ADA, {"do": "acknowledge", "incidents": "a"})
+    result = await run_bulk_command(operations, ADA, {"do": "acknowledge", "incidents": "a b held"})
     assert "“Title held” was skipped: Grace has already acknowledged it." in result.notice
-    await carry_out_all(operations, ADA, result.undo)
+    await run_bulk_command(operations, ADA, result.undo)
     assert (await groups(operations))[:3] == ["taken", "needs_you", "taken"]
 
 
@@ -72,10 +72,10 @@ async def test_a_wrong_command_changes_nothing(operations):
         ({"do": "close", "incidents": "a"}, "Choose why"),
         ({"do": "close", "incidents": "a", "closure": "other"}, "reason"),
         ({"do": "silence", "incidents": "a", "lasts": "for ever", "reason": "noise"}, "1 hour"),
-        ({"do": "acknowledge", "incidents": "a " * (MOST_INCIDENTS + 1)}, "between 1 and 50"),
+        ({"do": "acknowledge", "incidents": "a " * (MAX_INCIDENTS_PER_COMMAND + 1)}, "between 1 and 50"),
         ({"do": "acknowledge", "incidents": "secret \0"}, "no access"),
         ({"do": "approve", "incidents": "a"}, "no command"),
     ):
         with pytest.raises((ValueError, NotPossible), match=said):
-            await carry_out_all(operations, ADA, form)
+            await run_bulk_command(operations, ADA, form)
     assert await groups(operations) == before

@@ -6,14 +6,22 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.web.ui.components.charts import HEIGHT, WIDTH, ChartView, Series, draw, time_ticks, value_ticks
+from incident_commander.web.ui.components.charts import (
+    HEIGHT,
+    WIDTH,
+    ChartSeries,
+    ChartView,
+    compute_time_ticks,
+    compute_value_ticks,
+    draw_line_chart,
+)
 
 POINT = re.compile(r"(-?[\d.]+) (-?[\d.]+)")
 
 
 def drawn(*values: tuple[float | None, ...], unit: str = "USD", interval: float = 60.0) -> ChartView:
-    series = [Series(name=f"curve {place}", tone="ours", values=each) for place, each in enumerate(values)]
-    return draw("cost", "Cost", "It rises.", series, interval_seconds=interval, unit=unit)
+    series = [ChartSeries(name=f"curve {place}", tone="ours", values=each) for place, each in enumerate(values)]
+    return draw_line_chart("cost", "Cost", "It rises.", series, interval_seconds=interval, unit=unit)
 
 
 def points(path: str) -> list[tuple[float, float]]:
@@ -48,15 +56,17 @@ def test_the_table_holds_each_curves_value_at_each_labelled_time() -> None:
 
 
 def test_moments_outside_of_the_time_drawn_are_left_out() -> None:
-    series = [Series(name="a", tone="ours", values=(0.0, 1.0, 2.0))]
-    view = draw("c", "", "", series, interval_seconds=60, unit="", marks=[(60, "in", "ours"), (999, "out", "plain")])
+    series = [ChartSeries(name="a", tone="ours", values=(0.0, 1.0, 2.0))]
+    view = draw_line_chart(
+        "c", "", "", series, interval_seconds=60, unit="", marks=[(60, "in", "ours"), (999, "out", "plain")]
+    )
     assert [(mark.text, mark.at) for mark in view.marks] == [("in", 50.0)]
 
 
 def test_labels_that_could_touch_are_in_different_rows() -> None:
-    series = [Series(name="a", tone="ours", values=(0.0,) * 101)]
+    series = [ChartSeries(name="a", tone="ours", values=(0.0,) * 101)]
     marks = [(10, "configuration", "plain"), (20, "deploy", "plain"), (45, "alert", "plain"), (90, "action", "ours")]
-    view = draw("c", "", "", series, interval_seconds=1, unit="", marks=marks)
+    view = draw_line_chart("c", "", "", series, interval_seconds=1, unit="", marks=marks)
     assert [mark.row for mark in view.marks] == [0, 1, 1, 0]
 
 
@@ -78,7 +88,7 @@ def test_every_point_lies_within_the_drawing(values: list[float | None]) -> None
 
 @given(st.floats(-1e12, 1e12), st.floats(1e-9, 1e12))
 def test_value_ticks_are_few_and_cover_the_range(low: float, span: float) -> None:
-    ticks = value_ticks(low, low + span)
+    ticks = compute_value_ticks(low, low + span)
     assert 2 <= len(ticks) <= 7
     slack = 1e-6 * max(span, abs(low), 1e-300)
     assert ticks[0] <= low + slack
@@ -87,14 +97,14 @@ def test_value_ticks_are_few_and_cover_the_range(low: float, span: float) -> Non
 
 @given(st.floats(1, 1e7))
 def test_time_ticks_start_at_zero_and_stay_within_the_range(seconds: float) -> None:
-    ticks = time_ticks(seconds)
+    ticks = compute_time_ticks(seconds)
     assert ticks[0] == 0
     assert ticks[-1] <= seconds * (1 + 1e-6)
     assert len(ticks) <= 8
 
 
 def test_a_tiny_value_is_not_scaled_up_to_fill_the_chart() -> None:
-    series = [Series(name="a", tone="ours", values=(0.0, 0.001))]
-    view = draw("c", "", "", series, interval_seconds=60, unit="USD", least_top=1.0)
+    series = [ChartSeries(name="a", tone="ours", values=(0.0, 0.001))]
+    view = draw_line_chart("c", "", "", series, interval_seconds=60, unit="USD", least_top=1.0)
     assert view.value_ticks[-1].text == "$1"
     assert points(view.curves[0].path)[-1][1] > 0.99 * HEIGHT

@@ -6,7 +6,7 @@ from reflex.istate.data import RouterData
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.web.ui import services
-from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
 from incident_commander.web.ui.ops.incident.people_state import PeopleState
 from tests.core.access.team import team_in
 from tests.web.ui.test_operator import Session
@@ -18,10 +18,10 @@ pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:Deprecati
 @pytest.fixture
 async def team(tmp_path):
     async with team_in(tmp_path) as team:
-        services.provide(services.Services(team.commander.operations, None))
+        services.provide_services(services.Services(team.commander.operations, None))
         services.provide_access(team.commander.permission)
         yield team
-        services.provide(None)
+        services.provide_services(None)
 
 
 async def signed_in(role="admin"):
@@ -63,7 +63,7 @@ async def test_a_command_that_ends_after_navigation_is_not_confirmed_on_the_new_
         state.router = RouterData.from_router_data({"pathname": "/ops/incidents/b", "asPath": "/ops/incidents/b"})
         return "Closed."
 
-    await act(Session(state), f"{TOAST}close", slow)
+    await run_control(Session(state), f"{TOAST}close", slow)
     assert (state.notice, state.busy) == ("", "")
 
 

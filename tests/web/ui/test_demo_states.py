@@ -14,8 +14,8 @@ from incident_commander.web.ui.demo import player as player_module
 from incident_commander.web.ui.demo.player import PlayerState
 from incident_commander.web.ui.demo.state import DemoState
 from incident_commander.web.ui.recordings import Recordings
-from incident_commander.web.views.progress import Progress
-from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed, TooManyRuns
+from incident_commander.web.views.progress import ProgressReport
+from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed, TooManyQueuedRuns
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.web.ui.recorded import recording
 from tests.web.ui.test_states import entered, handler
@@ -36,13 +36,13 @@ class ToldRuns(DemoRuns):
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[Progress | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording, None]:
         self.asked.append((scenario, seed, dict(assumed or {})))
         return self._tell(scenario, seed)
 
-    async def _tell(self, scenario: str, seed: int) -> AsyncGenerator[Progress | Recording, None]:
+    async def _tell(self, scenario: str, seed: int) -> AsyncGenerator[ProgressReport | Recording, None]:
         try:
-            yield Progress(stage="diagnose", text="Root cause confirmed", share=0.4)
+            yield ProgressReport(stage="diagnose", text="Root cause confirmed", share=0.4)
             if self.trouble is not None:
                 raise self.trouble
             yield recording(scenario=scenario, seed=seed)
@@ -248,7 +248,11 @@ async def test_an_empty_seed_is_drawn(viewer: Viewer) -> None:
 
 @pytest.mark.parametrize(
     "trouble",
-    [TooManyRuns("10 runs are already waiting; try again in a minute"), RunFailed("the run died"), OSError("no space")],
+    [
+        TooManyQueuedRuns("10 runs are already waiting; try again in a minute"),
+        RunFailed("the run died"),
+        OSError("no space"),
+    ],
 )
 async def test_a_run_that_does_not_come_to_its_end_says_why_and_leaves_what_was_shown(
     viewer: Viewer, trouble: Exception
@@ -400,7 +404,7 @@ async def test_a_source_is_closed_once_nobody_wants_it() -> None:
     async def wanted() -> bool:
         return len(got) < 3
 
-    async for number in viewers.while_wanted(source(), wanted, look_seconds=0.01):
+    async for number in viewers.stream_while_wanted(source(), wanted, look_seconds=0.01):
         got.append(number)
     assert (got, closed) == ([0, 1, 2], [True])
 
@@ -417,7 +421,7 @@ async def test_a_source_that_says_nothing_is_closed_too_once_nobody_wants_it() -
         looked += 1
         return looked < 3
 
-    assert [each async for each in viewers.while_wanted(silent(), wanted, look_seconds=0.01)] == []
+    assert [each async for each in viewers.stream_while_wanted(silent(), wanted, look_seconds=0.01)] == []
 
 
 async def test_what_goes_wrong_in_a_source_is_told() -> None:
@@ -429,5 +433,5 @@ async def test_what_goes_wrong_in_a_source_is_told() -> None:
         return True
 
     with pytest.raises(RunFailed, match="the run died"):
-        async for _ in viewers.while_wanted(failing(), wanted):
+        async for _ in viewers.stream_while_wanted(failing(), wanted):
             pass

@@ -6,26 +6,31 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.texts import wording as text
-from incident_commander.demo.replay.case_results import CaseResult, CaseResults, figures_of
+from incident_commander.demo.replay.case_results import CaseResult, CaseResults, compute_case_figures
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.ui.demo.assumptions import (
     NotTaken,
-    as_shipped,
-    in_force,
+    build_assumption_rows,
+    format_assumed_figure,
+    load_default_figures,
     parse_figure,
-    rows,
-    shipped_figures,
-    written,
+    reset_figures,
+    resolve_figure_values,
 )
 from incident_commander.web.ui.demo.frames import Played
-from incident_commander.web.ui.demo.many_cases import many_cases, standing
-from incident_commander.web.ui.demo.narration import clock_text, human_side, our_side, predictions
-from incident_commander.web.ui.demo.view import demo_view, label
+from incident_commander.web.ui.demo.many_cases import compare_with_stored_cases, summarise_stored_cases
+from incident_commander.web.ui.demo.narration import (
+    format_elapsed_time,
+    list_checked_predictions,
+    narrate_agent_response,
+    narrate_engineer_response,
+)
+from incident_commander.web.ui.demo.view import build_demo_view, format_scenario_label
 from tests.web.ui.recorded import FIGURES, FILES, courses, kept, recording
 
 
 def played(of: Recording, **prices: float) -> Played:
-    return Played(of, in_force(of.assumptions, prices))
+    return Played(of, resolve_figure_values(of.assumptions, prices))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
@@ -38,21 +43,21 @@ def test_at_the_end_the_figures_are_the_reports(file: Path) -> None:
         (clock.mttr_seconds, end.ours.mttr),
         (clock.baseline_mttr_seconds, end.human.mttr),
     ):
-        assert cell.text == text.duration(seconds) if seconds is not None else cell.state == "never"
+        assert cell.text == text.format_duration(seconds) if seconds is not None else cell.state == "never"
     if clock.mttd_seconds is not None:
-        assert end.human.mtta.text == text.duration(round(of.baseline.acknowledged_seconds - clock.mttd_seconds))
+        assert end.human.mtta.text == text.format_duration(round(of.baseline.acknowledged_seconds - clock.mttd_seconds))
     comparison = of.record.comparison if of.record else None
     if comparison is not None:
-        assert end.ours.usd.text == text.whole_usd(comparison.ours_usd)
-        assert end.human.usd.text == text.whole_usd(comparison.human_usd)
-        assert end.nobody.usd.text == text.whole_usd(comparison.nobody_usd)
-        assert end.saved == text.whole_usd(round(comparison.human_usd - comparison.ours_usd, 2))
+        assert end.ours.usd.text == text.format_whole_usd(comparison.ours_usd)
+        assert end.human.usd.text == text.format_whole_usd(comparison.human_usd)
+        assert end.nobody.usd.text == text.format_whole_usd(comparison.nobody_usd)
+        assert end.saved == text.format_whole_usd(round(comparison.human_usd - comparison.ours_usd, 2))
 
 
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_every_recording_that_comes_with_the_product_can_be_shown(file: Path) -> None:
     of = kept(file.name)
-    view = demo_view(played(of), "recorded")
+    view = build_demo_view(played(of), "recorded")
     assert view.ending.title
     assert view.ending.really
     assert view.result
@@ -130,30 +135,30 @@ def test_each_responder_has_a_status_that_follows_its_events() -> None:
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_the_stored_figures_of_a_case_give_the_saving_that_the_page_shows(file: Path) -> None:
     of = kept(file.name)
-    saved = figures_of(of.courses, of.answer).saved_usd(in_force(of.assumptions, {}))
+    saved = compute_case_figures(of.courses, of.answer).saved_usd(resolve_figure_values(of.assumptions, {}))
     assert saved == pytest.approx(played(of).saved_usd_at(1e9), abs=0.05)
 
 
 def test_a_case_is_ranked_among_the_other_stored_cases_at_the_same_prices(tmp_path: Path) -> None:
     file, of = tmp_path / "results.json", recording()
-    assert standing(played(of), {}, file) == ""
+    assert compare_with_stored_cases(played(of), {}, file) == ""
     others = {1: courses(ours=10), 2: courses(ours=50), 3: courses(ours=70), of.run.seed: of.courses}
     cases = [
-        CaseResult(scenario=of.run.scenario, seed=seed, ending="fixed", figures=figures_of(each, of.answer))
+        CaseResult(scenario=of.run.scenario, seed=seed, ending="fixed", figures=compute_case_figures(each, of.answer))
         for seed, each in others.items()
     ]
     file.write_text(CaseResults(computed_at=of.recorded_at, command="bench", cases=cases).model_dump_json())
-    assert standing(played(of), {}, file) == (
+    assert compare_with_stored_cases(played(of), {}, file) == (
         "Of 3 other simulated cases, 1 saved more than this one and 1 recovered sooner. "
         "The median saving is $30, and the median time to recover is 12 min 30 s."
     )
-    at_revenue = standing(played(of, usd_per_failed_request=0.1), {"revenue": 36_000}, file)
+    at_revenue = compare_with_stored_cases(played(of, usd_per_failed_request=0.1), {"revenue": 36_000}, file)
     assert "1 saved more than this one and 1 recovered sooner. The median saving is $150," in at_revenue
 
 
 def test_both_sides_are_told_in_the_order_of_time() -> None:
     of = recording()
-    ours, human = our_side(of), human_side(of)
+    ours, human = narrate_agent_response(of), narrate_engineer_response(of)
     for told in (ours, human):
         assert [sentence.at for sentence in told] == sorted(sentence.at for sentence in told)
     words = " ".join(sentence.text for sentence in ours)
@@ -171,14 +176,14 @@ def test_both_sides_are_told_in_the_order_of_time() -> None:
 
 def test_customers_who_were_well_before_the_alarm_are_not_told_as_mended() -> None:
     of = recording(told=courses(ours=4, human=4), onset=False, executed=False, acceptable=True, status="closed")
-    told = [sentence.text for sentence in (*our_side(of), *human_side(of))]
+    told = [sentence.text for sentence in (*narrate_agent_response(of), *narrate_engineer_response(of))]
     assert "Customers are no longer affected." not in told
-    assert human_side(of)[-1].text == "There was nothing for the engineer to fix."
+    assert narrate_engineer_response(of)[-1].text == "There was nothing for the engineer to fix."
 
 
 def test_a_run_without_an_alarm_is_told_too() -> None:
     of = recording(alarm=False, executed=False, acceptable=True, onset=False, mttr_seconds=None)
-    view = demo_view(played(of), "run")
+    view = build_demo_view(played(of), "run")
     assert [sentence.text for sentence in view.ours][-1] == "No alert fired, so nothing was investigated."
     end = played(of).frame(1e9)
     assert (end.ours.mttd.text, end.human.mtta.text) == ("No alert", "No alert")
@@ -226,7 +231,7 @@ def test_that_there_was_no_fault_is_not_told_before_the_end() -> None:
     ],
 )
 def test_the_end_says_honestly_how_it_came_out(of: Recording, tone: str, title: str) -> None:
-    ending = demo_view(played(of), "run").ending
+    ending = build_demo_view(played(of), "run").ending
     assert (ending.tone, ending.title) == (tone, title)
     assert ending.really.startswith("Report readers hold all sessions of orders-db.")
 
@@ -235,12 +240,12 @@ def test_a_person_who_was_called_is_not_counted_as_a_repair() -> None:
     of = recording(status="escalated", mttr_seconds=None, executed=False, acceptable=False)
     shown = played(of)
     assert shown.frame(shown.seconds).ours.mttr.state == "never"
-    assert "does not simulate the engineer's response" in demo_view(shown, "run").result
+    assert "does not simulate the engineer's response" in build_demo_view(shown, "run").result
 
 
 def test_the_engineer_who_was_called_repairs_it_later_than_alone() -> None:
     shown = played(kept("ddos_attack-3.json"))
-    view = demo_view(shown, "recorded")
+    view = build_demo_view(shown, "recorded")
     human, ours, nobody = (shown.usd_at(course, shown.seconds) for course in ("human", "ours", "nobody"))
     end = shown.frame(shown.seconds).ours
     assert human < ours < nobody
@@ -252,10 +257,10 @@ def test_the_engineer_who_was_called_repairs_it_later_than_alone() -> None:
 
 def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
     file, when = tmp_path / "results.json", recording().recorded_at
-    assert "bench scenarios --save" in many_cases(file).summary
+    assert "bench scenarios --save" in summarise_stored_cases(file).summary
     cases = [CaseResult(scenario="a", seed=n, ending=end) for n, end in enumerate(("fixed", "fixed", "approved"))]
     file.write_text(CaseResults(computed_at=when, command="bench", cases=cases).model_dump_json())
-    many = many_cases(file)
+    many = summarise_stored_cases(file)
     assert many.summary == (
         "Of 3 cases: 2 fixed automatically, 1 fixed after an approval, 0 handed to a person, 0 got a wrong fix"
     )
@@ -263,14 +268,14 @@ def test_many_cases_are_counted_from_their_file(tmp_path: Path) -> None:
 
 
 def test_a_prediction_says_how_likely_by_when_and_how_it_came_out() -> None:
-    (line,) = predictions(recording())
+    (line,) = list_checked_predictions(recording())
     assert (line.text, line.probability, line.by) == ("checkout-api error ratio above 5%", "78%", "4 min")
     assert line.state == "hit"
     assert line.outcome == "The response prevented this. It happened in the simulation in which nobody responded."
 
 
 def test_the_chart_says_in_words_what_it_shows() -> None:
-    chart = demo_view(played(recording()), "run").chart
+    chart = build_demo_view(played(recording()), "run").chart
     assert [curve.tone for curve in chart.curves] == ["nobody", "human", "ours"]
     assert "Incident Commander: $48" in chart.summary
     assert [mark.text for mark in chart.marks] == ["Alert", "Automatic fix", "Engineer's fix"]
@@ -280,11 +285,11 @@ def test_the_chart_says_in_words_what_it_shows() -> None:
     ("seconds", "shown"), [(0, "0 s"), (59.4, "59 s"), (65, "1 min 5 s"), (6450, "1 h 47 min"), (-3, "0 s")]
 )
 def test_the_clock_is_written_like_every_duration(seconds: float, shown: str) -> None:
-    assert clock_text(seconds) == shown
+    assert format_elapsed_time(seconds) == shown
 
 
 def test_a_scenario_has_a_name_that_a_person_reads() -> None:
-    assert [label(name) for name in ("ddos_attack", "api_overload", "memory_leak")] == [
+    assert [format_scenario_label(name) for name in ("ddos_attack", "api_overload", "memory_leak")] == [
         "DDoS attack",
         "API overload",
         "Memory leak",
@@ -322,7 +327,9 @@ def test_another_figure_is_refused_with_why_and_what_is_possible(wrote: str, why
 
 
 def test_what_the_viewer_chose_is_told_from_what_ships() -> None:
-    (failed, *others) = rows(FIGURES, {"usd_per_failed_request": 0.5}, {"human_notice_seconds": "not a number"})
+    (failed, *others) = build_assumption_rows(
+        FIGURES, {"usd_per_failed_request": 0.5}, {"human_notice_seconds": "not a number"}
+    )
     assert (failed.value, failed.shipped, failed.yours) == ("0.5", "0.02", True)
     assert [row.yours for row in others] == [False] * 3
     assert [row.problem for row in others] == ["", "not a number", ""]
@@ -332,18 +339,18 @@ def test_what_the_viewer_chose_is_told_from_what_ships() -> None:
 def test_a_runs_own_choices_can_be_put_back_to_what_shipped() -> None:
     (notice,) = (figure for figure in FIGURES if figure.name == "human_notice_seconds")
     chosen = notice.model_copy(update={"value": 5.0, "shipped": 60.0})
-    assert as_shipped([chosen]) == (notice,)
+    assert reset_figures([chosen]) == (notice,)
 
 
 def test_every_shipped_figure_names_its_source() -> None:
-    shipped = rows(shipped_figures(), {}, {})
+    shipped = build_assumption_rows(load_default_figures(), {}, {})
     assert {"price", "human", "other"} == {row.group for row in shipped}
     assert all(row.source for row in shipped)
 
 
 @pytest.mark.parametrize(("value", "shown"), [(240.0, "240"), (0.005, "0.005"), (5e-05, "0.00005"), (0.0, "0")])
 def test_a_figure_is_written_without_an_exponent(value: float, shown: str) -> None:
-    assert written(value) == shown
+    assert format_assumed_figure(value) == shown
 
 
 def test_a_run_that_harmed_no_customer_is_not_said_to_have_failed_to_recover() -> None:

@@ -9,16 +9,16 @@ import reflex as rx
 from reflex.utils import format as reflex_format
 from starlette.applications import Starlette
 
-from incident_commander.web.ui.app import app_of
-from incident_commander.web.ui.live import BY_ROW, Broadcaster, broadcasting
+from incident_commander.web.ui.app import create_reflex_app
+from incident_commander.web.ui.live import BY_ROW, Broadcaster, run_broadcaster
 from incident_commander.web.ui.ops.state import LiveState
 from incident_commander.web.ui.reflex_internals import ReflexSockets, delta
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.address import PageAddress
 from tests.web.ui import story
 from tests.web.ui.doubles import RecordedSockets, ToldOperations
 
 LIVE_ROOM = "a room"
-INCIDENT, LIST = Address("incident", story.ID), Address("list")
+INCIDENT, LIST = PageAddress("incident", story.ID), PageAddress("list")
 
 
 async def until(condition: Callable[[], bool]) -> None:
@@ -47,7 +47,7 @@ def test_every_part_of_a_view_has_its_var_and_serialises_as_reflex_would() -> No
 
 
 async def test_reflex_still_has_the_rooms_and_the_event_that_the_broadcast_uses() -> None:
-    app = app_of(Starlette())
+    app = create_reflex_app(Starlette())
     sockets = ReflexSockets(app, LiveState)
     namespace = app.event_namespace
     assert namespace is not None
@@ -164,7 +164,7 @@ async def test_a_commit_while_a_view_is_read_is_not_lost() -> None:
 
 async def test_a_burst_of_commits_is_one_push() -> None:
     operations, sockets = ToldOperations(until=1), RecordedSockets()
-    async with broadcasting(sockets, operations) as live:
+    async with run_broadcaster(sockets, operations) as live:
         await live.show("a", INCIDENT, "/")
         sockets.sent.clear()
         for moment in range(2, len(story.TOLD) + 1):

@@ -24,9 +24,9 @@ TOKEN = "a-token-that-a-test-has-set"
 def operations(tmp_path: Path) -> Iterator[ToldOperations]:
     """The response that the accessor leads to."""
     operations = ToldOperations()
-    services.provide(services.Services(operations, Broadcaster(RecordedSockets(), operations)))
+    services.provide_services(services.Services(operations, Broadcaster(RecordedSockets(), operations)))
     yield operations
-    services.provide(None)
+    services.provide_services(None)
 
 
 @pytest.fixture(autouse=True)

@@ -51,13 +51,13 @@ class Pages:
 
     def __init__(self) -> None:
         self.operations = ToldOperations()
-        services.provide(services.Services(self.operations, Broadcaster(RecordedSockets(), self.operations)))
+        services.provide_services(services.Services(self.operations, Broadcaster(RecordedSockets(), self.operations)))
 
 
 @pytest.fixture
 def pages() -> Iterator[Pages]:
     yield Pages()
-    services.provide(None)
+    services.provide_services(None)
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from incident_commander.web.ui.transparency.address import YOURS
 from incident_commander.web.ui.transparency.own_run_state import OwnRunState
 from incident_commander.web.ui.transparency.state import TransparencyState
 from incident_commander.web.views.incident.rounds import RoundView
-from incident_commander.web.views.progress import Progress
+from incident_commander.web.views.progress import ProgressReport
 from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.web.ui.test_states import entered, handler
@@ -40,15 +40,15 @@ class ToldRuns(DemoRuns):
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[Progress | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording, None]:
         self.asked.append((scenario, seed, dict(faults or {})))
         return self._tell(dict(faults or {}))
 
-    async def _tell(self, faults: dict[Voter, VoterFault]) -> AsyncGenerator[Progress | Recording, None]:
+    async def _tell(self, faults: dict[Voter, VoterFault]) -> AsyncGenerator[ProgressReport | Recording, None]:
         if self.viewer is not None and self.stopped_meanwhile:
             await handler(self.viewer, "cancel")
         vote = RoundView(round=1, state="voting", text="1 of 5 for one plan, 4 needed: voting", n=5, required=4)
-        yield Progress(stage="deliberate", text="Detection: Restart", share=0.5, vote=vote)
+        yield ProgressReport(stage="deliberate", text="Detection: Restart", share=0.5, vote=vote)
         if self.viewer is not None:
             self.seen.append((self.viewer.step, self.viewer.lines, [each.round for each in self.viewer.rounds]))
         if self.trouble is not None:

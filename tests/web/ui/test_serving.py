@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from incident_commander.web.ui.recordings import Recordings
-from incident_commander.web.ui.services import NotRunning, recordings, running
-from incident_commander.web.ui.serving import serving
+from incident_commander.web.ui.services import NotRunning, get_recording_services, get_running_services
+from incident_commander.web.ui.serving import open_page_services
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.recording.demo_runs import DemoRuns
 from incident_commander.web.views.recording.folder import RecordingsFolder
@@ -50,7 +50,7 @@ def shown(tmp_path: Path) -> Recordings:
 
 def is_running() -> bool:
     try:
-        running()
+        get_running_services()
     except NotRunning:
         return False
     return True
@@ -58,26 +58,26 @@ def is_running() -> bool:
 
 async def test_the_pages_reach_the_response_for_as_long_as_it_serves(shown: Recordings) -> None:
     response = ResponseThatFails(OSError(), failures=0)
-    async with serving(RecordedSockets(), response, shown, authenticator(), final=()):
-        assert running().operations.scenario_names()
-        assert recordings() is shown
+    async with open_page_services(RecordedSockets(), response, shown, authenticator(), final=()):
+        assert get_running_services().operations.scenario_names()
+        assert get_recording_services() is shown
     assert response.stops == 1
     assert not is_running()
     with pytest.raises(NotRunning):
-        recordings()
+        get_recording_services()
 
 
 async def test_the_exhibits_are_shown_while_the_response_cannot_start_and_why_is_said(shown: Recordings) -> None:
     response = ResponseThatFails(OSError("no space left on device"), failures=10**6)
-    async with serving(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=1000):
-        assert recordings() is shown
+    async with open_page_services(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=1000):
+        assert get_recording_services() is shown
         with pytest.raises(NotRunning, match="no space left on device"):
-            running()
+            get_running_services()
 
 
 async def test_the_response_is_tried_again_until_it_starts(shown: Recordings) -> None:
     response = ResponseThatFails(OSError("connection refused"), failures=3)
-    async with serving(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=0.001):
+    async with open_page_services(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=0.001):
         await asyncio.wait_for(response.up.wait(), 120)
         await asyncio.sleep(0)
         assert is_running()
@@ -88,6 +88,6 @@ async def test_the_response_is_tried_again_until_it_starts(shown: Recordings) ->
 async def test_what_trying_again_cannot_mend_ends_the_server(shown: Recordings) -> None:
     response = ResponseThatFails(AlreadyServed("stop the other one"), failures=1)
     with pytest.raises(AlreadyServed, match="stop the other one"):
-        async with serving(RecordedSockets(), response, shown, authenticator(), final=(AlreadyServed,)):
+        async with open_page_services(RecordedSockets(), response, shown, authenticator(), final=(AlreadyServed,)):
             pytest.fail("it served")
     assert response.starts == 1

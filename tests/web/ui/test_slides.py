@@ -8,9 +8,9 @@ from typer.testing import CliRunner
 
 from incident_commander.core.settings import RECORDINGS
 from incident_commander.demo.replay.recording import load_recording
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.web.ui.demo.slides import FRAMES_A_SECOND, Deck
-from incident_commander.web.views.reports.typesetting import as_pdf
+from incident_commander.web.views.reports.typesetting import typeset_pdf
 from tests.web.views.reports.test_pdf import text_of
 
 from . import recorded
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.usefixtures("processes")
 
 
 def export(*arguments):
-    return CliRunner().invoke(command_line(["demo"]), ["demo", "export", *map(str, arguments)])
+    return CliRunner().invoke(build_command_line(["demo"]), ["demo", "export", *map(str, arguments)])
 
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json")), ids=lambda file: file.stem)
@@ -36,14 +36,14 @@ def test_every_recording_gives_two_minutes_and_slides_with_its_costs_and_their_b
     shown = [float(cell.lstrip("$").replace(",", "")) for cell in comparison["rows"][0][1:]]
     scored = recording.record.comparison
     assert shown == pytest.approx([scored.ours_usd, scored.human_usd, scored.nobody_usd], abs=0.51)
-    assert as_pdf("slides", deck.document(slides)).startswith(b"%PDF")
+    assert typeset_pdf("slides", deck.document(slides)).startswith(b"%PDF")
 
 
 @pytest.mark.usefixtures("external_programs")
 def test_markup_in_a_recording_stays_text():
     words = '#panic("x") *bold* $y$'
     deck = Deck(recorded.recording().model_copy(update={"title": words}), {})
-    assert words in text_of(as_pdf("slides", deck.document(deck.slides())))
+    assert words in text_of(typeset_pdf("slides", deck.document(deck.slides())))
 
 
 def test_without_ffmpeg_it_says_so_and_can_still_write_the_same_slides_twice(tmp_path, monkeypatch):

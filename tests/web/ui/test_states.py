@@ -30,9 +30,9 @@ class Running:
 def running() -> Iterator[Running]:
     """The accessor filled for one test."""
     around = Running()
-    services.provide(services.Services(around.operations, Broadcaster(around.sockets, around.operations)))
+    services.provide_services(services.Services(around.operations, Broadcaster(around.sockets, around.operations)))
     yield around
-    services.provide(None)
+    services.provide_services(None)
 
 
 async def test_entering_ops_joins_the_live_room_with_a_snapshot(running: Running) -> None:

@@ -7,16 +7,16 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.texts.reader_zone import reader_zone, reading_in
-from incident_commander.oncall.schedules.wording import time_text
-from incident_commander.oncall.silences import silences
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.texts.reader_zone import get_reader_zone, use_reader_zone
+from incident_commander.oncall.schedules.wording import format_schedule_time
+from incident_commander.oncall.silences import list_silences
 from incident_commander.web.ui import services
 from incident_commander.web.ui.live import Broadcaster
-from incident_commander.web.ui.on_call.times import in_reader_zone
-from incident_commander.web.ui.operator import act
-from incident_commander.web.views.local_times import with_local_times
-from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.ui.on_call.times import localise_shift_times
+from incident_commander.web.ui.operator import run_control
+from incident_commander.web.views.local_times import localise_view_times
+from incident_commander.web.views.pages.address import TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
@@ -34,10 +34,10 @@ WRITTEN = "deployed at 14:03 UTC"
 @pytest.fixture
 async def team(tmp_path):
     async with team_in(tmp_path) as team:
-        services.provide(services.Services(team.commander.operations, None))
+        services.provide_services(services.Services(team.commander.operations, None))
         services.provide_access(team.commander.permission)
         yield team
-        services.provide(None)
+        services.provide_services(None)
 
 
 async def test_readers_in_two_zones_get_their_own_times_and_the_same_words_of_people(team):
@@ -50,7 +50,7 @@ async def test_readers_in_two_zones_get_their_own_times_and_the_same_words_of_pe
     sockets = RecordedSockets()
     live = Broadcaster(sockets, Pages(team.commander.operations, None))
     for zone in (KOLKATA, UTC):
-        await live.show(str(zone), Address("incident", incident, "timeline", zone=zone), "")
+        await live.show(str(zone), PageAddress("incident", incident, "timeline", zone=zone), "")
     for zone, name in ((KOLKATA, "IST"), (UTC, "UTC")):
         browser = sockets.browsers[str(zone)]
         assert f"Snoozed until {until.astimezone(zone):%Y-%m-%d %H:%M:%S} {name}" in json.dumps(browser)
@@ -61,9 +61,11 @@ async def test_readers_in_two_zones_get_their_own_times_and_the_same_words_of_pe
 async def test_an_alerts_own_words_are_shown_unchanged_on_every_tab(team):
     incident = await fire(team, alert("Slow", "shop", annotations={"summary": WRITTEN}))
     pages = Pages(team.commander.operations, None)
-    with reading_in(KOLKATA):
-        views = [await pages.page(Address("incident", incident, tab)) for tab in TABS["incident"]]
-        shown = str(with_local_times([*views, await pages.page(Address("list")), await pages.dashboard()], utc_now()))
+    with use_reader_zone(KOLKATA):
+        views = [await pages.page(PageAddress("incident", incident, tab)) for tab in TABS["incident"]]
+        shown = str(
+            localise_view_times([*views, await pages.page(PageAddress("list")), await pages.dashboard()], get_utc_now())
+        )
     assert WRITTEN in shown
     assert "deployed at 19:33" not in shown
 
@@ -71,10 +73,10 @@ async def test_an_alerts_own_words_are_shown_unchanged_on_every_tab(team):
 async def test_a_maintenance_window_is_typed_and_confirmed_in_the_readers_zone_and_stored_in_utc(team):
     state, day = await signed_in(), (datetime.now(UTC) + timedelta(days=3)).date()
     window = {"from": f"{day}T10:00", "until": f"{day}T12:00", "zone": "Asia/Kolkata"}
-    with reading_in(KOLKATA):
+    with use_reader_zone(KOLKATA):
         await run(state, do="silence", service="checkout", reason="maintenance", **window)
     async with team.commander.database.read() as unit:
-        (silence,) = await silences(unit, datetime.now(UTC))
+        (silence,) = await list_silences(unit, datetime.now(UTC))
     assert (silence.starts_at.isoformat(), f"{silence.ends_at:%H:%M}") == (f"{day}T04:30:00+00:00", "06:30")
     assert state.notice.endswith("12:00 IST.")
 
@@ -83,14 +85,14 @@ async def test_an_action_and_the_tasks_that_it_starts_run_in_utc(team):
     state, zones = await signed_in(), []
 
     async def started():
-        zones.append(reader_zone())
+        zones.append(get_reader_zone())
 
     async def work(operations, by):
         await asyncio.create_task(started())
         return ""
 
-    with reading_in(KOLKATA):
-        await act(Session(state), "control", work)
+    with use_reader_zone(KOLKATA):
+        await run_control(Session(state), "control", work)
     assert zones == [UTC]
 
 
@@ -102,7 +104,7 @@ def test_only_the_pages_know_the_readers_zone():
 
 def test_a_warning_about_a_schedule_is_converted_unless_its_zone_is_ambiguous():
     now, dublin = datetime(2026, 7, 6, 8, tzinfo=UTC), ZoneInfo("Europe/Dublin")
-    warning = f"Nobody is on call from {time_text(now, dublin)} on."
-    with reading_in(ZoneInfo("America/Los_Angeles")):
-        assert in_reader_zone(warning, [dublin], now) == "Nobody is on call from Mon 6 Jul 01:00 PDT on."
-        assert in_reader_zone(warning, [dublin, KOLKATA], now) == "Nobody is on call from Mon 6 Jul 09:00 IST on."
+    warning = f"Nobody is on call from {format_schedule_time(now, dublin)} on."
+    with use_reader_zone(ZoneInfo("America/Los_Angeles")):
+        assert localise_shift_times(warning, [dublin], now) == "Nobody is on call from Mon 6 Jul 01:00 PDT on."
+        assert localise_shift_times(warning, [dublin, KOLKATA], now) == "Nobody is on call from Mon 6 Jul 09:00 IST on."

@@ -8,16 +8,16 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.bench.quality.calibration import Halves, report_of
-from incident_commander.bench.quality.reliability import Stated
-from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.bench.quality.calibration import Halves, build_calibration_report
+from incident_commander.bench.quality.reliability import StatedProbability
+from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.demo.replay.recording import RECORDING_FORMAT, write_recording
 from incident_commander.web.ui import services
 from incident_commander.web.ui.recordings import Recordings
 from incident_commander.web.ui.transparency.charts import draw_reliability
 from incident_commander.web.ui.transparency.state import TransparencyState
-from incident_commander.web.views.markdown import as_html
-from incident_commander.web.views.recording.calibration import held_view
+from incident_commander.web.views.markdown import convert_markdown_to_html
+from incident_commander.web.views.recording.calibration import load_calibration_view
 from incident_commander.web.views.recording.demo_runs import DemoRuns
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.web.ui.recorded import recording as quiet_recording
@@ -58,7 +58,7 @@ async def test_the_first_recording_that_can_be_shown_is_shown_at_its_first_tab(f
 async def test_the_open_tab_is_sent_again_in_a_newly_chosen_time_zone(folder: Path) -> None:
     state = await opened("/transparency")
     assert state.reasoning.steps[1].at == "14:01:20 UTC"
-    with reading_in(ZoneInfo("Asia/Kolkata")):
+    with use_reader_zone(ZoneInfo("Asia/Kolkata")):
         await handler(state, "enter")
     assert state.reasoning.steps[1].at == "19:31:20 IST"
     assert "UTC" not in state.reasoning.model_dump_json() + state.head.model_dump_json()
@@ -194,7 +194,7 @@ async def test_an_empty_folder_is_no_error(tmp_path: Path) -> None:
 
 
 def test_a_postmortem_is_shown_as_a_document_that_cannot_act() -> None:
-    html = as_html(recorded.POSTMORTEM)
+    html = convert_markdown_to_html(recorded.POSTMORTEM)
     assert "<h3>orders-db is full</h3>" in html
     assert "<b>" not in html
     assert "<a" not in html
@@ -216,21 +216,23 @@ def test_a_postmortem_is_shown_as_a_document_that_cannot_act() -> None:
     ],
 )
 def test_no_markup_of_its_own_survives(hostile: str) -> None:
-    html = as_html(hostile)
+    html = convert_markdown_to_html(hostile)
     for forbidden in ("<script", "<img", "<a ", "<b>", "href", "src=x>"):
         assert forbidden not in html
 
 
 def test_what_is_left_to_do_has_a_box() -> None:
-    assert "☐ Answer it" in as_html("- [ ] Answer it\n")
+    assert "☐ Answer it" in convert_markdown_to_html("- [ ] Answer it\n")
 
 
 def test_the_reliability_figure_is_drawn_from_the_report_with_its_counts_and_its_command(tmp_path: Path) -> None:
-    statements = [Stated(0.25, place % 4 == 0) for place in range(8)] + [Stated(0.75, True)] * 3
+    statements = [StatedProbability(0.25, place % 4 == 0) for place in range(8)] + [StatedProbability(0.75, True)] * 3
     halves = Halves("leading cause", "even seeds", "odd seeds", statements, statements)
     path = tmp_path / "calibration.json"
-    path.write_text(report_of([halves], datetime(2026, 11, 24, tzinfo=UTC), "make it so").model_dump_json())
-    held = held_view(path)
+    path.write_text(
+        build_calibration_report([halves], datetime(2026, 11, 24, tzinfo=UTC), "make it so").model_dump_json()
+    )
+    held = load_calibration_view(path)
     assert (held.missing, held.command, held.measured) == ("", "make it so", "2026-11-24 00:00:00 UTC")
     assert [(row.name, row.counted, row.reported_on) for row in held.rows] == [
         ("Leading cause", "5 of 11", "odd seeds")
@@ -245,7 +247,7 @@ def test_the_reliability_figure_is_drawn_from_the_report_with_its_counts_and_its
 
 
 def test_without_a_report_it_says_why_and_how_to_make_one(tmp_path: Path) -> None:
-    held = held_view(tmp_path / "calibration.json")
+    held = load_calibration_view(tmp_path / "calibration.json")
     assert "bench calibration --write" in held.missing
     assert draw_reliability(held).curves == ()
 

@@ -19,9 +19,9 @@ async def test_a_page_that_is_still_open_while_the_server_stops_is_not_an_error(
 
     services.provide_access(None)
     monkeypatch.setattr(gate, "REVIEW_SECONDS", 0)
-    monkeypatch.setattr(reflex_internals, "sockets", sockets)
+    monkeypatch.setattr(reflex_internals, "list_socket_ids", sockets)
     monkeypatch.setattr(
-        reflex_internals, "handshake", lambda _: HTTPConnection({"type": "websocket", gate._SEEN: None})
+        reflex_internals, "get_socket_handshake", lambda _: HTTPConnection({"type": "websocket", gate._SEEN: None})
     )
     with caplog.at_level(logging.DEBUG, gate.__name__), pytest.raises(asyncio.CancelledError):
         await gate.review_viewers()

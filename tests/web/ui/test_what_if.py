@@ -11,9 +11,9 @@ from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.demo.replay.counterfactuals import (
     Counterfactuals,
-    Question,
     TooManyAsked,
     TriedWhatIf,
+    WhatIfQuestion,
     answer,
     subject_of,
 )
@@ -23,7 +23,11 @@ from incident_commander.demo.replay.what_if import Replay, WhatIf
 from incident_commander.web.ui import following, services
 from incident_commander.web.ui.recordings import Recordings
 from incident_commander.web.ui.transparency.state import TransparencyState
-from incident_commander.web.ui.transparency.supposing import NotSupposable, metric_rows, question_of
+from incident_commander.web.ui.transparency.supposing import (
+    NotSupposable,
+    build_what_if_metric_rows,
+    parse_what_if_form,
+)
 from incident_commander.web.ui.transparency.what_if_state import WhatIfState
 from incident_commander.web.views.recording.demo_runs import DemoRuns
 from incident_commander.web.views.recording.folder import RecordingsFolder
@@ -40,10 +44,10 @@ class ToldCounterfactuals(Counterfactuals):
 
     def __init__(self) -> None:
         super().__init__()
-        self.asked: list[Question] = []
+        self.asked: list[WhatIfQuestion] = []
         self.trouble: Exception | None = None
 
-    async def ask(self, recording: Recording, question: Question) -> Replay:
+    async def ask(self, recording: Recording, question: WhatIfQuestion) -> Replay:
         self.asked.append(question)
         if self.trouble is not None:
             raise self.trouble
@@ -53,7 +57,9 @@ class ToldCounterfactuals(Counterfactuals):
         if self.trouble is not None:
             raise self.trouble
         for done, suppose in enumerate((WhatIf(absent=("detection",)), TWO_FAIL), 1):
-            (found,) = (await asyncio.to_thread(answer, subject_of(recording), Question(suppose=suppose))).supposed
+            (found,) = (
+                await asyncio.to_thread(answer, subject_of(recording), WhatIfQuestion(suppose=suppose))
+            ).supposed
             yield TriedWhatIf(found, done, 2)
 
 
@@ -92,7 +98,7 @@ async def test_what_is_supposed_is_asked_and_shown(told: ToldCounterfactuals) ->
     state = await opened()
     await handler(state, "choose", "detection", "absent")
     await handler(state, "suppose", {"agent-prediction": "lie"})
-    assert told.asked == [Question(suppose=TWO_FAIL)]
+    assert told.asked == [WhatIfQuestion(suppose=TWO_FAIL)]
     assert (state.busy, state.problem, state.view.flips) == ("", "", True)
     assert state.view.title == "without detection, prediction: lie"
 
@@ -174,8 +180,8 @@ async def test_without_a_recording_nothing_is_computed(told: ToldCounterfactuals
 
 
 def test_a_series_and_a_kind_of_evidence_are_kept_back_together() -> None:
-    series = metric_rows(RECORDING)[0]
-    question = question_of({"metric": series.name, "without-logs": "on"}, {}, RECORDING)
+    series = build_what_if_metric_rows(RECORDING)[0]
+    question = parse_what_if_form({"metric": series.name, "without-logs": "on"}, {}, RECORDING)
     service, _, metric = series.name.partition("/")
     assert question.suppose == WhatIf(withheld=Withheld(signals=("logs",), metrics=((ServiceName(service), metric),)))
 
@@ -184,8 +190,8 @@ def test_what_failed_in_the_run_is_no_supposition_and_its_honesty_is_one() -> No
     faults: dict[Voter, VoterFault] = {"detection": "lie"}
     failed = RECORDING.model_copy(update={"run": RECORDING.run.model_copy(update={"faults": faults})})
     with pytest.raises(NotSupposable, match="You have not changed anything"):
-        question_of({"agent-detection": "lie"}, {}, failed)
-    assert question_of({"agent-detection": "honest"}, {}, failed) == Question(honest=("detection",))
-    assert question_of({"agent-detection": "flip"}, {}, failed) == Question(
+        parse_what_if_form({"agent-detection": "lie"}, {}, failed)
+    assert parse_what_if_form({"agent-detection": "honest"}, {}, failed) == WhatIfQuestion(honest=("detection",))
+    assert parse_what_if_form({"agent-detection": "flip"}, {}, failed) == WhatIfQuestion(
         suppose=WhatIf(faults={"detection": "flip"})
     )

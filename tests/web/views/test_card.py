@@ -8,17 +8,19 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.web.views.card.choices import Choice, Offer
+from incident_commander.web.views.card.choices import AcknowledgementOffer, CardChoice
 from incident_commander.web.views.card.content import summary_of_record
-from incident_commander.web.views.card.html import card_page
-from incident_commander.web.views.card.trimming import without_raw_labels, without_repeats
+from incident_commander.web.views.card.html import render_card_page
+from incident_commander.web.views.card.trimming import remove_raw_labels, remove_repeated_sentences
 from tests.web.views.test_known_place import LOCATED, record_of
 
 URL = "https://shop.example/health?deep=1"
 
 
 def card_text(record: IncidentRecord) -> str:
-    page = card_page(summary_of_record(record, (), Snapshot()), Offer("", (Choice("Acknowledge", "?", "post"),)))
+    page = render_card_page(
+        summary_of_record(record, (), Snapshot()), AcknowledgementOffer("", (CardChoice("Acknowledge", "?", "post"),))
+    )
     return " ".join(unescape(re.sub("<[^>]+>", " ", page.partition("<body>")[2])).split())
 
 
@@ -34,17 +36,21 @@ def card_text(record: IncidentRecord) -> str:
     ],
 )
 def test_raw_labels_are_dropped_and_prose_is_kept(written, shown):
-    assert without_raw_labels(written) == shown
+    assert remove_raw_labels(written) == shown
 
 
 def test_a_sentence_and_a_url_are_read_only_once():
     texts = (f"Probe failed: {URL}", f"Probe failed. {URL} is down. {URL} is down.", f"Restart what serves {URL}.")
-    assert without_repeats(texts) == [f"Probe failed: {URL}", "This URL is down.", "Restart what serves this URL."]
+    assert remove_repeated_sentences(texts) == [
+        f"Probe failed: {URL}",
+        "This URL is down.",
+        "Restart what serves this URL.",
+    ]
 
 
 def test_a_url_is_repeated_if_another_one_came_in_between():
     texts = [f"{URL} is down.", f"Compare https://other.example with {URL}."]
-    assert without_repeats(texts) == texts
+    assert remove_repeated_sentences(texts) == texts
 
 
 def test_a_long_next_step_is_whole_and_comes_before_the_button_and_the_evidence():

@@ -12,7 +12,7 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
 from incident_commander.telemetry.case_folder import read_case
 from incident_commander.web.views.terminal.case_report import DiagnosedCase, diagnose_folder
-from incident_commander.web.views.terminal.case_text import WIDTH, case_text
+from incident_commander.web.views.terminal.case_text import WIDTH, format_case_report
 from tests.telemetry.case_folder.cases import given_cases, small_case
 
 
@@ -68,7 +68,7 @@ def found_guilty(folder: Path) -> DiagnosedCase:
 
 
 def test_the_first_line_names_verdict_service_fault_and_change_with_its_author_and_what_it_did(folder: Path) -> None:
-    assert " ".join(case_text(found_guilty(folder)).split("\n\n")[0].split()) == (
+    assert " ".join(format_case_report(found_guilty(folder)).split("\n\n")[0].split()) == (
         "LIKELY, 82%: the connection pool of orders is exhausted, since 09:55:00 UTC, "
         'from commit feed by ada ("Keep sessions open": it keeps sessions).'
     )
@@ -80,12 +80,14 @@ def test_a_cause_without_a_kind_is_stated_as_its_observation_also_in_the_json(fo
     headline = "orders is read-only and refuses writes: orders logged an error"
     diagnosis = guilty.findings.diagnosis.updated({"hypotheses": (lead,), "headline": headline})
     diagnosed = DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25)
-    assert case_text(diagnosed).startswith("LIKELY, 82%: orders is read-only and refuses writes, since 09:55:00 UTC")
+    assert format_case_report(diagnosed).startswith(
+        "LIKELY, 82%: orders is read-only and refuses writes, since 09:55:00 UTC"
+    )
     assert (diagnosed.report().headline, diagnosed.report().next_step) == (headline, "Why then?")
 
 
 def test_it_says_what_to_do_who_suffers_and_which_changes_are_not_guilty(folder: Path) -> None:
-    text = case_text(found_guilty(folder))
+    text = format_case_report(found_guilty(folder))
     assert "\nDo:            roll back commit feed at orders (rollback)\n" in text
     assert "\nFirst failing: orders\n" in text
     assert "\nAffected:      frontend\n" in text
@@ -100,7 +102,7 @@ def test_no_line_is_wider_than_the_terminal_and_none_holds_a_control_character(f
     commits = json.loads((folder / "context" / "commits.json").read_text())
     commits[0] |= {"author": "\x1b[31mada\x07", "message": "wipe\x1b]0;title\x07 \u202e the screen\nand more " * 20}
     (folder / "context" / "commits.json").write_text(json.dumps(commits))
-    text = case_text(found_guilty(folder))
+    text = format_case_report(found_guilty(folder))
     assert all(len(line) <= WIDTH for line in text.split("\n"))
     assert text.replace("\n", "").isprintable()
 
@@ -124,7 +126,7 @@ def test_the_most_tempting_innocent_changes_are_told_whole_and_the_others_are_co
         review(22, orders, 16),
         review(23, orders, -1, "docs/run.md", "orders/pool_test.py"),
     )
-    text = case_text(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"reviews": reviews}), 0.25))
+    text = format_case_report(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"reviews": reviews}), 0.25))
     told = text.split("Changes ruled out\n")[1].split("\n\n")[0]
     assert [line.split(" on ")[0] for line in told.split("\n") if line.startswith("  - flag")] == [
         f"  - flag c{number}" for number in range(11, 16)
@@ -146,7 +148,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
     )
     diagnosis = guilty.findings.diagnosis.model_copy(update={"hypotheses": (leading, *unlikely)})
     findings = guilty.findings.model_copy(update={"diagnosis": diagnosis})
-    text = case_text(DiagnosedCase(guilty.case, findings, 0.25))
+    text = format_case_report(DiagnosedCase(guilty.case, findings, 0.25))
     assert "  + changes: commit feed: it keeps sessions\n  + metrics: reason 0\n" in text
     assert "  + metrics: reason 5\n  + and 4 weaker ones (see --json)\n" in text
     assert "Other causes considered\n  - under 1%: bad data in orders, bad data in orders\n" in text
@@ -155,7 +157,7 @@ def test_reasons_are_told_once_and_the_light_ones_are_counted(folder: Path) -> N
 def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:
     (folder / "logs.ndjson").write_bytes(b"\xff\xd8\x00binary")
     (folder / "metrics.csv").unlink()
-    text = case_text(diagnose_folder(folder))
+    text = format_case_report(diagnose_folder(folder))
     assert "\nMissing data\n" in text
     joined = " ".join(text.split())
     assert "logs.ndjson: 1 line skipped, at line 1: this is not UTF-8 text (byte 0xff)" in joined
@@ -164,7 +166,7 @@ def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:
 
 def test_an_alert_alone_is_inconclusive_and_asks_a_question(tmp_path: Path) -> None:
     (tmp_path / "alert.json").write_text('{"service": "orders", "fired_at": "2026-03-02T10:00:00Z"}')
-    text = case_text(diagnose_folder(tmp_path))
+    text = format_case_report(diagnose_folder(tmp_path))
     assert text.startswith("INCONCLUSIVE")
     assert "Next step:" in text
 
@@ -174,13 +176,15 @@ def test_an_alert_is_quoted_if_there_is_nothing_else(tmp_path: Path) -> None:
     (tmp_path / "alert.json").write_text(json.dumps(alert))
     diagnosed = diagnose_folder(tmp_path)
     assert diagnosed.report().quotations == ('an alert fired at 10:00 UTC: "TooManyConnections"',)
-    assert "\nAlert:         db TooManyConnections, fired" in case_text(diagnosed)
+    assert "\nAlert:         db TooManyConnections, fired" in format_case_report(diagnosed)
 
 
 def test_a_lead_is_not_printed_as_a_fact(folder: Path) -> None:
     guilty = found_guilty(folder)
     diagnosis = guilty.findings.diagnosis.updated({"verdict": "inconclusive"})
-    text = case_text(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25))
+    text = format_case_report(
+        DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25)
+    )
     assert text.startswith("INCONCLUSIVE, unconfirmed lead: the connection pool of orders is exhausted.\n")
     assert "First failing" not in text
     assert "Affected" not in text
@@ -189,7 +193,9 @@ def test_a_lead_is_not_printed_as_a_fact(folder: Path) -> None:
 def test_the_alerting_service_is_affected_by_a_cause_elsewhere(folder: Path) -> None:
     guilty = found_guilty(folder)
     diagnosis = guilty.findings.diagnosis.updated({"first_failing": "db", "blast_radius": ()})
-    text = case_text(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25))
+    text = format_case_report(
+        DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25)
+    )
     assert "\nAffected:      orders\n" in text
 
 
@@ -197,7 +203,7 @@ def test_a_stray_file_does_not_hide_missing_telemetry(tmp_path: Path) -> None:
     (tmp_path / "alert.json").write_text('{"service": "orders", "fired_at": "2026-03-02T10:00:00Z"}')
     (tmp_path / "metrics.csv").write_text("timestamp,service,metric,value\n2026-03-02T10:00:00Z,orders,cpu,1\n")
     (tmp_path / "notes.txt").write_text("Ask Ada.")
-    summary, _, details = case_text(diagnose_folder(tmp_path)).partition("\n\n")
+    summary, _, details = format_case_report(diagnose_folder(tmp_path)).partition("\n\n")
     assert "notes.txt" not in summary
     assert "notes.txt" in details
 
@@ -217,6 +223,6 @@ def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Pat
 
 def test_the_given_cases_fit_the_terminal() -> None:
     for folder in given_cases():
-        text = case_text(diagnose_folder(folder))
+        text = format_case_report(diagnose_folder(folder))
         assert all(len(line) <= WIDTH for line in text.split("\n"))
         assert text.split(" ")[0].rstrip(",:") in ("CONFIRMED", "LIKELY", "LOCATED", "INCONCLUSIVE")

@@ -12,11 +12,11 @@ import pytest
 from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.reader_zone import reading_in
-from incident_commander.incidents.model.answers import MOST_AT_ONCE
+from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.incidents.model.answers import MAX_CONCURRENT_QUESTIONS
 from incident_commander.llm.chat import ToolUse
 from incident_commander.llm.investigation.answering import _complete_statements
-from incident_commander.web.views.incident.conversations import Asker, in_reader_zone
+from incident_commander.web.views.incident.conversations import Asker, localise_exchange
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 from tests.llm.model_server import HttpError, hanging, model_server
@@ -72,10 +72,10 @@ async def ask(tmp_path, model):
 
 
 async def test_the_readers_time_zone_reaches_neither_the_model_nor_the_stored_conversation(ask, model):
-    with reading_in(ZoneInfo("Asia/Kolkata")):
+    with use_reader_zone(ZoneInfo("Asia/Kolkata")):
         answer = await ask("When did it begin?")
         data = await Pages(ask.team.commander.operations, None).incident(ask.incident)
-        shown = in_reader_zone(answer, data)
+        shown = localise_exchange(answer, data)
     for kept in (model.sent, await ask.conversations.history(ask.incident, person())):
         assert " UTC" in str(kept)
         assert " IST" not in str(kept)
@@ -212,8 +212,10 @@ async def test_an_ended_incident_can_be_asked_about(ask):
 async def test_questions_beyond_the_limits_get_the_stored_answer_at_once(ask, model):
     release = threading.Event()
     model.script = lambda sent: release.wait(60) and statements(GOOD)
-    running = [asyncio.create_task(ask(asker=person(f"P{n}"))) for n in range(MOST_AT_ONCE)]
-    await asyncio.to_thread(wait_until, lambda: len(model.sent) == MOST_AT_ONCE, 60, "all requests to the model")
+    running = [asyncio.create_task(ask(asker=person(f"P{n}"))) for n in range(MAX_CONCURRENT_QUESTIONS)]
+    await asyncio.to_thread(
+        wait_until, lambda: len(model.sent) == MAX_CONCURRENT_QUESTIONS, 60, "all requests to the model"
+    )
     assert "previous question" in (await ask(asker=person("P0"))).note
     assert "3 other questions" in (await ask()).note
     assert "has not finished" in (await ask.conversations.history(ask.incident, person("P1")))[0].note

@@ -6,9 +6,9 @@ import pytest
 from typer.testing import CliRunner
 
 from incident_commander.core.telemetry import Inference, Observations, Service, Topology, Window
-from incident_commander.server.cli import command_line
+from incident_commander.server.cli import build_command_line
 from incident_commander.web.setup.coverage import coverage_of
-from incident_commander.web.views.setup.coverage import coverage_text
+from incident_commander.web.views.setup.coverage import format_coverage
 from tests.diagnosis.series import EPOCH, level, series
 
 from ..setup.discovered import SHOP
@@ -25,7 +25,7 @@ def test_a_service_that_only_the_topology_names_lacks_everything_else():
         "db": ("calls",),
         "web": ("latency", "cpu", "calls"),
     }
-    assert "Without traces: a slow network" in coverage_text(coverage)
+    assert "Without traces: a slow network" in format_coverage(coverage)
     assert "calls" not in coverage.costs
 
 
@@ -48,7 +48,7 @@ def test_only_failed_requests_count_as_errors(metric, read):
 def test_a_probe_is_not_reported_as_latency():
     coverage = covered(Topology(), ("web", "probe_duration_ms", "ms"), ("web", "probe_failure_ratio", "ratio"))
     assert (coverage.services[0].read, coverage.services[0].is_probed) == ((), True)
-    assert "Measured: only a probe" in coverage_text(coverage)
+    assert "Measured: only a probe" in format_coverage(coverage)
 
 
 def test_the_graph_is_shown_with_its_reasons_and_without_machines_or_tools_as_services():
@@ -58,7 +58,7 @@ def test_the_graph_is_shown_with_its_reasons_and_without_machines_or_tools_as_se
     assert [each["service"] for each in printed["services"]] == ["cache", "db", "proxy", "web"]
     assert {each["name"] for each in printed["machines"]} == {"host-1", "host-2"}
     assert printed["ignored"] == {"blackbox": "It is an exporter."}
-    text = coverage_text(coverage)
+    text = format_coverage(coverage)
     assert "web (api on host-1)\n  Calls: db, cache (assumed).\n  Called by: proxy." in text
     assert "- web calls cache (assumed). It is the only cache." in text
 
@@ -71,13 +71,13 @@ def test_the_text_is_bounded_and_has_no_control_characters():
         inferred=tuple(Inference(service=names[0], about="call", value=name, reason=name) for name in names[1:]),
     )
     coverage = covered(topology)
-    lines = coverage_text(coverage).split("\n")
+    lines = format_coverage(coverage).split("\n")
     assert (len(coverage.services), len(lines) < 400, all(map(str.isprintable, lines))) == (1000, True, True)
     assert any(line.startswith("Only 50 of 1,000 services are shown") for line in lines)
 
 
 def test_without_sources_it_says_how_to_connect_one():
-    done = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--services"])
+    done = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--services"])
     assert done.exit_code == 1
     assert "No service was found" in done.output
     assert "Setup page" in done.output

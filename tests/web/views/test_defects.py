@@ -10,22 +10,22 @@ from incident_commander.core.event import NewEvent
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Snapshot
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.incidents.slack.message import escalation
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.slack.message import build_escalation_message
 from incident_commander.oncall.channels.message import NO_COMMAND
-from incident_commander.oncall.incident_text import body_of
-from incident_commander.telemetry.unconfigured import live_environment
-from incident_commander.web.api.mcp.answers import explanation_of
-from incident_commander.web.views.dashboard.findings import finding_of
-from incident_commander.web.views.markdown import as_html
-from incident_commander.web.views.pages.address import Address
+from incident_commander.oncall.incident_text import format_incident_body
+from incident_commander.telemetry.unconfigured import build_live_environment
+from incident_commander.web.api.mcp.answers import build_incident_explanation
+from incident_commander.web.views.dashboard.findings import summarise_agent_finding
+from incident_commander.web.views.markdown import convert_markdown_to_html
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view, top_view
-from incident_commander.web.views.pages.incident.questions import search
-from incident_commander.web.views.pages.incident_row import incident_rows, with_alerts
+from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.pages.incident_row import add_alert_details, build_incident_rows
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
-from incident_commander.web.views.reports.public_postmortem import public_postmortem
+from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.core.access.team import team_in
 from tests.web.ui import story
 
@@ -78,15 +78,15 @@ def data_of(defect: Defect = SELECTOR, status: str = "escalated", *more) -> Inci
     """An incident of an installation without metrics."""
     events = story.events(("diagnosis.made", "diagnosis", story.json(diagnosis_of(defect)), 70.0), *more)
     record = IncidentRecord(story.incident(status, None).updated({"services": ("cart",)}), events)
-    return IncidentData("inc", record, (), Snapshot(), "needs_you", live=live_environment(DenyAll()))
+    return IncidentData("inc", record, (), Snapshot(), "needs_you", live=build_live_environment(DenyAll()))
 
 
 def message_of(data: IncidentData) -> str:
-    return body_of(data.record, (), "https://ic.example/ops/incidents/1", story.at(300))
+    return format_incident_body(data.record, (), "https://ic.example/ops/incidents/1", story.at(300))
 
 
 def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
-    page = top_view(data_of(), story.at(300)) | tab_view(data_of(), "now", story.RULE)
+    page = build_incident_header(data_of(), story.at(300)) | build_incident_tab(data_of(), "now", story.RULE)
     assert page.answers.what == "The Service cart selects no pods (93% confidence)"
     assert page.answers.quotations == (SELECTOR.what[:-1],)
     assert (page.answers.needed, page.answers.command) == (SELECTOR.fix, SELECTOR.command)
@@ -101,11 +101,11 @@ def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
 def test_more_actions_are_recommended_only_if_one_could_cure_the_defect(rollout, link):
     voted = next(each for each in story.TOLD if each[0] == "quorum.reached")
     data = data_of(SELECTOR.updated({"rollout": rollout}), "escalated", voted)
-    assert tab_view(data, "now", story.RULE).answers.obstacle.link == link
+    assert build_incident_tab(data, "now", story.RULE).answers.obstacle.link == link
 
 
 def test_while_the_agents_work_the_fix_is_offered_next_to_the_next_step():
-    answers = tab_view(data_of(status="open"), "now", story.RULE).answers
+    answers = build_incident_tab(data_of(status="open"), "now", story.RULE).answers
     assert (answers.fix, answers.command) == (SELECTOR.fix, SELECTOR.command)
     assert f"Manual fix: {SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of(status="open"))
 
@@ -113,17 +113,17 @@ def test_while_the_agents_work_the_fix_is_offered_next_to_the_next_step():
 @pytest.mark.parametrize(("status", "more"), [("closed", ()), ("open", (("action.requested", "response", {}, 80.0),))])
 def test_nobody_is_asked_to_run_the_command_during_an_action_or_after_the_end(status, more):
     assert "kubectl" not in message_of(data_of(SELECTOR, status, *more))
-    assert search("What should I do?", data_of(SELECTOR, status, *more)).command == ""
+    assert search_incident_facts("What should I do?", data_of(SELECTOR, status, *more)).command == ""
 
 
 def test_the_dashboard_and_the_timeline_say_what_is_wrong():
-    assert finding_of("diagnosis", data_of().record).text == f"Root cause: {SELECTOR.title}."
-    (row,) = tab_view(data_of(), "timeline", story.RULE).timeline
+    assert summarise_agent_finding("diagnosis", data_of().record).text == f"Root cause: {SELECTOR.title}."
+    (row,) = build_incident_tab(data_of(), "timeline", story.RULE).timeline
     assert (row.title, row.detail) == (f"Root cause likely: {SELECTOR.title} (93%)", f"Evidence: {SELECTOR.what}")
 
 
 def test_the_evidence_tab_keeps_the_fix_and_lists_the_side_notes():
-    page = tab_view(data_of(status="closed"), "evidence", story.RULE)
+    page = build_incident_tab(data_of(status="closed"), "evidence", story.RULE)
     cause = page.hypotheses[0]
     assert (cause.evidence[0].signal, page.gaps[0].signal) == ("Kubernetes", "Kubernetes")
     assert (cause.evidence[0].what, cause.defect.command) == (SELECTOR.what, SELECTOR.command)
@@ -132,19 +132,19 @@ def test_the_evidence_tab_keeps_the_fix_and_lists_the_side_notes():
 
 
 def test_questions_and_assistants_get_the_defect_and_the_side_notes():
-    answer = search("How do I fix it?", data_of())
+    answer = search_incident_facts("How do I fix it?", data_of())
     assert answer.text.startswith(SELECTOR.fix)
     assert answer.command == SELECTOR.command
-    assert SELECTOR.what in search("Is cart ok?", data_of()).text
-    assert OLD_JOB.what in search("Is payroll healthy?", data_of()).text
-    explained = explanation_of(data_of().record)
+    assert SELECTOR.what in search_incident_facts("Is cart ok?", data_of()).text
+    assert OLD_JOB.what in search_incident_facts("Is payroll healthy?", data_of()).text
+    explained = build_incident_explanation(data_of().record)
     assert (explained.defect, explained.side_notes) == (SELECTOR, (OLD_JOB, OWN_NOTE))
 
 
 def test_messages_have_the_sentence_the_fix_and_the_command():
     cause_line = f"Root cause: {SELECTOR.title} (93% confidence). Evidence: {SELECTOR.what}"
     assert f"{cause_line}\n{SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of())
-    blocks = escalation(story.incident(), "", "https://ic.example/ops", diagnosis_of(SELECTOR))["blocks"]
+    blocks = build_escalation_message(story.incident(), "", "https://ic.example/ops", diagnosis_of(SELECTOR))["blocks"]
     cause, fix, command = (block["text"]["text"] for block in blocks[2:5])
     assert "app=&lt;b&gt;carts" in cause
     assert fix == f"*Fix*\n{SELECTOR.fix}"
@@ -159,7 +159,7 @@ def test_a_command_that_a_message_cannot_carry_whole_is_left_out(command):
     defect = SELECTOR.updated({"command": command})
     for sent in (
         message_of(data_of(defect)),
-        json.dumps(escalation(story.incident(), "", "https://a.example", diagnosis_of(defect))),
+        json.dumps(build_escalation_message(story.incident(), "", "https://a.example", diagnosis_of(defect))),
     ):
         assert NO_COMMAND in sent
         assert "kubectl" not in sent
@@ -167,12 +167,12 @@ def test_a_command_that_a_message_cannot_carry_whole_is_left_out(command):
 
 def test_only_the_internal_postmortem_has_the_defect_and_its_texts_stay_text():
     record = data_of(SELECTOR.updated({"command": "kubectl get pods\n```\n# <i>x</i>"}), "closed").record
-    html = as_html(postmortem(record.incident, record.events))
+    html = convert_markdown_to_html(write_postmortem(record.incident, record.events))
     assert html.count("Service cart selects app=&lt;b&gt;carts&lt;/b&gt;, but") == html.count(SELECTOR.fix) == 1
     assert "<pre><code>kubectl get pods\n```\n# &lt;i&gt;x&lt;/i&gt;\n</code></pre>" in html
     assert "payroll" not in html
     assert "After each change to the manifests of cart, test that it is reachable" in html
-    public = public_postmortem(record, ())
+    public = draft_public_postmortem(record, ())
     assert "a network configuration error" in public
     assert not any(word in public for word in ("cart", "kubectl", "payroll"))
 
@@ -180,8 +180,8 @@ def test_only_the_internal_postmortem_has_the_defect_and_its_texts_stay_text():
 def test_a_failed_node_is_named_as_what_failed():
     data = data_of(SELECTOR.updated({"service": "worker-3", "fault": "node_failure", "title": ""}), "closed")
     record = data.record
-    assert tab_view(data, "now", story.RULE).answers.affected.startswith("cart, storefront.")
-    assert "Likely root cause: worker-3 has failed." in postmortem(record.incident, record.events)
+    assert build_incident_tab(data, "now", story.RULE).answers.affected.startswith("cart, storefront.")
+    assert "Likely root cause: worker-3 has failed." in write_postmortem(record.incident, record.events)
 
 
 async def diagnosed(team) -> str:
@@ -199,7 +199,7 @@ async def test_the_list_shows_the_newest_defect_and_a_limited_role_sees_only_its
         key, member = await diagnosed(team), await team.member("viewer:Cart")
         async with team.commander.database.read() as unit:
             incident = (await unit.incidents.get(key)).updated({"verdict": "likely"})
-            (row,) = await with_alerts(unit, await incident_rows(unit, [incident], "needs_you"), "")
+            (row,) = await add_alert_details(unit, await build_incident_rows(unit, [incident], "needs_you"), "")
         assert row.summary == "The Service cart selects no pods"
         for path in (f"/api/incidents/{key}", f"/api/incidents/{key}/timeline"):
             whole, limited = (await team.operator.get(path)).text, (await member.get(path)).text
@@ -208,7 +208,7 @@ async def test_the_list_shows_the_newest_defect_and_a_limited_role_sees_only_its
             assert all(said in limited for said in (SELECTOR.fix, OWN_NOTE.what))
         pages = Pages(team.commander.operations, RecordingsFolder(tmp_path))
         for tab in ("now", "evidence", "timeline", "postmortem"):
-            address = replace(Address.of(f"/ops/incidents/{key}", {"tab": tab}), within=("cart",))
+            address = replace(PageAddress.of(f"/ops/incidents/{key}", {"tab": tab}), within=("cart",))
             shown = (await pages.page(address)).model_dump_json()
             assert "has no endpoints" in shown
             assert not any(said in shown for said in ("payroll", "storefront"))

@@ -3,21 +3,21 @@
 import pytest
 
 from incident_commander.core.llm.investigation import ModelFix
-from incident_commander.core.llm.opinion import opinion_of
-from incident_commander.core.llm.proposals import proposal_of
+from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.core.texts.wording import plan_text
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.web.api.mcp.answers import explanation_of
-from incident_commander.web.views.dashboard.cards import agent_cards
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.web.api.mcp.answers import build_incident_explanation
+from incident_commander.web.views.dashboard.cards import build_agent_cards
 from incident_commander.web.views.limited import record_for_messages, record_within
-from incident_commander.web.views.model.suggestions import suggestions_view
-from incident_commander.web.views.model.trace import trace_rows
+from incident_commander.web.views.model.suggestions import build_suggestions_view
+from incident_commander.web.views.model.trace import build_model_trace_rows
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.now import answers_view
-from incident_commander.web.views.pages.incident.questions import search
-from incident_commander.web.views.reports.postmortems import postmortem_of
-from incident_commander.web.views.terminal.model_report import model_report, model_text
+from incident_commander.web.views.pages.incident.now import build_answers_view
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.reports.postmortems import load_postmortem
+from incident_commander.web.views.terminal.model_report import build_model_report, format_model_report
 from tests.conclusions import COMMAND, QUOTED, SUMMARY, TITLE, WORDS, cause, concluded, has_model_text
 from tests.web.ui import story
 
@@ -33,7 +33,7 @@ def data_of(shown):
 
 
 def page(shown):
-    return answers_view(data_of(shown))
+    return build_answers_view(data_of(shown))
 
 
 @pytest.mark.parametrize(
@@ -55,17 +55,17 @@ def test_a_conclusion_is_always_shown_but_leads_only_if_it_is_confident_and_dism
 ):
     for diagnosis in ((), (CONFIRMED,)):
         shown = record(*diagnosis, *model(found, confidence=confidence, **WORDS), **incident)
-        answers, card = page(shown), diagnosis_card(agent_cards([shown]))
+        answers, card = page(shown), diagnosis_card(build_agent_cards([shown]))
         assert (answers.headline == TITLE, TITLE in answers.other_opinion) == (leads, not leads)
         assert (TITLE in card.finding, TITLE in card.steps[0]) == (leads, not leads)
-        assert explanation_of(shown).model_opinion.leads is leads
+        assert build_incident_explanation(shown).model_opinion.leads is leads
         assert (shown.disagreement is not None) is bool(diagnosis)
 
 
 def test_a_persons_statement_takes_the_lead_from_the_model_unless_it_confirms_the_conclusion():
-    assert not opinion_of(concluded(cause()), story.DIAGNOSIS.cause, is_labelled=True).leads
-    assert opinion_of(concluded(cause()), None, is_labelled=True, confirmed_number=1).leads
-    assert opinion_of(concluded(cause(), number=2), None, is_labelled=True, confirmed_number=1) is None
+    assert not build_model_opinion(concluded(cause()), story.DIAGNOSIS.cause, is_labelled=True).leads
+    assert build_model_opinion(concluded(cause()), None, is_labelled=True, confirmed_number=1).leads
+    assert build_model_opinion(concluded(cause(), number=2), None, is_labelled=True, confirmed_number=1) is None
 
 
 @pytest.mark.parametrize(
@@ -81,7 +81,7 @@ def test_a_persons_statement_takes_the_lead_from_the_model_unless_it_confirms_th
     ],
 )
 def test_partial_agreement_does_not_relax_the_need_for_approval(found, agreement, needs_approval):
-    opinion = opinion_of(concluded(*found), story.DIAGNOSIS.cause)
+    opinion = build_model_opinion(concluded(*found), story.DIAGNOSIS.cause)
     assert (opinion.agreement, opinion.disagrees) == (agreement, needs_approval)
 
 
@@ -92,8 +92,8 @@ def test_the_title_leads_over_a_confirmed_cause_and_both_are_shown():
     assert answers.model_notes == (SUMMARY,)
     assert answers.other_opinion == CHECKS_DISAGREE
     for question in ("What should I do?", "status"):
-        assert f"{QUOTED} {CHECKS_DISAGREE}" in search(question, data_of(shown)).text
-    printed = model_text(model_report(shown.standing_investigation, "live", story.DIAGNOSIS))
+        assert f"{QUOTED} {CHECKS_DISAGREE}" in search_incident_facts(question, data_of(shown)).text
+    printed = format_model_report(build_model_report(shown.standing_investigation, "live", story.DIAGNOSIS))
     assert f"Answer: The model says: {TITLE} (high confidence). {CHECKS_DISAGREE}" in " ".join(printed.split())
 
 
@@ -110,10 +110,10 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
     assert page(shown).model_notes == (SUMMARY, f"The model suggests {both}.", continued)
     limited = page(record_within(shown, ["cart"]))
     assert (limited.headline, limited.model_notes) == (f"The model suggests {both} (high confidence).", (continued,))
-    suggestions = suggestions_view(shown, NOW)
+    suggestions = build_suggestions_view(shown, NOW)
     assert suggestions.leads
     assert suggestions.rows[1].title == "At the same time: a broken link between cart and edge"
-    assert trace_rows(shown, NOW)[0].title.endswith("continuing investigation 1")
+    assert build_model_trace_rows(shown, NOW)[0].title.endswith("continuing investigation 1")
 
 
 def test_two_faults_are_not_repeated_after_a_title_that_names_both():
@@ -124,20 +124,20 @@ def test_two_faults_are_not_repeated_after_a_title_that_names_both():
 def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_it():
     concluding = model(cause(), title="cart has a <b>*bad*</b> release")
     written = record(*concluding, **CLOSED)
-    stored = postmortem(written.incident, written.events)
+    stored = write_postmortem(written.incident, written.events)
     shown = record(*concluding, ("postmortem.written", "communication", {"markdown": stored}, 90), **CLOSED)
-    read = postmortem_of(shown, "internal", None)
+    read = load_postmortem(shown, "internal", None)
     assert r"**The model says: cart has a &lt;b&gt;\*bad\*&lt;/b&gt; release. It suggests a bad" in read.markdown
-    assert read.source == stored == postmortem_of(record_within(shown, ["cart"]), "internal", None).markdown
-    assert "cart has a" not in stored + postmortem_of(shown, "public", None).markdown
+    assert read.source == stored == load_postmortem(record_within(shown, ["cart"]), "internal", None).markdown
+    assert "cart has a" not in stored + load_postmortem(shown, "public", None).markdown
 
 
 def test_an_answer_in_slack_quotes_the_model_only_as_a_message_may():
     shown = record(*model(cause(), **WORDS))
     off, on = (data_of(record_for_messages(shown, may_quote=each)) for each in (False, True))
     for question in ("What should I do?", "What is the root cause?", "Is cart healthy?"):
-        assert not has_model_text(search(question, off).model_dump_json())
-    assert QUOTED in search("What should I do?", on).text
+        assert not has_model_text(search_incident_facts(question, off).model_dump_json())
+    assert QUOTED in search_incident_facts("What should I do?", on).text
 
 
 def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
@@ -153,7 +153,7 @@ def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
         f"The model chose this fix: {plan_text(fix.plan)}. That fix is not proposed. {withheld.withheld}",
         f"Run {COMMAND}",
     )
-    plan = proposal_of(concluded(cause(), fix=fix)).plan
+    plan = find_proposal(concluded(cause(), fix=fix)).plan
     refused = ("proposal.refused", "policy", {"plan": plan.digest, "fix": "", "reason": "The policy denies it."}, 90)
     assert steps(record(*model(cause(), fix=fix), refused))[0].endswith("not proposed. The policy denies it.")
     for shown in (record(*model(cause(), fix=fix)), record(*model(cause()), **CLOSED), record_within(unfitting, ())):

@@ -7,7 +7,7 @@ from incident_commander.core.llm.requests import AiAnswers, Knowledge, Passage
 from incident_commander.core.llm.usage import FREE, Usage
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
-from incident_commander.web.views.incident.insights import InsightsView, insights_view
+from incident_commander.web.views.incident.insights import InsightsView, build_insights_view
 from tests.web.api.used import asked_for, called
 from tests.web.ui import story
 
@@ -20,7 +20,7 @@ POSTMORTEM = Passage(title="Postmortem of inc-77", text="a leak", where="https:/
 def shown(*advice: AiAnswers) -> InsightsView:
     told = [(GIVEN, "response", each.model_dump(mode="json"), float(place)) for place, each in enumerate(advice)]
     record = IncidentRecord(story.incident(), story.events(*told))
-    return insights_view(record, asked_for(story.ID))
+    return build_insights_view(record, asked_for(story.ID))
 
 
 def by(agent: str, task: str, **otherwise: object) -> Usage:

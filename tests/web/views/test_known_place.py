@@ -6,15 +6,15 @@ import pytest
 
 from incident_commander.core.diagnosis.findings import ChangedMetric, Diagnosis, Location
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.diagnosis_texts import changed_values
+from incident_commander.core.texts.diagnosis_texts import describe_value_change
 from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
-from incident_commander.incidents.fixing.authorisation import refusal
-from incident_commander.incidents.learning.memory import remembered_of
-from incident_commander.incidents.postmortem import postmortem
+from incident_commander.incidents.fixing.authorisation import find_plan_refusal
+from incident_commander.incidents.learning.memory import summarise_for_memory
+from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.terminal.case_report import DiagnosedCase
-from incident_commander.web.views.terminal.case_text import case_text
+from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.telemetry.case_folder.cases import small_case
 from tests.web.ui import story
 
@@ -55,8 +55,8 @@ def test_the_page_names_the_service_and_what_else_changed() -> None:
 def test_after_the_end_the_service_is_still_named() -> None:
     record = record_of(LOCATED, "closed")
     assert story.all_tabs(record.events, shown=record.incident).answers.what.startswith("tariffs was failing (93%")
-    assert remembered_of(record, ()).suspected.service == "tariffs"
-    written = postmortem(record.incident, record.events)
+    assert summarise_for_memory(record, ()).suspected.service == "tariffs"
+    written = write_postmortem(record.incident, record.events)
     assert "**tariffs was failing (93% confidence); the reason is not known.**" in written
     assert "did not find the root cause" not in written
     assert "no root cause" not in written
@@ -65,8 +65,8 @@ def test_after_the_end_the_service_is_still_named() -> None:
 
 def test_the_status_reason_and_the_assistant_name_the_service() -> None:
     record = record_of(LOCATED)
-    assert refusal(story.DO_NOTHING, LOCATED, record).endswith(f"{FAILING}.")
-    explained = explanation_of(record)
+    assert find_plan_refusal(story.DO_NOTHING, LOCATED, record).endswith(f"{FAILING}.")
+    explained = build_incident_explanation(record)
     assert (explained.cause, explained.failing) == ("", FAILING)
     assert explained.also_changed[0].startswith("row_lock_waits of tariffs")
 
@@ -81,7 +81,7 @@ def test_a_service_that_is_only_a_guess_is_not_called_failing() -> None:
 def test_the_terminal_and_the_json_have_both(tmp_path: Path) -> None:
     findings = DiagnosisFindings(diagnosis=LOCATED, nothing=0.05, evidence=(), confidence=0.6)
     diagnosed = DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1)
-    printed = case_text(diagnosed)
+    printed = format_case_report(diagnosed)
     assert printed.startswith(f"LOCATED: {FAILING}.\n")
     assert "What else changed\n  - row_lock_waits of tariffs (10.0.0.7:9104) rose from 2 to 340." in printed
     assert "\x1b" not in printed
@@ -93,4 +93,4 @@ def test_the_terminal_and_the_json_have_both(tmp_path: Path) -> None:
     [(2e-9, 1e-9, "fell from 2e-09 to 1e-09"), (100.01, 100.2, "rose from 100.01 to 100.2")],
 )
 def test_rounding_does_not_hide_a_change(before: float, after: float, said: str) -> None:
-    assert changed_values(WAITS.updated({"before": before, "after": after})) == said
+    assert describe_value_change(WAITS.updated({"before": before, "after": after})) == said

@@ -3,9 +3,9 @@
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import FaultInjection, VoterFault
 from incident_commander.core.record import IncidentRecord
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.incidents.voting.faults import FaultChange
-from incident_commander.web.views.incident.live_vote import LiveVote, live_vote
+from incident_commander.web.views.incident.live_vote import LiveVote, build_live_vote
 from tests.fixes.consensus.ballot_box import PLANS
 from tests.web.ui import story
 from tests.web.views.test_rounds import Told, voted
@@ -24,7 +24,7 @@ def change(voter: Voter, fault: VoterFault | None, seconds: float) -> FaultChang
 def seen(*changes: FaultChange) -> LiveVote:
     """The vote in which detection lies, as it is shown after these changes."""
     events = story.events(PROPOSED, BEGAN, *voted({"detection": "lie"}))
-    return live_vote(IncidentRecord(story.incident(), events), rule(), changes)
+    return build_live_vote(IncidentRecord(story.incident(), events), load_quorum_rule(), changes)
 
 
 def test_a_fault_that_stood_is_shown_with_what_it_means() -> None:
@@ -41,5 +41,5 @@ def test_what_was_changed_before_or_after_the_vote_is_not_put_upon_it() -> None:
 
 
 def test_an_incident_without_a_vote_has_no_rounds() -> None:
-    vote = live_vote(IncidentRecord(story.incident(), story.events(PROPOSED)), rule(), ())
+    vote = build_live_vote(IncidentRecord(story.incident(), story.events(PROPOSED)), load_quorum_rule(), ())
     assert (vote.incident, vote.rounds) == (story.ID, ())

@@ -6,22 +6,22 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.reader_zone import reading_in, typed_time, zone_named
+from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time, use_reader_zone
 from incident_commander.web.views.local_times import (
     Verbatim,
-    local_model_text,
-    local_text,
+    localise_model_text_times,
+    localise_text_times,
+    localise_view_times,
     split_at_times,
-    with_local_times,
 )
 
 NEAR = datetime(2026, 11, 23, 14, tzinfo=UTC)
 
 
 def shown(sentence, zone="Asia/Kolkata", near=NEAR, verbatim=()):
-    with reading_in(ZoneInfo(zone)):
-        once = local_text(sentence, near, verbatim)
-        assert local_text(once, near, verbatim) == once, "a second conversion changes nothing"
+    with use_reader_zone(ZoneInfo(zone)):
+        once = localise_text_times(sentence, near, verbatim)
+        assert localise_text_times(once, near, verbatim) == once, "a second conversion changes nothing"
     return once
 
 
@@ -73,10 +73,10 @@ def test_a_models_times_are_converted_even_without_a_zone_but_its_commands_are_n
     kept = (
         'It logged "stop at 14:00", at 15:00 CET, at 2:00:00 pm and after 14:00:00.5. Run journalctl --since 14:00:00.'
     )
-    with reading_in(ZoneInfo("Asia/Kolkata")):
-        said = local_model_text(f"At 14:03:00, and between 14:04 and 14:05 UTC. {kept}", NEAR)
+    with use_reader_zone(ZoneInfo("Asia/Kolkata")):
+        said = localise_model_text_times(f"At 14:03:00, and between 14:04 and 14:05 UTC. {kept}", NEAR)
         assert said == f"At 19:33:00 IST, and between 19:34 and 19:35 IST. {kept}"
-        assert local_model_text(said, NEAR) == said
+        assert localise_model_text_times(said, NEAR) == said
 
 
 def test_the_card_gets_each_time_with_its_date_and_no_quoted_one():
@@ -93,23 +93,23 @@ def test_a_view_is_converted_except_for_what_people_wrote():
         note: Verbatim
 
     row = Row(said=("at 14:00 UTC",), note="at 14:00 UTC")
-    assert with_local_times([row], NEAR) == [row]
-    with reading_in(ZoneInfo("Asia/Kolkata")):
-        assert with_local_times([row], NEAR) == [Row(said=("at 19:30 IST",), note="at 14:00 UTC")]
+    assert localise_view_times([row], NEAR) == [row]
+    with use_reader_zone(ZoneInfo("Asia/Kolkata")):
+        assert localise_view_times([row], NEAR) == [Row(said=("at 19:30 IST",), note="at 14:00 UTC")]
     assert shown("Done at 14:00 UTC until 15:00 UTC", verbatim=["done at 14:00 UTC"]).endswith("UTC until 20:30 IST")
 
 
 @pytest.mark.parametrize("name", [None, 5, [], "", "Mars/Olympus", "Asia", "../Asia/Kolkata", "localtime", "x" * 9999])
 def test_an_unknown_zone_is_utc(name):
-    assert zone_named(name) is UTC
+    assert find_time_zone(name) is UTC
 
 
 def test_a_typed_time_is_in_the_readers_zone_and_must_exist():
-    berlin = zone_named("Europe/Berlin")
-    assert typed_time("2026-10-25T02:30", berlin) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
-    assert typed_time("", berlin) is None
+    berlin = find_time_zone("Europe/Berlin")
+    assert parse_typed_time("2026-10-25T02:30", berlin) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
+    assert parse_typed_time("", berlin) is None
     with pytest.raises(ValueError, match="02:30 does not exist on that day in Europe/Berlin"):
-        typed_time("2026-03-29T02:30", berlin)
+        parse_typed_time("2026-03-29T02:30", berlin)
     for written in ("soon", "0001-01-01T00:00"):
         with pytest.raises(ValueError, match="is not a date with a time"):
-            typed_time(written, berlin)
+            parse_typed_time(written, berlin)

@@ -3,19 +3,19 @@
 import pytest
 
 from incident_commander.core.diagnosis.findings import Diagnosis
-from incident_commander.core.llm.opinion import opinion_of
-from incident_commander.incidents.model.follow_up import MOST_UNREQUESTED, is_wanted
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.web.api.mcp.answers import explanation_of
-from incident_commander.web.views.dashboard.cards import agent_cards
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.incidents.model.follow_up import MAX_AUTOMATIC_WHILE_UNDECIDED, is_wanted
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.web.api.mcp.answers import build_incident_explanation
+from incident_commander.web.views.dashboard.cards import build_agent_cards
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.limited import record_within
-from incident_commander.web.views.model.progress import recent_steps
-from incident_commander.web.views.model.suggestions import suggestions_view
-from incident_commander.web.views.model.trace import trace_rows, without_trace
-from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.model.progress import describe_recent_steps
+from incident_commander.web.views.model.suggestions import build_suggestions_view
+from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
+from incident_commander.web.views.pages.address import TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.reports.public_postmortem import public_postmortem
+from incident_commander.web.views.reports.public_postmortem import draft_public_postmortem
 from tests.conclusions import (
     COMMAND,
     HOST,
@@ -74,8 +74,8 @@ def test_the_model_disagrees_only_about_the_component_or_about_whether_there_is_
 
 
 def test_a_persons_statement_replaces_the_headline_but_does_not_end_a_disagreement():
-    assert opinion_of(concluded(cause()), None, is_labelled=True) is None
-    assert opinion_of(concluded(cause()), story.DIAGNOSIS.cause, is_labelled=True).disagrees
+    assert build_model_opinion(concluded(cause()), None, is_labelled=True) is None
+    assert build_model_opinion(concluded(cause()), story.DIAGNOSIS.cause, is_labelled=True).disagrees
 
 
 def test_an_investigation_by_an_earlier_version_is_neither_a_headline_nor_a_disagreement():
@@ -86,67 +86,70 @@ def test_an_investigation_by_an_earlier_version_is_neither_a_headline_nor_a_disa
 @pytest.mark.parametrize(("found", "headline"), HEADLINES.items())
 def test_the_conclusion_leads_on_the_card_the_timeline_and_the_postmortem(found, headline):
     shown = record(*model(found), status="closed", ended_at=NOW)
-    assert diagnosis_card(agent_cards([record_within(shown, ["cart"])])).finding == headline
-    assert timeline_rows(shown)[0].title == headline.removesuffix(".")
-    written = postmortem(shown.incident, shown.events)
+    assert diagnosis_card(build_agent_cards([record_within(shown, ["cart"])])).finding == headline
+    assert build_timeline_rows(shown)[0].title == headline.removesuffix(".")
+    written = write_postmortem(shown.incident, shown.events)
     assert f"## Root cause\n\n**{headline}**" in written
     assert headline in written.partition("## Impact")[0]
     assert not has_model_text(written)
-    assert "model" not in public_postmortem(shown, ("Shop",))
-    assert explanation_of(record_within(shown, ["cart"])).model_headline == headline
-    assert (explanation_of(shown).verdict, explanation_of(shown).cause) == ("inconclusive", "")
+    assert "model" not in draft_public_postmortem(shown, ("Shop",))
+    assert build_incident_explanation(record_within(shown, ["cart"])).model_headline == headline
+    assert (build_incident_explanation(shown).verdict, build_incident_explanation(shown).cause) == ("inconclusive", "")
 
 
 def test_nothing_is_wrong_is_shown_with_its_evidence_and_offers_no_action():
     shown = record(*model(cause(actions=(ROLLBACK,))), *model("nothing_wrong", number=2))
-    (row,) = suggestions_view(shown, NOW).rows
+    (row,) = build_suggestions_view(shown, NOW).rows
     assert (row.title, row.cited[0].line, row.offers) == (HEADLINES["nothing_wrong"], PRIVATE, ())
 
 
 def test_a_disagreement_is_shown_next_to_a_confirmed_cause():
     shown = record(CONFIRMED, *model(cause(actions=(ROLLBACK,))))
-    view, card = suggestions_view(shown, NOW), diagnosis_card(agent_cards([shown]))
+    view, card = build_suggestions_view(shown, NOW), diagnosis_card(build_agent_cards([shown]))
     assert (view.leads, view.status, len(offers(shown))) == (True, "", 1)
     assert (card.finding, card.confidence, card.steps) == (HEADLINES[cause()], "", (CHECKS_DISAGREE,))
-    explained = explanation_of(shown)
+    explained = build_incident_explanation(shown)
     assert (explained.verdict, explained.model_headline, explained.model_disagreement) == ("confirmed", "", BOTH)
-    written = postmortem(shown.incident, shown.events)
+    written = write_postmortem(shown.incident, shown.events)
     assert f"{HEADLINES[cause()]} {CHECKS_DISAGREE}" in written.partition("## Impact")[0]
     assert written.index(f"**{HEADLINES[cause()]}**") < written.index("**Result of the built-in checks: ")
 
 
 def test_agreement_with_a_confirmed_cause_stays_off_the_first_screen():
     shown = record(CONFIRMED, *model(cause(story.DATABASE, "connection_pool_exhaustion")))
-    view = suggestions_view(shown, NOW)
+    view = build_suggestions_view(shown, NOW)
     assert (view.leads, view.status) == (False, "")
-    assert diagnosis_card(agent_cards([shown])).steps == (CHECKS_DISAGREE.replace("disagree", "agree"),)
+    assert diagnosis_card(build_agent_cards([shown])).steps == (CHECKS_DISAGREE.replace("disagree", "agree"),)
 
 
 def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
     shown = record(*model(cause(), UNMONITORED.updated({"confidence": "low"})))
-    (trace,) = trace_rows(shown, NOW)
+    (trace,) = build_model_trace_rows(shown, NOW)
     assert [(each.title, each.confidence, each.cited[0].line) for each in trace.conclusion] == [
         ("A bad deployment of cart", "High confidence", PRIVATE),
         (f"An external failure at {HOST}, which has no telemetry", "Low confidence", PRIVATE),
     ]
     assert [(each.service, len(each.steps)) for each in trace.examined] == [("", 5)]
-    assert trace.totals == trace_rows(record_within(shown, ["cart"]), NOW)[0].totals
+    assert trace.totals == build_model_trace_rows(record_within(shown, ["cart"]), NOW)[0].totals
     assert "1 tool call, 1 rejected claim" in trace.totals
-    assert recent_steps(shown.model_investigations[0], 2) == ("Made a claim that was rejected", "The model answered")
+    assert describe_recent_steps(shown.model_investigations[0], 2) == (
+        "Made a claim that was rejected",
+        "The model answered",
+    )
 
 
 @pytest.mark.parametrize("severity", ["critical", "medium"])
 def test_a_confirmed_cause_is_investigated_whatever_the_severity(severity):
     shown = record(CONFIRMED, severity=severity)
     assert is_wanted(shown)
-    assert without_trace(shown) == "No model has investigated this incident."
+    assert explain_missing_model_trace(shown) == "No model has investigated this incident."
 
 
 def test_the_model_is_asked_again_only_if_it_could_not_tell_and_only_so_often():
     assert not any(is_wanted(record(*model(each), diagnosed(UNSURE))) for each in HEADLINES)
-    for count in range(1, MOST_UNREQUESTED + 1):
+    for count in range(1, MAX_AUTOMATIC_WHILE_UNDECIDED + 1):
         asked = [event for number in range(1, count + 1) for event in model("cannot_tell", number=number)]
-        assert is_wanted(record(*asked, CONFIRMED, severity="critical")) is (count < MOST_UNREQUESTED)
+        assert is_wanted(record(*asked, CONFIRMED, severity="critical")) is (count < MAX_AUTOMATIC_WHILE_UNDECIDED)
 
 
 async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
@@ -155,8 +158,8 @@ async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
         database = team.commander.database
 
         async def shown():
-            answers = (await pages.page(Address("incident", incident, "now"))).answers
-            (row,) = (await pages.page(Address("list"))).incidents
+            answers = (await pages.page(PageAddress("incident", incident, "now"))).answers
+            (row,) = (await pages.page(PageAddress("list"))).incidents
             listed = (await team.operator.get("/api/incidents")).json()["model_conclusions"]
             opinions = (await team.operator.get("/api/incidents")).json()["model_opinions"]
             assert [each["text"] for each in opinions.values()] == ([row.summary] if "model" in row.summary else [])
@@ -192,8 +195,10 @@ async def test_limited_roles_and_visitors_see_the_outcome_but_nothing_that_the_m
                 (await client.get(at + path)).raise_for_status().text for path in ("", "/timeline", "/postmortem/file")
             ]
             answers.append((await client.get("/api/incidents")).text)
-            views = [await pages.page(Address("incident", incident, tab, within=within)) for tab in TABS["incident"]]
-            views += [await pages.page(Address("list", within=within)), await pages.dashboard(within)]
+            views = [
+                await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in TABS["incident"]
+            ]
+            views += [await pages.page(PageAddress("list", within=within)), await pages.dashboard(within)]
             return "".join((*answers, *(view.model_dump_json() for view in views)))
 
         for found in ("cannot_tell", "nothing_wrong", UNMONITORED):
@@ -206,5 +211,5 @@ async def test_limited_roles_and_visitors_see_the_outcome_but_nothing_that_the_m
         assert not has_model_text(str(await pages.real_incidents(only_public=False)))
         for path in (at, f"{at}/postmortem/file", "/api/incidents"):
             assert TITLE in (await team.operator.get(path)).text
-        for address in (Address("list"), Address("incident", incident, "postmortem")):
+        for address in (PageAddress("list"), PageAddress("incident", incident, "postmortem")):
             assert TITLE in (await pages.page(address)).model_dump_json()

@@ -12,30 +12,30 @@ from incident_commander.core.fixes.plan import Action, Receipt
 from incident_commander.core.llm.investigation import (
     INTERRUPTED,
     Citation,
+    ConversationStep,
     ModelInvestigation,
     ServiceJudgement,
-    Step,
     SuggestedCause,
 )
 from incident_commander.core.llm.requests import AiAnswers, Investigation
 from incident_commander.core.llm.usage import Cost, Usage
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store.manual_changes import append
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.oncall.incident_text import done_line
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.oncall.incident_text import describe_action_taken
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.web.api.mcp.answers import explanation_of
-from incident_commander.web.ui.ops.incident.commands import carry_out
-from incident_commander.web.views.dashboard.cards import agent_cards
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.web.api.mcp.answers import build_incident_explanation
+from incident_commander.web.ui.ops.incident.commands import run_incident_command
+from incident_commander.web.views.dashboard.cards import build_agent_cards
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.limited import record_within
 from incident_commander.web.views.model.progress import INCIDENT_ENDED, SILENT
-from incident_commander.web.views.model.suggestions import suggestions_view
-from incident_commander.web.views.model.trace import trace_rows, without_trace
-from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.views.model.suggestions import build_suggestions_view
+from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
+from incident_commander.web.views.pages.address import TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.recording.services import services_view
+from incident_commander.web.views.recording.services import build_ai_services_view
 from tests.core.access.team import team_in
 from tests.web.ui import story
 from tests.web.ui.recorded import kept
@@ -62,12 +62,12 @@ JUDGED = ServiceJudgement(
 )
 CAUSE = SuggestedCause(**dict(JUDGED), actions=(ROLLBACK,))
 STEPS = (
-    Step(kind="question", service="cart", title="Is cart the cause?", text=f"It calls: billing\n{SECRET}"),
-    Step(kind="call", service="cart", title="The model was called", usage=(USED,)),
-    Step(kind="tool", service="cart", title='search_logs {"service": "billing"}', text=SECRET),
-    Step(kind="rejected", service="cart", title=f"Not read: {SECRET}", text=SECRET, invented=(SECRET,)),
-    Step(kind="answer", service="cart", title="The model suggests it.", judgement=JUDGED),
-    Step(kind="question", service="billing", title="Is billing the cause?", text=SECRET),
+    ConversationStep(kind="question", service="cart", title="Is cart the cause?", text=f"It calls: billing\n{SECRET}"),
+    ConversationStep(kind="call", service="cart", title="The model was called", usage=(USED,)),
+    ConversationStep(kind="tool", service="cart", title='search_logs {"service": "billing"}', text=SECRET),
+    ConversationStep(kind="rejected", service="cart", title=f"Not read: {SECRET}", text=SECRET, invented=(SECRET,)),
+    ConversationStep(kind="answer", service="cart", title="The model suggests it.", judgement=JUDGED),
+    ConversationStep(kind="question", service="billing", title="Is billing the cause?", text=SECRET),
 )
 
 
@@ -95,7 +95,7 @@ def record(*happened, **fields):
 
 
 def offers(shown):
-    return [offer.text for row in suggestions_view(shown, NOW).rows for offer in row.offers]
+    return [offer.text for row in build_suggestions_view(shown, NOW).rows for offer in row.offers]
 
 
 def diagnosis_card(cards):
@@ -103,14 +103,14 @@ def diagnosis_card(cards):
 
 
 def test_a_suggestion_has_its_model_its_quotations_and_an_offer():
-    view = suggestions_view(record(*investigation(CAUSE)), NOW)
+    view = build_suggestions_view(record(*investigation(CAUSE)), NOW)
     (row,) = view.rows
     assert (view.leads, view.by, row.title) == (True, "scripted, 14:01:00 UTC", "A bad deployment of cart")
     assert (row.cited[1].line, row.cited[1].source) == (SECRET, "From the log lines of billing")
     assert [(each.action, each.target, each.arguments) for each in row.offers] == [
         ("rollback", "cart", '{"reference": "v42"}')
     ]
-    assert not suggestions_view(record(), NOW).investigated
+    assert not build_suggestions_view(record(), NOW).investigated
 
 
 def test_nothing_is_offered_after_the_end_during_an_action_or_for_a_second_time():
@@ -131,21 +131,21 @@ def test_nothing_is_offered_after_the_end_during_an_action_or_for_a_second_time(
 
 def test_a_suggestion_gives_way_to_a_confirmed_cause():
     later = record(*investigation(CAUSE), diagnosed(story.DIAGNOSIS))
-    view = suggestions_view(later, NOW)
+    view = build_suggestions_view(later, NOW)
     assert (view.leads, offers(later)) == (False, [])
     assert view.status == "A cause has been confirmed since the model made this suggestion."
-    assert "model" not in diagnosis_card(agent_cards([later])).model_dump_json()
-    assert "Suggested by the model" not in postmortem(later.incident, later.events)
-    assert explanation_of(later).suggested_by_the_model == ()
+    assert "model" not in diagnosis_card(build_agent_cards([later])).model_dump_json()
+    assert "Suggested by the model" not in write_postmortem(later.incident, later.events)
+    assert build_incident_explanation(later).suggested_by_the_model == ()
 
 
 def test_agreement_is_one_sentence():
     same = CAUSE.updated({"service": story.DATABASE, "fault": "connection_pool_exhaustion"})
     shown = record(diagnosed(story.DIAGNOSIS.updated({"verdict": "likely"})), *investigation(same))
-    (row,) = suggestions_view(shown, NOW).rows
+    (row,) = build_suggestions_view(shown, NOW).rows
     assert row.title == "The model agrees with the agents: an exhausted connection pool in orders-db."
     assert (row.explanation, row.cited) == ("", ())
-    card = diagnosis_card(agent_cards([shown]))
+    card = diagnosis_card(build_agent_cards([shown]))
     assert (card.confidence, card.steps) == ("86% sure of the cause", ("The model agrees.",))
 
 
@@ -160,15 +160,18 @@ def test_a_suggestion_lasts_until_a_later_investigation_answers_or_the_incident_
 
 def test_an_unfinished_investigation_does_not_run_for_ever():
     unfinished = investigation()[:-1]
-    assert suggestions_view(record(*unfinished), NOW).status == "The model is examining billing."
+    assert build_suggestions_view(record(*unfinished), NOW).status == "The model is examining billing."
     for shown, now, why in (
         (record(*unfinished, ended_at=NOW), NOW, INCIDENT_ENDED),
         (record(*unfinished), NOW + timedelta(minutes=11), SILENT),
         (record(*unfinished, *investigation(number=2)), NOW, INTERRUPTED),
     ):
-        assert not suggestions_view(shown, now).running
-        assert (trace_rows(shown, now)[-1].running, trace_rows(shown, now)[-1].outcome.endswith(why)) == (False, True)
-    assert diagnosis_card(agent_cards([record(*unfinished)])).state != "working"
+        assert not build_suggestions_view(shown, now).running
+        assert (
+            build_model_trace_rows(shown, now)[-1].running,
+            build_model_trace_rows(shown, now)[-1].outcome.endswith(why),
+        ) == (False, True)
+    assert diagnosis_card(build_agent_cards([record(*unfinished)])).state != "working"
 
 
 @pytest.mark.parametrize(
@@ -181,26 +184,28 @@ def test_an_unfinished_investigation_does_not_run_for_ever():
 )
 def test_a_call_without_a_price_is_not_free(prices, cost):
     used = tuple(USED.updated({"cost": Cost(usd=Decimal(usd), price="listed")}) if usd else USED for usd in prices)
-    (row,) = trace_rows(record(*investigation(steps=[STEPS[1].updated({"usage": used})])), NOW)
+    (row,) = build_model_trace_rows(record(*investigation(steps=[STEPS[1].updated({"usage": used})])), NOW)
     assert row.totals == f"2 model calls, 0 tool calls, 0 rejected claims, 2,100 tokens, {cost}"
 
 
 def test_the_timeline_the_postmortem_and_assistants_get_the_result_with_its_label():
     shown = record(*investigation(CAUSE))
-    assert [row.title for row in timeline_rows(shown) if row.kind.startswith("model.")] == [
+    assert [row.title for row in build_timeline_rows(shown) if row.kind.startswith("model.")] == [
         "Suggested by the model: a bad deployment of cart",
         "A language model started to investigate",
     ]
-    written = postmortem(shown.incident, shown.events)
+    written = write_postmortem(shown.incident, shown.events)
     assert "Suggested by the model (scripted): a bad deployment of cart." in written
     assert SECRET not in written
-    explained = explanation_of(shown)
+    explained = build_incident_explanation(shown)
     assert (explained.cause, explained.suggested_by_the_model) == ("", (CAUSE,))
 
 
 def test_of_another_services_suggestion_a_limited_reader_gets_only_the_first_without_details():
     others = [CAUSE.updated({"service": name}) for name in ("billing", "search")]
-    (kept_cause,) = explanation_of(record_within(record(*investigation(*others)), ["edge"])).suggested_by_the_model
+    (kept_cause,) = build_incident_explanation(
+        record_within(record(*investigation(*others)), ["edge"])
+    ).suggested_by_the_model
     assert (kept_cause.service, kept_cause.citations, kept_cause.actions) == ("billing", (), ())
     assert SECRET not in kept_cause.model_dump_json()
 
@@ -208,7 +213,7 @@ def test_of_another_services_suggestion_a_limited_reader_gets_only_the_first_wit
 async def told(team, incident, *happened):
     async with team.commander.database.write() as unit:
         for kind, actor, payload, _ in happened:
-            await append(unit, incident, kind, actor, payload)
+            await record_manual_change(unit, incident, kind, actor, payload)
 
 
 async def test_the_dashboard_follows_each_step(tmp_path):
@@ -240,7 +245,9 @@ async def test_limited_roles_and_visitors_see_nothing_that_the_model_read_of_oth
 
         async def everything(client, within):
             answers = [(await client.get(at + path)).raise_for_status().text for path in ("", "/timeline")]
-            views = [await pages.page(Address("incident", incident, tab, within=within)) for tab in TABS["incident"]]
+            views = [
+                await pages.page(PageAddress("incident", incident, tab, within=within)) for tab in TABS["incident"]
+            ]
             return "".join((*answers, *(view.model_dump_json() for view in views)))
 
         whole = (await team.operator.get(at)).json()["model_investigations"]
@@ -263,19 +270,21 @@ async def test_an_offer_is_ordered_with_its_arguments():
     class Operations:
         database, orders, notifications = None, Orders(), SimpleNamespace(routing=Routing(()))
 
-    (offer,) = suggestions_view(record(*investigation(CAUSE)), NOW).rows[0].offers
-    await carry_out(Operations, "Ada", {"do": "order", "incident": story.ID, **dict(offer)})
+    (offer,) = build_suggestions_view(record(*investigation(CAUSE)), NOW).rows[0].offers
+    await run_incident_command(Operations, "Ada", {"do": "order", "incident": story.ID, **dict(offer)})
     assert Operations.orders.given == ROLLBACK
 
 
 def test_a_recording_without_an_investigation_says_why():
-    assert services_view(kept("storage_failure-1.json")).without_trace.startswith("Local analysis confirmed the cause")
+    assert build_ai_services_view(kept("storage_failure-1.json")).without_trace.startswith(
+        "Local analysis confirmed the cause"
+    )
     old = ("counsel.given", "response", story.json(AiAnswers(investigation=Investigation(summary="It leaks."))), 60)
-    assert without_trace(record(old)).startswith("An earlier version investigated")
+    assert explain_missing_model_trace(record(old)).startswith("An earlier version investigated")
 
 
 def test_the_summary_says_that_an_action_without_a_rollback_failed_its_checks():
     received, judged = (each for each in story.TOLD if each[0] in ("action.received", "check.judged"))
     failed = (*judged[:2], judged[2] | {"met": False}, judged[3])
-    assert done_line(record(received, failed)).endswith("; it did not pass its checks")
-    assert "did not pass" not in done_line(record(received, judged))
+    assert describe_action_taken(record(received, failed)).endswith("; it did not pass its checks")
+    assert "did not pass" not in describe_action_taken(record(received, judged))

@@ -6,15 +6,15 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.telemetry import Change
-from incident_commander.incidents.summaries.content.summarising import summarise
+from incident_commander.incidents.summaries.content.summarising import summarise_telemetry
 from incident_commander.llm.chat import ToolUse
-from incident_commander.llm.investigation.briefing.overview import overview_of
-from incident_commander.llm.investigation.telemetry_tools import READERS, telemetry_tools
+from incident_commander.llm.investigation.briefing.overview import build_incident_overview
+from incident_commander.llm.investigation.telemetry_tools import READERS, build_telemetry_tools
 from incident_commander.platforms.aws.tools.tools import AwsCall, CloudWatchQuery
-from incident_commander.web.views.investigate.citations import cited_item, opened_citation
+from incident_commander.web.views.investigate.citations import cited_item, find_opened_citation
 from incident_commander.web.views.limited import record_within
 from incident_commander.web.views.model.steps import TOOL_WORDS
-from incident_commander.web.views.model.work import model_work
+from incident_commander.web.views.model.work import summarise_model_work
 from tests.fixes.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY
 from tests.llm.incident import ALERTING, SEEN, investigated
 from tests.llm.scripted import answer
@@ -30,7 +30,7 @@ DEPLOY = Change(
     detail="-driver = old_driver\n+driver = new_driver",
 )
 OBSERVED = replace(SEEN, changes=(DEPLOY,))
-SUMMARY = summarise(OBSERVED, ALERTING, None)
+SUMMARY = summarise_telemetry(OBSERVED, ALERTING, None)
 CALLS = (
     ("search_logs", {"component": DATABASE.upper()}),
     ("search_logs", {"containing": "visit evil.example"}),
@@ -51,8 +51,8 @@ async def done():
         quotes = ("+driver = new_driver", "spindle wedged, holding all turns", changed)
         return next(turns, None) or answer("cause", *quotes, sent.lines("metrics over time")[-1], component=CHECKOUT)
 
-    overview = overview_of(OBSERVED, ALERTING)
-    return (await investigated(script, overview, telemetry_tools(OBSERVED, overview.onset), context=200_000))[0]
+    overview = build_incident_overview(OBSERVED, ALERTING)
+    return (await investigated(script, overview, build_telemetry_tools(OBSERVED, overview.onset), context=200_000))[0]
 
 
 def stored(done):
@@ -67,7 +67,7 @@ def test_every_built_in_tool_has_plain_words():
 
 
 async def test_steps_say_what_was_read_and_found_but_never_repeat_the_models_words(done):
-    work = model_work(stored(done), NOW)
+    work = summarise_model_work(stored(done), NOW)
     assert [each.in_one_line for each in work.steps] == [
         "Read an overview of the incident",
         f"Searched the logs of {DATABASE}: 2 log patterns",
@@ -78,7 +78,7 @@ async def test_steps_say_what_was_read_and_found_but_never_repeat_the_models_wor
         "Made a claim that was rejected",
     ]
     assert work.status == "The model suggests a problem in checkout (high confidence)."
-    limited = model_work(record_within(stored(done), [CHECKOUT]), NOW)
+    limited = summarise_model_work(record_within(stored(done), [CHECKOUT]), NOW)
     assert {each.in_one_line for each in limited.steps[1:-2]} == {"Called a tool"}
 
 
@@ -94,11 +94,11 @@ async def test_each_citation_opens_its_item_even_if_it_quotes_a_diff_or_the_valu
 
 async def test_a_citation_without_an_item_opens_only_its_line_and_only_for_those_who_may_read_it(done):
     shown = stored(done)
-    key = model_work(shown, NOW).cited[1].key
+    key = summarise_model_work(shown, NOW).cited[1].key
     others = SUMMARY.updated({"items": tuple(each for each in SUMMARY.items if each.weight == 0)})
-    opened = opened_citation(shown, others, key)
+    opened = find_opened_citation(shown, others, key)
     assert (opened.item, opened.service, opened.source) == ("", DATABASE, "From the errors and warnings")
     assert "spindle wedged" in opened.line
-    assert opened_citation(record_within(shown, [DATABASE]), SUMMARY, key).item
-    hidden = opened_citation(record_within(shown, [CHECKOUT]), SUMMARY, key)
+    assert find_opened_citation(record_within(shown, [DATABASE]), SUMMARY, key).item
+    hidden = find_opened_citation(record_within(shown, [CHECKOUT]), SUMMARY, key)
     assert (hidden.is_unknown, hidden.line) == (True, "")

@@ -15,8 +15,8 @@ from incident_commander.core.llm.usage import FREE, AiService, Cost, ReasoningTa
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as view_text
-from incident_commander.web.views.board import agent_row
-from incident_commander.web.views.incident.timeline import timeline_row
+from incident_commander.web.views.board import build_agent_statistics_row
+from incident_commander.web.views.incident.timeline import build_timeline_row
 from incident_commander.web.views.ops import OpsView
 from tests.web.ui import story
 
@@ -157,7 +157,7 @@ def test_the_stage_under_way_is_active_and_an_ended_incident_has_none() -> None:
 def test_an_agents_durations_are_values_that_were_measured() -> None:
     runs = [story.RUN.model_copy(update={"duration_ms": float(n)}) for n in range(1, 21)]
     failed = story.RUN.model_copy(update={"error": "out of memory", "confidence": None})
-    row = agent_row("detection", [*runs, failed])
+    row = build_agent_statistics_row("detection", [*runs, failed])
     assert (row.p50_text, row.p95_text, row.runs, row.failures) == ("10 ms", "19 ms", 21, 1)
 
 
@@ -170,7 +170,7 @@ def test_every_moment_of_an_incident_can_be_shown(until: int) -> None:
 @given(st.text(max_size=50), st.text(max_size=50))
 def test_any_text_in_an_alert_event_makes_a_row(name: str, reason: str) -> None:
     (event,) = story.events(("alert.grouped", "ingest", {"name": name, "reason": reason}, 65))
-    assert timeline_row(event).title.startswith("Alert")
+    assert build_timeline_row(event).title.startswith("Alert")
 
 
 def advice_usage(task: ReasoningTask, service: AiService | None, fell_back: str = "") -> Usage:
@@ -199,7 +199,7 @@ def test_what_models_said_is_told_with_who_said_it_and_a_local_answer_without_a_
         ),
     )
     (event,) = story.events(("counsel.given", "response", ai_answers.model_dump(mode="json"), 65))
-    row = timeline_row(event)
+    row = build_timeline_row(event)
     assert (row.title, row.tone) == ("AI services were asked in addition to local analysis", "quiet")
     assert row.detail == (
         "severity high (Nova eu.amazon.nova-micro-v1:0 by loopback, 12 ms, 0.00004 USD); "
@@ -208,7 +208,7 @@ def test_what_models_said_is_told_with_who_said_it_and_a_local_answer_without_a_
     (partly,) = story.events(
         ("counsel.given", "response", story.json(ai_answers.with_(AiAnswers(trouble="no room"))), 65)
     )
-    told = timeline_row(partly)
+    told = build_timeline_row(partly)
     assert told.title == "Some AI services could not be asked; the response continues without them"
     assert (told.detail, told.tone) == (f"{row.detail}; some could not be asked: no room", "warn")
 
@@ -226,8 +226,8 @@ def test_what_models_said_is_told_with_who_said_it_and_a_local_answer_without_a_
     ],
 )
 def test_durations_read_as_people_say_them(seconds: float, text: str) -> None:
-    assert view_text.duration(seconds) == text
-    assert view_text.time_between(story.at(0), story.at(0) + timedelta(seconds=seconds)) == text
+    assert view_text.format_duration(seconds) == text
+    assert view_text.format_time_between(story.at(0), story.at(0) + timedelta(seconds=seconds)) == text
 
 
 @pytest.mark.parametrize(
@@ -245,7 +245,7 @@ def test_durations_read_as_people_say_them(seconds: float, text: str) -> None:
     ],
 )
 def test_quantities_carry_their_unit(value: float, unit: str, text: str) -> None:
-    assert view_text.quantity(value, unit) == text
+    assert view_text.format_quantity(value, unit) == text
 
 
 @pytest.mark.parametrize(
@@ -257,17 +257,17 @@ def test_quantities_carry_their_unit(value: float, unit: str, text: str) -> None
     ],
 )
 def test_a_rollback_says_which_way_it_goes(arguments: dict[str, int | float | str], text: str) -> None:
-    assert view_text.action_text(Action(name="rollback", target=story.CHECKOUT, arguments=arguments)) == text
+    assert view_text.describe_action(Action(name="rollback", target=story.CHECKOUT, arguments=arguments)) == text
 
 
 @pytest.mark.parametrize(
     ("mode", "text"), [("block", "Block the attacking sources at gateway"), ("lift", "Unblock the sources at gateway")]
 )
 def test_a_mode_chooses_the_verb(mode, text):
-    assert view_text.action_text(Action(name="block_sources", target="gateway", arguments={"mode": mode})) == text
+    assert view_text.describe_action(Action(name="block_sources", target="gateway", arguments={"mode": mode})) == text
 
 
 def test_a_probability_never_rounds_to_certainty() -> None:
-    assert view_text.share(0.999) == ">99%"
-    assert view_text.share(0.001) == "<1%"
-    assert view_text.share(1) == "100%"
+    assert view_text.format_probability(0.999) == ">99%"
+    assert view_text.format_probability(0.001) == "<1%"
+    assert view_text.format_probability(1) == "100%"

@@ -7,20 +7,20 @@ from zoneinfo import ZoneInfo
 import pytest
 from markdown_it import MarkdownIt
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.diagnosis.telemetry_summary import EventItem, FactItem, LogItem, LogLine, TelemetrySummary
 from incident_commander.core.event import INSTALLATION
-from incident_commander.core.store.manual_changes import NotPossible, append
+from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.core.telemetry import Window
-from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.incidents.people.pins import MAX_PINS
 from incident_commander.incidents.summaries.storage import store_summary
-from incident_commander.web.ui.ops.incident.commands import carry_out
-from incident_commander.web.views.pages.address import TABS, Address
+from incident_commander.web.ui.ops.incident.commands import run_incident_command
+from incident_commander.web.views.pages.address import TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 
-NOW = utc_now()
+NOW = get_utc_now()
 HOSTILE = "``` <img src=x> [pay](https://evil.example) **bold** | # heading at 12:00:00 UTC"
 LOG = LogItem(
     id="log",
@@ -58,10 +58,10 @@ class Pinning:
 
     async def run(self, do, item="", within=None, by="Ada", **fields):
         form = {"do": do, "incident": self.incident, "item": item, **fields}
-        return await carry_out(self.team.commander.operations, by, form, within, within)
+        return await run_incident_command(self.team.commander.operations, by, form, within, within)
 
     async def tab(self, tab, within=None, **parameters):
-        address = Address("incident", self.incident, tab, tuple(parameters.items()), within)
+        address = PageAddress("incident", self.incident, tab, tuple(parameters.items()), within)
         return await Pages(self.team.commander.operations, None).page(address)
 
     async def pins(self, within=None):
@@ -107,11 +107,11 @@ async def test_a_pin_of_a_sampled_pattern_gives_its_counts_as_lower_bounds(cart)
 async def test_the_internal_postmortem_has_later_pins_as_text_but_never_stores_them(cart):
     async with cart.database.write() as unit:
         written = {"markdown": "# Cart\n\n## Summary\n\nIt broke.\n\n## Key events\n\nNone.\n"}
-        await append(unit, cart.incident, "postmortem.written", "communication", written)
+        await record_manual_change(unit, cart.incident, "postmortem.written", "communication", written)
     await cart.run("resolve", reason="fixed")
     await cart.run("pin", "log")
 
-    with reading_in(ZoneInfo("Asia/Tokyo")):
+    with use_reader_zone(ZoneInfo("Asia/Tokyo")):
         shown = (await cart.tab("postmortem")).postmortem
     assert " JST. The pattern had 41 lines" in shown.html_after
     assert "JST" not in shown.markdown

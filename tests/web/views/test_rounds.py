@@ -9,12 +9,17 @@ from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.ballot import VOTERS, Round, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.record import IncidentRecord
-from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS, faulty_submissions, honest_submission
+from incident_commander.fixes.consensus.faults import (
+    DESCRIPTIONS,
+    FAULT_KINDS,
+    build_honest_submission,
+    faulty_submissions,
+)
 from incident_commander.fixes.consensus.poll import Submission
-from incident_commander.fixes.consensus.quarantine import load_rules, quarantines
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
-from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, round_views
+from incident_commander.fixes.consensus.quarantine import decide_quarantines, load_rules
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
+from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, build_round_views
 from tests.fixes.consensus.ballot_box import KEYS, NOW, PLANS, RIGHT, WRONG, ballot, poll, signed
 from tests.web.ui import story
 
@@ -30,11 +35,13 @@ def voted(faults: Mapping[Voter, VoterFault], round_number: int = 1) -> list[Tol
         if voter in faults:
             sent += faulty_submissions(faults[voter], voter, judgement, PLANS, asked, KEYS.signer(voter), seed=1)
         else:
-            sent.append(honest_submission(voter, judgement, asked, KEYS.signer(voter)))
-    outcome = tally(asked, sent, rule(), KEYS.public_keys, NOW)
+            sent.append(build_honest_submission(voter, judgement, asked, KEYS.signer(voter)))
+    outcome = tally_ballots(asked, sent, load_quorum_rule(), KEYS.public_keys, NOW)
     told: list[Told] = [("ballot.cast", each.sender, _json(each.ballot), 1.0) for each in sent]
     told += [("ballot.rejected", "consensus", _json(each), 1.0) for each in outcome.rejected]
-    told += [("agent.quarantined", "consensus", _json(each), 1.0) for each in quarantines(outcome, load_rules(), NOW)]
+    told += [
+        ("agent.quarantined", "consensus", _json(each), 1.0) for each in decide_quarantines(outcome, load_rules(), NOW)
+    ]
     return [*told, ("quorum.reached" if outcome.certificate else "quorum.failed", "consensus", _json(outcome), 1.0)]
 
 
@@ -45,7 +52,7 @@ def shown(
     plans: Told = ("plans.proposed", "resolution", {"plans": [_json(plan) for plan in PLANS]}, 0.0)
     events: tuple[Event, ...] = story.events(plans, *(voted(faults) if told is None else told))
     incident = story.incident().model_copy(update={"practice_run": RunId("run-1") if practice else None})
-    return round_views(IncidentRecord(incident, events), rule(), faults)
+    return build_round_views(IncidentRecord(incident, events), load_quorum_rule(), faults)
 
 
 def _json(value: Value) -> JsonObject:

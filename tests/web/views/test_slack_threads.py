@@ -10,8 +10,8 @@ from itertools import count
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.incidents.slack.threads import MOST_WAITING, waiting
-from incident_commander.server.operating.jobs import in_background
+from incident_commander.incidents.slack.threads import MAX_WAITING_QUESTIONS, list_unanswered_mentions
+from incident_commander.server.operating.jobs import run_background_jobs
 from tests.core.access.team import team_in
 from tests.llm.model_server import model_server
 from tests.loopback.slack import BOT_TOKEN, CHANNEL, SIGNING_SECRET, mention, signed_event, slack, ts_of
@@ -47,10 +47,10 @@ async def send(team, event, **how):
 
 
 async def answer_all(team):
-    async with in_background(team.commander.slack_threads.run), asyncio.timeout(60):
+    async with run_background_jobs(team.commander.slack_threads.run), asyncio.timeout(60):
         while True:
             async with team.commander.database.read() as unit:
-                if not await waiting(unit):
+                if not await list_unanswered_mentions(unit):
                     return
             await asyncio.sleep(0.01)
 
@@ -72,8 +72,8 @@ async def test_only_signed_events_are_accepted_and_the_url_is_verified(tmp_path,
             {"type": "app_rate_limited"},
         ):
             assert (await send(team, ignored)).json()["queued"] is False
-        codes = [(await send(team, mention("status", f"2.{n}"))).status_code for n in range(MOST_WAITING + 1)]
-        assert codes == [200] * MOST_WAITING + [503]
+        codes = [(await send(team, mention("status", f"2.{n}"))).status_code for n in range(MAX_WAITING_QUESTIONS + 1)]
+        assert codes == [200] * MAX_WAITING_QUESTIONS + [503]
 
 
 async def test_without_a_model_a_question_in_our_thread_is_answered_once_even_after_a_restart(tmp_path, theirs):
@@ -115,7 +115,7 @@ async def test_a_models_answer_updates_one_reply_as_plain_text_and_holds_up_no_e
         async with app(tmp_path, theirs, **model.settings) as team:
             await team.commander.asking.look()
             await send(team, mention(f"why is {await team.incident('orders')} a &lt;b&gt;?", "1.1"))
-            async with in_background(team.commander.slack_threads.run):
+            async with run_background_jobs(team.commander.slack_threads.run):
                 await asyncio.to_thread(wait_until, lambda: model.sent, 60, "a request to the model")
                 assert "The model is working" in str(theirs.messages[0])
                 await breaks(team.commander.database, "new")

@@ -7,32 +7,36 @@ import pytest
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Snapshot
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import capitalised_title, diagnosis_quotations, diagnosis_title
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import (
+    format_capitalised_title,
+    format_diagnosis_title,
+    list_diagnosis_quotations,
+)
 from incident_commander.diagnosis.meaning.errors import parse_error
 from incident_commander.diagnosis.meaning.observation_kinds import ObservationKind
 from incident_commander.fixes.agents.diagnosis import DiagnosisFindings
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.incidents.event_text import event_text
-from incident_commander.incidents.learning.memory import remembered_of
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.incidents.slack.message import escalation
-from incident_commander.oncall.incident_text import body_of, cause_line
+from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.incidents.learning.memory import summarise_for_memory
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.slack.message import build_escalation_message
+from incident_commander.oncall.incident_text import cause_line, format_incident_body
 from incident_commander.telemetry.case_folder import read_case
-from incident_commander.telemetry.log_parsing.stack_traces import cause_first
-from incident_commander.web.api.mcp.answers import explanation_of
+from incident_commander.telemetry.log_parsing.stack_traces import prepend_root_cause
+from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.ui.demo import slides
 from incident_commander.web.views import memory
 from incident_commander.web.views.dashboard import situation
-from incident_commander.web.views.dashboard.findings import finding_of
+from incident_commander.web.views.dashboard.findings import summarise_agent_finding
 from incident_commander.web.views.pages import demo
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.questions import search
-from incident_commander.web.views.pages.topology import topology_view
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.pages.topology import build_topology_view
 from incident_commander.web.views.recording import claims
 from incident_commander.web.views.recording.picture import causes
 from incident_commander.web.views.terminal.case_report import DiagnosedCase
-from incident_commander.web.views.terminal.case_text import case_text
+from incident_commander.web.views.terminal.case_text import format_case_report
 from tests.diagnosis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
 from tests.telemetry.case_folder.cases import small_case
 from tests.web.ui import story
@@ -59,7 +63,7 @@ def as_released(diagnosis: Diagnosis) -> Diagnosis:
 def _first_finding(record: IncidentRecord) -> str:
     """The conclusion in the picture on /transparency."""
     diagnosis = record.diagnosis
-    node = causes.cause_nodes(diagnosis)[0] if diagnosis.cause else causes.inconclusive_node(diagnosis)
+    node = causes.build_cause_nodes(diagnosis)[0] if diagnosis.cause else causes.build_inconclusive_node(diagnosis)
     return " ".join((node.title, *node.notes))
 
 
@@ -68,22 +72,24 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
     record = record_of(diagnosis)
     page = story.all_tabs(record.events, shown=record.incident)
     findings = DiagnosisFindings(diagnosis=diagnosis, nothing=0.05, evidence=(), confidence=0.6)
-    printed = case_text(DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1))
-    explained = explanation_of(record)
+    printed = format_case_report(DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1))
+    explained = build_incident_explanation(record)
     resolved = record_of(diagnosis, "resolved")
     return {
         "summary": f"{page.answers.what} {page.answers.missing}",
-        "timeline": event_text(record.events[-1]).line,
-        "notification": body_of(record, (), "https://ops.example", NOW),
-        "Slack": str(escalation(record.incident, "", "https://ops.example", diagnosis)),
+        "timeline": describe_ledger_event(record.events[-1]).line,
+        "notification": format_incident_body(record, (), "https://ops.example", NOW),
+        "Slack": str(build_escalation_message(record.incident, "", "https://ops.example", diagnosis)),
         "card": card_text(record),
         "band": str(situation._outage(record)),
-        "agent": finding_of("diagnosis", record).text,
+        "agent": summarise_agent_finding("diagnosis", record).text,
         "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",
         "diagnose": " ".join(printed.partition("\n\n")[0].split()),
-        "question": search("What is the status?", IncidentData("inc-1", record, (), Snapshot(), "working")).text,
-        "postmortem": postmortem(resolved.incident, resolved.events),
-        "memory": memory._diagnosed(remembered_of(resolved, ())),
+        "question": search_incident_facts(
+            "What is the status?", IncidentData("inc-1", record, (), Snapshot(), "working")
+        ).text,
+        "postmortem": write_postmortem(resolved.incident, resolved.events),
+        "memory": memory._describe_diagnosed_cause(summarise_for_memory(resolved, ())),
         "transparency": _first_finding(record),
         "slide": str(slides._cause(record)),
         "demo": demo._sentence(resolved),
@@ -96,7 +102,7 @@ def test_a_cause_without_a_kind_of_fault_has_the_same_title_everywhere(read_only
     assert diagnosis.cause.fault == "unknown"
     record = record_of(diagnosis)
     page = story.all_tabs(record.events, shown=record.incident)
-    node = next(each for each in topology_view(record, FAILING.topology.calls).nodes if each.role == "cause")
+    node = next(each for each in build_topology_view(record, FAILING.topology.calls).nodes if each.role == "cause")
     plan = story.RAISE_POOL.updated(
         {"addresses": "unknown", "action": story.RAISE_POOL.action.updated({"target": "mysql"})}
     )
@@ -124,12 +130,12 @@ def test_the_quotations_follow_the_title_and_the_headline_has_both(read_only):
 def test_an_inconclusive_diagnosis_has_a_title_that_does_not_read_like_a_cause():
     lead = found(replace(FAILING, logs=POOL_FULL))
     assert lead.title == "unconfirmed: a pool of connections or workers in web is exhausted"
-    assert diagnosis_title(as_released(lead)) == lead.title
+    assert format_diagnosis_title(as_released(lead)) == lead.title
     without_quotation = Diagnosis(verdict="inconclusive", hypotheses=LOCATED.hypotheses)
-    assert diagnosis_title(without_quotation) == "unconfirmed: the problem is at or behind tariffs"
+    assert format_diagnosis_title(without_quotation) == "unconfirmed: the problem is at or behind tariffs"
     assert found(replace(FAILING, metrics=())).title == "no cause was found"
-    assert diagnosis_title(LOCATED) == "tariffs is failing; the reason is not known"
-    assert capitalised_title(Diagnosis(verdict="inconclusive")) == "No cause was found"
+    assert format_diagnosis_title(LOCATED) == "tariffs is failing; the reason is not known"
+    assert format_capitalised_title(Diagnosis(verdict="inconclusive")) == "No cause was found"
 
 
 @pytest.mark.parametrize(
@@ -143,10 +149,10 @@ def test_a_defect_gives_its_own_title_or_else_that_of_its_kind_of_fault(own, tit
     ).updated({"title": own})
     cause = Hypothesis(rank=1, service="cart", fault="service_down", probability=0.9, defect=defect)
     diagnosis = Diagnosis(verdict="likely", hypotheses=(cause,))
-    assert (capitalised_title(diagnosis), diagnosis_quotations(diagnosis)) == (title, (what,))
+    assert (format_capitalised_title(diagnosis), list_diagnosis_quotations(diagnosis)) == (title, (what,))
     record = record_of(diagnosis)
     assert what in cause_line(record)
-    assert what in postmortem(record.incident, record.events)
+    assert what in write_postmortem(record.incident, record.events)
 
 
 @pytest.mark.parametrize(
@@ -161,7 +167,7 @@ def test_a_defect_gives_its_own_title_or_else_that_of_its_kind_of_fault(own, tit
 @pytest.mark.parametrize(("verdict", "prefix"), [("likely", ""), ("inconclusive", "unconfirmed: ")])
 def test_a_long_name_is_shortened_and_the_statement_is_kept(service, name, verdict, prefix):
     cause = Hypothesis(rank=1, service=service, fault="connection_pool_exhaustion", probability=0.9)
-    title = diagnosis_title(Diagnosis(verdict=verdict, hypotheses=(cause,)))
+    title = format_diagnosis_title(Diagnosis(verdict=verdict, hypotheses=(cause,)))
     assert title == f"{prefix}the connection pool of {name} is exhausted"
 
 
@@ -194,7 +200,7 @@ BROWSER = f'agent="{"Mozilla/5.0 (Macintosh) " * 8}"'
 )
 def test_a_quotation_marks_an_omitted_beginning_and_keeps_the_host_in_it(line, excerpt):
     assert parse_error(line).excerpt == excerpt
-    assert parse_error(cause_first(line)).excerpt == excerpt
+    assert parse_error(prepend_root_cause(line)).excerpt == excerpt
 
 
 def test_a_statement_that_is_too_long_for_a_title_is_refused():
@@ -244,7 +250,7 @@ def test_what_could_not_be_read_stands_next_to_every_unknown_cause(kind, tmp_pat
 
 def test_many_failures_of_one_source_do_not_hide_another_source():
     queries = (TIMEOUT.updated({"reason": f"query {number} timed out"}) for number in range(3))
-    said = missing_data(Diagnosis(verdict="inconclusive", gaps=(*queries, UNREADABLE)))
+    said = describe_missing_data(Diagnosis(verdict="inconclusive", gaps=(*queries, UNREADABLE)))
     assert said == "Missing data: query 0 timed out; web.log cannot be read: Permission denied (and 2 more)."
 
 
@@ -252,4 +258,4 @@ def test_a_known_cause_is_not_followed_by_missing_data(read_only):
     record = IncidentRecord(
         story.incident("escalated", None), record_of(read_only.updated({"gaps": (TIMEOUT,)})).events
     )
-    assert "Missing data" not in body_of(record, (), "https://ops.example", NOW)
+    assert "Missing data" not in format_incident_body(record, (), "https://ops.example", NOW)

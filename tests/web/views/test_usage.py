@@ -9,7 +9,7 @@ import pytest
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.llm.usage import FREE, UNPRICED, Cost, Usage
 from incident_commander.core.store import Database, UnknownIncident
-from incident_commander.llm.costs.budget import Limits
+from incident_commander.llm.costs.budget import BudgetLimits
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.models import load_models
 from incident_commander.web.views import usage as usage_report
@@ -18,10 +18,10 @@ from tests.core.store.databases import opened
 from tests.web.api.used import AT, LISTED, called
 from tests.web.ui import story
 
-LIMITS = Limits(incident_usd=Decimal("0.50"), day_usd=Decimal(10))
+LIMITS = BudgetLimits(incident_usd=Decimal("0.50"), day_usd=Decimal(10))
 
 
-def reports(database: Database, limits: Limits = LIMITS) -> UsageReports:
+def reports(database: Database, limits: BudgetLimits = LIMITS) -> UsageReports:
     return UsageReports(database, limits, load_models(), load_prices(), lambda: AT + timedelta(hours=1))
 
 
@@ -58,7 +58,7 @@ async def test_what_is_added_later_is_counted_once(tmp_path: Path) -> None:
 async def test_only_the_newest_calls_make_figures_and_every_one_is_paid(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(usage_report, "MOST", 3)
+    monkeypatch.setattr(usage_report, "MAX_RECENT_CALLS", 3)
     async with opened(tmp_path) as database:
         told = reports(database)
         await keep(database, *(called(latency_ms=number) for number in range(4)))
@@ -111,7 +111,7 @@ async def test_an_incidents_calls_come_with_what_its_budget_leaves(tmp_path: Pat
             await unit.incidents.add(real)
         await keep(database, called(), called(incident_id="inc-2"), called(latency_ms=3))
         told = await reports(database).of_incident(real.id)
-        unlimited = await reports(database, Limits()).of_incident(real.id)
+        unlimited = await reports(database, BudgetLimits()).of_incident(real.id)
         with pytest.raises(UnknownIncident, match="inc-9"):
             await reports(database).of_incident(IncidentId("inc-9"))
     assert [call.latency_ms for call in told.calls] == [120, 3]

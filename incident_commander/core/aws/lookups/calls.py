@@ -63,13 +63,13 @@ class ListedCalls(Value):
 
     @model_validator(mode="after")
     def _services_match(self) -> Self:
-        if unmatched := {service_of(name) for name in self.calls} ^ self.services.keys():
+        if unmatched := {get_call_service(name) for name in self.calls} ^ self.services.keys():
             raise ValueError(f"{', '.join(sorted(unmatched))} needs both a table in `services` and a call")
         return self
 
     def calls_of(self, service: str) -> dict[str, ListedCall]:
         """Return the calls of a service by their names."""
-        return {name: call for name, call in self.calls.items() if service_of(name) == service}
+        return {name: call for name, call in self.calls.items() if get_call_service(name) == service}
 
     def iam_prefix(self, service: str) -> str:
         """Return the name of a service in IAM."""
@@ -82,11 +82,11 @@ class ListedCalls(Value):
 
 
 @cache
-def listed_calls() -> ListedCalls:
+def load_allowed_calls() -> ListedCalls:
     """Load and validate `calls.toml`."""
     return load_toml(Path(__file__).with_name("calls.toml"), ListedCalls)
 
 
-def service_of(call_name: str) -> str:
+def get_call_service(call_name: str) -> str:
     """Return the service of a call that is written as `service:Operation`."""
     return call_name.partition(":")[0]

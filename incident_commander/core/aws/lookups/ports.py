@@ -6,7 +6,7 @@ from typing import Protocol, runtime_checkable
 from incident_commander.core.base import JsonObject
 from incident_commander.core.telemetry import Window
 
-from .results import CloudWatchMetric, Findings
+from .results import CloudWatchMetric, LookupFindings
 
 MAX_AWS_CALLS = 30
 """The calls to AWS in one investigation or answer. The built-in checks use up to 120 of a diagnosis's 150 calls."""
@@ -75,7 +75,7 @@ class AwsLookupsPort(Protocol):
         """Return the same account in the region of its global services."""
         ...
 
-    async def call(self, name: str, parameters: JsonObject, budget: CallBudget) -> Findings:
+    async def call(self, name: str, parameters: JsonObject, budget: CallBudget) -> LookupFindings:
         """Make a listed call, and return its allowed fields. The parameters come from `checked_parameters`."""
         ...
 

@@ -9,7 +9,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject
 
-from .calls import LIST_SUFFIX, ListedCall, listed_calls, service_of
+from .calls import LIST_SUFFIX, ListedCall, get_call_service, load_allowed_calls
 from .ports import LookupRefused
 
 MAX_PARAMETER_CHARACTERS = 4_000
@@ -21,18 +21,18 @@ _PAGE_SIZES = ("limit", "maxitems", "maxrecords", "maxresults", "pagesize")
 _SEPARATORS = re.compile(r"[\s:._-]")
 
 
-def call_named(text: str) -> str | None:
+def find_allowed_call(text: str) -> str | None:
     """Return the listed call that a text means, also if it is spelt as in IAM, in boto3 or in the AWS CLI."""
-    listed, wanted = listed_calls(), _plain(text)
+    listed, wanted = load_allowed_calls(), _plain(text)
     for name in listed.calls:
         if wanted in (_plain(name), _plain(listed.iam_action(name))):
             return name
     return None
 
 
-def service_named(text: str) -> str | None:
+def find_allowed_service(text: str) -> str | None:
     """Return the listed service with which a text begins."""
-    listed = listed_calls()
+    listed = load_allowed_calls()
     wanted = _plain(re.split(r"[\s:.]", text.strip())[0])
     for service in listed.services:
         if wanted in (_plain(service), listed.iam_prefix(service)):
@@ -40,13 +40,13 @@ def service_named(text: str) -> str | None:
     return None
 
 
-def checked_parameters(name: str, given: JsonObject) -> JsonObject:
+def validate_call_parameters(name: str, given: JsonObject) -> JsonObject:
     """Return the parameters of a listed call in AWS's spelling. A single value is accepted for a list.
 
     Raises:
         LookupRefused: A parameter is not allowed, or is missing.
     """
-    call = listed_calls().calls[name]
+    call = load_allowed_calls().calls[name]
     if len(json.dumps(given)) > MAX_PARAMETER_CHARACTERS:
         raise LookupRefused(f"The parameters may have at most {MAX_PARAMETER_CHARACTERS} characters.")
     parameters = dict(_in_aws_spelling(call, given))
@@ -81,7 +81,7 @@ def _in_aws_spelling(call: ListedCall, given: JsonObject) -> Iterator[tuple[str,
 
 
 def _check_filters(name: str, filters: JsonValue) -> None:
-    allowed = listed_calls().services[service_of(name)].filters
+    allowed = load_allowed_calls().services[get_call_service(name)].filters
     for entry in filters if isinstance(filters, list) else ():
         if not isinstance(entry, dict) or entry.get("Name") not in allowed:
             raise LookupRefused("One of the filters is not allowed.")

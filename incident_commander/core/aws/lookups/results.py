@@ -32,7 +32,7 @@ class CloudWatchMetric(Value):
     points: tuple[tuple[float, float], ...] = ()
 
 
-class Findings(Value):
+class LookupFindings(Value):
     """What AWS answered.
 
     Attributes:
@@ -57,7 +57,7 @@ class AwsLookup(Value):
     account: str
     region: str
     at: UtcDatetime
-    findings: Findings
+    findings: LookupFindings
 
     def answers(self, request: LookupRequest) -> bool:
         """Return whether another request asks for the same."""
@@ -67,7 +67,7 @@ class AwsLookup(Value):
         return is_same_call and is_same_account and request.region in (own.region, self.region)
 
 
-def nearest_to(moment: datetime, lookups: Iterable[AwsLookup]) -> tuple[AwsLookup, ...]:
+def select_nearest_lookups(moment: datetime, lookups: Iterable[AwsLookup]) -> tuple[AwsLookup, ...]:
     """Return one result for each request: the one nearest to a moment, and a failed one only if there is no other."""
     kept: list[AwsLookup] = []
     for lookup in sorted(lookups, key=lambda lookup: (bool(lookup.findings.gap), abs(lookup.at - moment))):

@@ -4,9 +4,9 @@ No other module creates an AWS client. The official client reads endpoints from 
 `AWS_ENDPOINT_URL_<SERVICE>`.
 """
 
-from .account import Account
+from .account import AwsAccount
 from .answers import AwsResponse, Camel, Pascal
-from .client import Aws, Handlers, Identity, Limits, Place
+from .client import Aws, AwsCallLimits, AwsIdentity, Handlers, ServiceEndpoint
 from .errors import (
     AwsError,
     BadAnswer,
@@ -21,23 +21,23 @@ from .errors import (
 )
 
 __all__ = [
-    "Account",
     "Aws",
+    "AwsAccount",
+    "AwsCallLimits",
     "AwsError",
+    "AwsIdentity",
     "AwsResponse",
     "BadAnswer",
     "Camel",
     "Denied",
     "Handlers",
-    "Identity",
-    "Limits",
     "NoAnswer",
     "NoCredentials",
     "NotFound",
     "Pascal",
-    "Place",
     "Rejected",
     "ServerFault",
+    "ServiceEndpoint",
     "Throttled",
     "Unreachable",
 ]

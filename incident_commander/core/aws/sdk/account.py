@@ -10,7 +10,7 @@ from incident_commander.core.base import Value
 _ROLE = re.compile(r"arn:[a-z-]+:iam::(\d{12}):role/\S+")
 
 
-class Account(Value):
+class AwsAccount(Value):
     """An AWS account in one region.
 
     If verification shows that the credentials belong to another account, they are not used for any further calls.

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from .account import Account
+from .account import AwsAccount
 from .client import Aws
 
 
@@ -10,7 +10,7 @@ class WrongAccount(Exception):
     """The credentials do not belong to the account specified in the resources file."""
 
 
-class Accounts:
+class AwsClients:
     """Creates one `Aws` client for each account, and checks each account's identity once.
 
     Args:
@@ -18,18 +18,18 @@ class Accounts:
             credentials of this process if the account has no role.
     """
 
-    def __init__(self, connect: Callable[[Account], Aws] | None = None) -> None:
+    def __init__(self, connect: Callable[[AwsAccount], Aws] | None = None) -> None:
         self._connect = connect or (lambda account: Aws(account.region, account=account))
-        self._known: dict[Account, Aws] = {}
-        self._proven: set[Account] = set()
+        self._known: dict[AwsAccount, Aws] = {}
+        self._proven: set[AwsAccount] = set()
 
-    def of(self, account: Account) -> Aws:
+    def of(self, account: AwsAccount) -> Aws:
         """Return the client for an account, without verifying its credentials."""
         if account not in self._known:
             self._known[account] = self._connect(account)
         return self._known[account]
 
-    async def prove(self, account: Account) -> None:
+    async def prove(self, account: AwsAccount) -> None:
         """Check that the credentials belong to the account.
 
         Raises:

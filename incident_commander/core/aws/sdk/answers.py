@@ -3,7 +3,7 @@
 from pydantic import BaseModel, ConfigDict, Field
 from pydantic.alias_generators import to_camel, to_pascal
 
-MOST_OF_AN_ID = 100
+MAX_REQUEST_ID_LENGTH = 100
 """The maximum length of a stored request ID, in characters. The IDs that AWS generates are shorter than this."""
 
 
@@ -31,4 +31,4 @@ class AwsResponse(Camel):
     @property
     def request_id(self) -> str:
         """The AWS request ID, or an empty string if the response has none."""
-        return self.metadata.request_id[:MOST_OF_AN_ID]
+        return self.metadata.request_id[:MAX_REQUEST_ID_LENGTH]

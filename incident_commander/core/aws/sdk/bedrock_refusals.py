@@ -24,7 +24,7 @@ _REMEDIES = {
 """The remedy for each phrase in an error message. The first match applies."""
 
 
-def bedrock_remedy(call: str, message: str) -> str:
+def find_bedrock_advice(call: str, message: str) -> str:
     """Return the remedy for a refused call to a model, or an empty string if the refusal is not a known one."""
     if not call.startswith(("bedrock-runtime:Converse", "bedrock-runtime:InvokeModel")):
         return ""

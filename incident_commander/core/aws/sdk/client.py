@@ -26,10 +26,10 @@ from pydantic import BaseModel, ValidationError
 
 from incident_commander.core.base import Value
 
-from .account import Account
+from .account import AwsAccount
 from .answers import AwsResponse, Pascal
-from .errors import Throttled, translate
-from .streams import make_writable, refuse_part, whole
+from .errors import Throttled, convert_to_aws_error
+from .streams import make_writable, read_response_streams, refuse_part
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
@@ -39,7 +39,7 @@ _THIS_MACHINE = frozenset({"127.0.0.1", "::1", "localhost"})
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class AwsCallLimits:
     """The timeouts, retry limits and concurrency limit for AWS calls.
 
     Attributes:
@@ -58,14 +58,14 @@ class Limits:
     threads: int = 16
 
 
-class Identity(Value):
+class AwsIdentity(Value):
     """The identity that AWS reports for the credentials."""
 
     account: str
     arn: str
 
 
-class Place(Value):
+class ServiceEndpoint(Value):
     """The endpoint and region of a service.
 
     Attributes:
@@ -91,8 +91,8 @@ class Aws:
     def __init__(
         self,
         region: str | None = None,
-        limits: Limits | None = None,
-        account: Account | None = None,
+        limits: AwsCallLimits | None = None,
+        account: AwsAccount | None = None,
         handlers: Handlers | None = None,
         session_policy: str = "",
     ) -> None:
@@ -100,7 +100,7 @@ class Aws:
         self._handlers = handlers or {}
         self._region = region
         self._account = account
-        self._limits = limits or Limits()
+        self._limits = limits or AwsCallLimits()
         self._threads = ThreadPoolExecutor(self._limits.threads, thread_name_prefix="aws")
         self._making = threading.Lock()
         self._session: _Session | None = None
@@ -153,14 +153,14 @@ class Aws:
             pause *= 2
             attempts += 1
 
-    async def identity(self) -> Identity:
+    async def identity(self) -> AwsIdentity:
         """Return the identity of the credentials. This is a cheap way to check that AWS is usable.
 
         Raises:
             AwsError: AWS is not usable. The message gives the reason.
         """
         caller = await self.read(_Caller, "sts", "GetCallerIdentity", {})
-        return Identity(account=caller.account, arn=caller.arn)
+        return AwsIdentity(account=caller.account, arn=caller.arn)
 
     async def identity_url(self, headers: Mapping[str, str]) -> str:
         """Return a presigned GetCallerIdentity URL for authenticating to EKS. The URL is valid only with `headers`.
@@ -182,7 +182,7 @@ class Aws:
 
         return await self._in_thread("sts", "GetCallerIdentity", sign)
 
-    async def place(self, service: str) -> Place:
+    async def place(self, service: str) -> ServiceEndpoint:
         """Return the endpoint and region of a service, without making a network call.
 
         Raises:
@@ -191,14 +191,14 @@ class Aws:
         return await self._in_thread(
             service,
             "any call",
-            lambda: Place(
+            lambda: ServiceEndpoint(
                 source=self.source(service), region=self._client(service, self._limits.reads).meta.region_name
             ),
         )
 
     def source(self, service: str) -> str:
         """Return the data source to record for a service: AWS, or a local mock server."""
-        return source_at(self._client(service, self._limits.reads).meta.endpoint_url, service)
+        return identify_endpoint_source(self._client(service, self._limits.reads).meta.endpoint_url, service)
 
     async def signature(self, service: str, method: str, url: str, body: bytes) -> dict[str, str]:
         """Return the SigV4 headers for an HTTP request that cannot be sent through the official AWS client.
@@ -209,7 +209,7 @@ class Aws:
 
         def sign() -> dict[str, str]:
             with self._making:
-                self._session = self._session or _configured(self._opened)
+                self._session = self._session or _call_checking_config(self._opened)
                 found = self._session.get_credentials()
             if found is None:
                 raise NoCredentialsError
@@ -235,24 +235,24 @@ class Aws:
         try:
             return await asyncio.get_running_loop().run_in_executor(self._threads, work)
         except (BotoCoreError, ClientError, ResponseParserError, ValidationError) as error:
-            raise translate(error, service, operation, is_read=is_read) from error
+            raise convert_to_aws_error(error, service, operation, is_read=is_read) from error
 
     def _call(self, service: str, operation: str, parameters: Parameters, attempts: int) -> Parameters:
         method: Callable[..., Parameters] = getattr(self._client(service, attempts), xform_name(operation))
-        return _parsed(lambda: whole(method(**parameters)))
+        return _call_checking_parser(lambda: read_response_streams(method(**parameters)))
 
     def _pages(self, service: str, operation: str, parameters: Parameters) -> Parameters:
         paginator = self._client(service, self._limits.reads).get_paginator(xform_name(operation))
-        return _parsed(lambda: paginator.paginate(**parameters).build_full_result())
+        return _call_checking_parser(lambda: paginator.paginate(**parameters).build_full_result())
 
     def _client(self, service: str, attempts: int) -> "_Client":
         """Return the cached client for a service and retry limit. Clients are thread-safe, but sessions are not."""
         with self._making:
             if self._session is None:
-                self._session = _configured(self._opened)
+                self._session = _call_checking_config(self._opened)
             if (service, attempts) not in self._clients:
                 session = self._session
-                client = _configured(lambda: session.client(service, config=self._config(attempts)))
+                client = _call_checking_config(lambda: session.client(service, config=self._config(attempts)))
                 for event, handler in self._handlers.items():
                     client.meta.events.register(event, handler)
                 client.meta.events.register("after-call", refuse_part)
@@ -300,12 +300,12 @@ class Aws:
         )
 
 
-def source_at(url: str, service: str) -> str:
+def identify_endpoint_source(url: str, service: str) -> str:
     """Return the data source to record for an endpoint: AWS, or `loopback` for a local mock server."""
     return "loopback" if urlsplit(url).hostname in _THIS_MACHINE else f"AWS {service}"
 
 
-def _configured(make: Callable[[], T]) -> T:
+def _call_checking_config(make: Callable[[], T]) -> T:
     """Call `make`, and raise InvalidConfigError if the environment or the profile has an invalid setting."""
     try:
         return make()
@@ -313,7 +313,7 @@ def _configured(make: Callable[[], T]) -> T:
         raise InvalidConfigError(error_msg=str(error)) from error
 
 
-def _parsed(ask: Callable[[], Parameters]) -> Parameters:
+def _call_checking_parser(ask: Callable[[], Parameters]) -> Parameters:
     """Call `ask`, and convert any failure in botocore's parsers to ResponseParserError."""
     try:
         return ask()

@@ -7,12 +7,12 @@ from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from pydantic import BaseModel, Field, ValidationError
 
 from incident_commander.core.ports import RAISE_LIMIT, CallFailed
-from incident_commander.core.texts.messages import first_mistake
+from incident_commander.core.texts.messages import format_validation_error
 
-from .answers import MOST_OF_AN_ID
-from .bedrock_refusals import bedrock_remedy
+from .answers import MAX_REQUEST_ID_LENGTH
+from .bedrock_refusals import find_bedrock_advice
 
-MOST_TOLD = 1_000
+MAX_ERROR_LENGTH = 1_000
 """The maximum length, in characters, of a stored error message from AWS or from a proxy."""
 _NAMED = re.compile(r"not authorized to perform:? ([a-zA-Z0-9-]+:[A-Za-z0-9*]+)")
 _IAM_ACTIONS = {"bedrock-runtime:Converse": "bedrock:InvokeModel"}
@@ -197,16 +197,16 @@ class BadAnswer(AwsError):
     nothing_done = False
 
 
-def translate(error: Exception, service: str, operation: str, *, is_read: bool = False) -> AwsError:
+def convert_to_aws_error(error: Exception, service: str, operation: str, *, is_read: bool = False) -> AwsError:
     """Convert a botocore error, or a pydantic validation error for a response, into an AwsError."""
     call = f"{service}:{operation}"
     if_unanswered = "try again later" if is_read else "it may have been carried out, so check the present state"
     if isinstance(error, exceptions.ClientError):
         refusal = _Refusal.model_validate(error.response)
-        refused = _refused(call, refusal, if_unanswered)
+        refused = _convert_refusal(call, refusal, if_unanswered)
         refused.headers = refusal.metadata.headers
         return refused
-    text = " ".join(str(error).split())[:MOST_TOLD]
+    text = " ".join(str(error).split())[:MAX_ERROR_LENGTH]
     if isinstance(error, _NO_CREDENTIALS):
         return NoCredentials(
             call,
@@ -221,7 +221,7 @@ def translate(error: Exception, service: str, operation: str, *, is_read: bool =
     if isinstance(error, _NEVER_SENT):
         return Unreachable(call, "", f"{call} could not be called: {text}; check the network and AWS_ENDPOINT_URL")
     if isinstance(error, ValidationError):
-        said = f"{call} answered without a valid {first_mistake(error)}; check it in the AWS console"
+        said = f"{call} answered without a valid {format_validation_error(error)}; check it in the AWS console"
         return BadAnswer(call, "", said)
     if isinstance(error, ResponseParserError):
         return BadAnswer(call, "", f"{call} gave an answer that cannot be read: {text}; check it in the AWS console")
@@ -246,16 +246,16 @@ class _Refusal(BaseModel):
     metadata: _Metadata = Field(default=_Metadata(), alias="ResponseMetadata")
 
 
-def _refused(call: str, refusal: _Refusal, if_unanswered: str) -> AwsError:
+def _convert_refusal(call: str, refusal: _Refusal, if_unanswered: str) -> AwsError:
     # In an event stream, error names start in lower case.
     code, told = refusal.error.code[:1].upper() + refusal.error.code[1:], " ".join(refusal.error.message.split())
     if told[:100].lower().startswith(("<!doctype html", "<html")):
         # The official client uses a body that it cannot parse as the message.
         told = "an HTML page was returned, perhaps by a proxy or a load balancer"
-    told, id = told[:MOST_TOLD], refusal.metadata.request_id[:MOST_OF_AN_ID]
+    told, id = told[:MAX_ERROR_LENGTH], refusal.metadata.request_id[:MAX_REQUEST_ID_LENGTH]
     asked = f" (request {id})" if id else ""
     said = f"{call} was refused with {code or refusal.metadata.status}: {told}{asked}"
-    remedy = bedrock_remedy(call, told)
+    remedy = find_bedrock_advice(call, told)
     # A throttle may have status 400, 429 or 503, so the code is checked first.
     if code in _THROTTLED or refusal.metadata.status == 429:
         return Throttled(call, code, f"{said}; {remedy or f'wait, or {RAISE_LIMIT}'}")

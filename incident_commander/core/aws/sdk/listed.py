@@ -5,7 +5,7 @@ from typing import NamedTuple
 from incident_commander.core.base import ServiceName
 
 
-class Listed(NamedTuple):
+class ListedResource(NamedTuple):
     """A resource that the resources file lists, under its name in AWS.
 
     Attributes:

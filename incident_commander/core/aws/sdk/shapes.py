@@ -63,15 +63,15 @@ class Fields:
             self.wrong_types.add(path)
         elif isinstance(value, dict) and shape.type_name == "map":
             for item in value.values():
-                self.add(item, shape.value, _joined(path, ANY_KEY))
+                self.add(item, shape.value, _join_path(path, ANY_KEY))
         elif isinstance(value, dict):
             for name, member in shape.members.items():
-                self.add(value.get(name), member, _joined(path, name))
+                self.add(value.get(name), member, _join_path(path, name))
         elif value and getattr(shape, "enum", None) and value not in shape.enum:
             self.unknown_values.add(path)
 
 
-def field_names(shape: Shape) -> set[str]:
+def list_shape_fields(shape: Shape) -> set[str]:
     """Return the names of all fields that a shape can have, at any depth."""
     names: set[str] = set()
     visited: set[str] = set()
@@ -103,5 +103,5 @@ def is_foreign_json(body: bytes, operation: OperationModel) -> bool:
     return not isinstance(document, dict) or (bool(document) and names.isdisjoint(document))
 
 
-def _joined(path: str, name: str) -> str:
+def _join_path(path: str, name: str) -> str:
     return f"{path}.{name}" if path else name

@@ -15,7 +15,7 @@ from botocore.response import StreamingBody  # type: ignore[import-untyped]
 from urllib3.exceptions import HTTPError
 
 
-class HttpResponse(Protocol):
+class BotocoreResponse(Protocol):
     """The attributes of a botocore HTTP response that this module uses."""
 
     status_code: int
@@ -23,23 +23,23 @@ class HttpResponse(Protocol):
     content: bytes
 
 
-class Operation(Protocol):
+class BotocoreOperation(Protocol):
     """The attributes of a botocore operation model that this module uses."""
 
     has_streaming_output: bool
     has_event_stream_output: bool
     http: Mapping[str, str]
-    service_model: "Service"
+    service_model: "BotocoreService"
 
 
-class Service(Protocol):
+class BotocoreService(Protocol):
     """The attributes of a botocore service model that this module uses."""
 
     protocol: str
     metadata: dict[str, list[str]]
 
 
-def refuse_part(http_response: HttpResponse, model: Operation, **of_the_call: object) -> None:
+def refuse_part(http_response: BotocoreResponse, model: BotocoreOperation, **of_the_call: object) -> None:
     """Reject a response that is truncated, is an HTML page (for example from a proxy), or should be JSON but is not.
 
     Streaming responses are not checked. A stream reports its own truncation, and reading it here would consume it.
@@ -66,7 +66,7 @@ def refuse_part(http_response: HttpResponse, model: Operation, **of_the_call: ob
 
 
 def make_writable(
-    http_response: HttpResponse, parsed: dict[str, object], model: Operation, **of_the_call: object
+    http_response: BotocoreResponse, parsed: dict[str, object], model: BotocoreOperation, **of_the_call: object
 ) -> None:
     """Replace unpaired Unicode surrogates in a parsed response with U+FFFD.
 
@@ -88,7 +88,7 @@ def _writable(value: object) -> object:
     return value
 
 
-def whole(answer: Mapping[str, object]) -> dict[str, object]:
+def read_response_streams(answer: Mapping[str, object]) -> dict[str, object]:
     """Return the response with each stream replaced by its content. The streams are read in the calling thread.
 
     Raises:

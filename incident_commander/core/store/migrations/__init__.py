@@ -10,17 +10,17 @@ from sqlalchemy.exc import DatabaseError
 
 from .. import tables
 from ..data_version import read_data_version, refuse_newer_version
-from ..dialect import migration_engine, unusable
+from ..dialect import build_unusable_database_error, create_migration_engine
 from ..search.index import is_part_of_index
 from ..upkeep.upgrade_backup import back_up_before_upgrade
-from ..url import make_folder, sqlite_file
+from ..url import find_sqlite_file, make_folder
 
 _HERE = Path(__file__).parent
 METADATA = tables.EventRow.metadata
 """The tables as they must be after all migrations."""
 
 
-def migrate(url: str, revision: str = "head") -> None:
+def upgrade_schema(url: str, revision: str = "head") -> None:
     """Upgrade the schema to a revision. If several processes start at once, only one migrates.
 
     A SQLite database from an earlier release is copied first.
@@ -37,18 +37,18 @@ def migrate(url: str, revision: str = "head") -> None:
 
 def has_schema(url: str) -> bool:
     """Return whether the database was ever migrated, without creating anything. Raises the same errors as `migrate`."""
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         return False
-    engine = migration_engine(url)
+    engine = create_migration_engine(url)
     try:
         return inspect(engine).has_table("alembic_version")
     except DatabaseError as error:
-        raise unusable(url, error) from error
+        raise build_unusable_database_error(url, error) from error
     finally:
         engine.dispose()
 
 
-def migrate_within(connection: Connection, revision: str) -> None:
+def create_schema_in_transaction(connection: Connection, revision: str) -> None:
     """Create a backup's schema in the caller's transaction. Raises NewerData if the revision is too new."""
     with _environment(revision, down=False) as environment:
         refuse_newer_version(revision)
@@ -56,7 +56,7 @@ def migrate_within(connection: Connection, revision: str) -> None:
         environment.run_migrations()
 
 
-def downgrade(url: str, revision: str = "base") -> None:
+def downgrade_schema(url: str, revision: str = "base") -> None:
     """Downgrade the schema to a revision. The data of dropped tables is lost.
 
     Raises:
@@ -71,12 +71,12 @@ def downgrade(url: str, revision: str = "base") -> None:
 def run_migrations(environment: EnvironmentContext, url: str) -> None:
     """Run the migrations of an alembic environment in one transaction. Other processes wait until it ends."""
     make_folder(url)
-    engine = migration_engine(url)
+    engine = create_migration_engine(url)
     try:
         connection = engine.connect()
     except DatabaseError as error:
         engine.dispose()
-        raise unusable(url, error) from error
+        raise build_unusable_database_error(url, error) from error
     try:
         with connection:
             if "destination_rev" in environment.context_opts:  # commands such as `alembic current` change nothing

@@ -27,7 +27,7 @@ from sqlmodel import col
 from incident_commander.core.alert import Alert, AlertSource, AlertStatus
 from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, UtcDatetime, Value
 
-from ..dialect import insert_all
+from ..dialect import bulk_insert_rows
 from ..masked_values import MaskedValues
 from ..search import writing as search
 from ..sqlite import SCANS
@@ -36,7 +36,7 @@ from ..tables import AlertRow, IncidentRow
 _BATCH = 500
 """The number of fingerprints to read in one query."""
 
-MOST_OF_INCIDENT = 200
+MAX_ALERTS_PER_INCIDENT = 200
 """The maximum number of an incident's alerts to read. The rest are only counted, as reading thousands takes seconds."""
 
 _FIRING = col(AlertRow.status) == "firing"
@@ -55,9 +55,9 @@ _WITH_FINGERPRINTS = _STORED.where(_TABLE.c.fingerprint.in_(bindparam("fingerpri
 )
 _BEGAN = (_TABLE.c.starts_at, _TABLE.c.id)
 _OF_INCIDENT = _STORED.where(_TABLE.c.incident_id == bindparam("incident"))
-_ONE_TOO_MANY = _OF_INCIDENT.with_only_columns(_TABLE.c.id).offset(MOST_OF_INCIDENT).limit(1)
+_ONE_TOO_MANY = _OF_INCIDENT.with_only_columns(_TABLE.c.id).offset(MAX_ALERTS_PER_INCIDENT).limit(1)
 _PLACE = func.row_number().over(partition_by=(_TABLE.c.name, _TABLE.c.service, _TABLE.c.status), order_by=_BEGAN)
-_SAMPLE = _OF_INCIDENT.with_only_columns(_TABLE.c.id).order_by(_PLACE, *_BEGAN).limit(MOST_OF_INCIDENT)
+_SAMPLE = _OF_INCIDENT.with_only_columns(_TABLE.c.id).order_by(_PLACE, *_BEGAN).limit(MAX_ALERTS_PER_INCIDENT)
 _SAMPLED = _STORED.where(_TABLE.c.id.in_(_SAMPLE)).order_by(*_BEGAN).execution_options(**{SCANS: True})
 _PRACTICE = select(col(IncidentRow.id)).where(col(IncidentRow.practice_run) >= "")
 _ENDING = union_all(
@@ -145,7 +145,7 @@ class AlertCounts:
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
+class MemberAlert:
     """The fields of an alert that show how it relates to the other alerts of its incident."""
 
     incident_id: IncidentId
@@ -197,7 +197,7 @@ class Alerts:
         self.changed = True
         stored = StoredAlert(alert, incident_id, doors or (EndpointReport.of(alert),))
         before = self._known[alert.fingerprint].get(incident_id)
-        if before and search.reads_differently(before.alert, alert):
+        if before and search.has_changed_words(before.alert, alert):
             self._reworded.add((alert.fingerprint, incident_id))
         self._known[alert.fingerprint][incident_id] = self._unsaved[alert.fingerprint, incident_id] = stored
         if incident_id is not None:
@@ -230,7 +230,7 @@ class Alerts:
         new = [_row(stored, documents[key]) for key, stored in unsaved.items() if key not in self._stored]
         changed = [_row(stored, documents[key]) for key, stored in unsaved.items() if key in self._stored]
         if new:
-            await insert_all(self._session, _TABLE, new)
+            await bulk_insert_rows(self._session, _TABLE, new)
         if changed:
             rows = [{f"new_{name}": value for name, value in row.items()} for row in changed]
             await self._session.execute(_UPDATE, rows)
@@ -355,13 +355,13 @@ class Alerts:
 
     async def of_services(
         self, practice_run: RunId | None, services: Collection[ServiceName], start: datetime, end: datetime
-    ) -> tuple[Member, ...]:
+    ) -> tuple[MemberAlert, ...]:
         """Return these services' alerts that belong to open incidents and began between `start` and `end`."""
         return await self._members(practice_run, _TABLE.c.service.in_(services), _TABLE.c.starts_at.between(start, end))
 
     async def nearest_of_service(
         self, practice_run: RunId | None, service: ServiceName, at: datetime
-    ) -> tuple[Member, ...]:
+    ) -> tuple[MemberAlert, ...]:
         """Return a service's alerts whose start times are closest to `at`.
 
         The result has up to four alerts: the nearest before `at`, the nearest after it, and the nearest firing alert on
@@ -373,14 +373,14 @@ class Alerts:
         sides += [[each for each in side if each.status == "firing"] for side in sides]
         return tuple(dict.fromkeys(side[0] for side in sides if side))
 
-    async def _members(self, run: RunId | None, *conditions: ColumnElement[bool]) -> tuple[Member, ...]:
+    async def _members(self, run: RunId | None, *conditions: ColumnElement[bool]) -> tuple[MemberAlert, ...]:
         await self._flush_all()
-        query = select(*(_TABLE.c[each.name] for each in fields(Member))).where(*conditions)
+        query = select(*(_TABLE.c[each.name] for each in fields(MemberAlert))).where(*conditions)
         query = query.join(IncidentRow, col(IncidentRow.id) == _TABLE.c.incident_id).where(
             col(IncidentRow.ended_at).is_(None), col(IncidentRow.practice_run).is_not_distinct_from(run)
         )
         rows = await self._session.execute(query.order_by(col(IncidentRow.recorded_at), _TABLE.c.id))
-        return tuple(Member(*row) for row in rows)
+        return tuple(MemberAlert(*row) for row in rows)
 
     async def _read(self, query: "Select[str, str | None, str]", **parameters: object) -> tuple[StoredAlert, ...]:
         await self._flush_all()
@@ -392,7 +392,7 @@ class Alerts:
         )
 
 
-@lru_cache(maxsize=2 * MOST_OF_INCIDENT)
+@lru_cache(maxsize=2 * MAX_ALERTS_PER_INCIDENT)
 def _parse_reports(document: str) -> tuple[EndpointReport, ...]:
     return _REPORTS.validate_json(document)
 

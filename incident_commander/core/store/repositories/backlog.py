@@ -33,7 +33,7 @@ class Waiting(NamedTuple):
     requested: bool
 
 
-class Diagnosed(NamedTuple):
+class DiagnosedIncident(NamedTuple):
     """An incident with the sequence number of its newest diagnosis, or of a later change that concerns a model."""
 
     id: IncidentId
@@ -58,7 +58,7 @@ _WAITING = select(
 )
 
 
-class Backlog(Repository):
+class IncidentBacklog(Repository):
     """Reads a few columns of many incidents, without loading the incidents."""
 
     async def of(self, incidents: Collection[IncidentId]) -> list[Waiting]:
@@ -73,7 +73,7 @@ class Backlog(Repository):
         """Return the real incidents that have not ended."""
         return await self._real(col(IncidentRow.ended_at).is_(None))
 
-    async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[Diagnosed]:
+    async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[DiagnosedIncident]:
         """Filter the incidents to real, open ones that no model has investigated since they last changed.
 
         A change is a new diagnosis or a new status, as after a failed fix. A new alert or a request leads to a new
@@ -92,7 +92,9 @@ class Backlog(Repository):
             _REAL, col(IncidentRow.ended_at).is_(None), _newest("diagnosis.made") > 0, is_due
         )
         rows = [row for some in _in_parts(incidents) for row in await self._session.execute(query.where(some))]
-        return [Diagnosed(IncidentId(id), cast(Severity, severity), max(changed)) for id, severity, *changed in rows]
+        return [
+            DiagnosedIncident(IncidentId(id), cast(Severity, severity), max(changed)) for id, severity, *changed in rows
+        ]
 
     async def without_postmortem(self) -> list[IncidentId]:
         """Return the ended real incidents that have no postmortem, or whose postmortem predates their end."""

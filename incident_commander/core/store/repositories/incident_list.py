@@ -26,7 +26,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import FIX_PREFIX, Incident
 
 from ..repository import Repository
-from ..search.finding import matching
+from ..search.finding import build_search_condition
 from ..sqlite import SCANS
 from ..tables import IncidentRow
 
@@ -51,7 +51,7 @@ _URGENCY = case((_ASKS & _INCIDENT.severity.not_in(URGENT), SEVERITIES.index(URG
 
 
 @dataclass(frozen=True, slots=True)
-class Responder:
+class ListedResponder:
     """Somebody whose incidents are listed.
 
     Attributes:
@@ -81,11 +81,11 @@ class Filters:
     since: datetime | None = None
     only_public: bool = False
     within: tuple[str, ...] | None = None
-    responder: Responder | None = None
+    responder: ListedResponder | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class ListingMoment:
     """A point in time, and the incidents whose alerts are all silenced then. Both decide an incident's group."""
 
     now: datetime
@@ -112,7 +112,7 @@ class MostUrgent:
 class IncidentList(Repository):
     """Provides access to the list of incidents within one reading transaction."""
 
-    async def counts(self, filters: Filters, moment: Moment, *, over: bool = True) -> dict[Group, int]:
+    async def counts(self, filters: Filters, moment: ListingMoment, *, over: bool = True) -> dict[Group, int]:
         """Count the incidents in each group. If `over` is False, ended incidents are not counted."""
         grouped = select(_group(moment).label("name")).where(*await self._where(filters, _OPEN)).subquery()
         query = select(grouped.c.name, func.count()).group_by(grouped.c.name)
@@ -124,7 +124,7 @@ class IncidentList(Repository):
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
-    async def most_urgent(self, within: tuple[str, ...] | None, moment: Moment) -> MostUrgent | None:
+    async def most_urgent(self, within: tuple[str, ...] | None, moment: ListingMoment) -> MostUrgent | None:
         """Return the most urgent real incident, and count the incidents that are as severe.
 
         Only open incidents count that are critical, high or waiting for approval. Silenced incidents come last. Among
@@ -132,7 +132,7 @@ class IncidentList(Repository):
         """
         urgent = _OPEN & (_INCIDENT.severity.in_(URGENT) | _ASKS)
         columns = (_INCIDENT.id, _SEVERITY.label("rank"), _group(moment).label("name"), _INCIDENT.recorded_at)
-        found = select(*columns).where(urgent, *_filtered(Filters(within=within))).subquery().c
+        found = select(*columns).where(urgent, *_build_filter_conditions(Filters(within=within))).subquery().c
         quiet = found.name == "quiet"
         query = select(
             found.id,
@@ -153,7 +153,7 @@ class IncidentList(Repository):
         return (await self._session.execute(query, execution_options=_options(filters))).scalar_one()
 
     async def page(
-        self, filters: Filters, moment: Moment, group: Group, sorting: Sorting, limit: int, offset: int = 0
+        self, filters: Filters, moment: ListingMoment, group: Group, sorting: Sorting, limit: int, offset: int = 0
     ) -> list[Incident]:
         """Return one page of the incidents in a group.
 
@@ -166,7 +166,7 @@ class IncidentList(Repository):
             query = query.order_by(_INCIDENT.ended_at.desc() if group == "over" else _URGENCY)
         query = query.order_by(_INCIDENT.recorded_at if sorting == "oldest" else _INCIDENT.recorded_at.desc())
         query = query.limit(limit).offset(offset)
-        return list(await self._documents(Incident, scanned(query) if filters.text else query))
+        return list(await self._documents(Incident, wrap_query_for_thread(query) if filters.text else query))
 
     async def recent_practice(self, filters: Filters, since: datetime, limit: int) -> list[tuple[Incident, datetime]]:
         """Return the open practice incidents, followed by the ended ones that were opened after `since`.
@@ -179,29 +179,29 @@ class IncidentList(Repository):
         rows = await self._session.execute(query, execution_options=_options(filters))
         return [(Incident.model_validate_json(document), opened_at) for document, opened_at in rows]
 
-    async def group_of(self, incident_id: IncidentId, moment: Moment) -> Group:
+    async def group_of(self, incident_id: IncidentId, moment: ListingMoment) -> Group:
         """Return the group of an incident, which must exist."""
         query = select(_group(moment)).where(_INCIDENT.id == incident_id)
         group: Group = (await self._session.execute(query)).scalar_one()
         return group
 
     async def _where(self, filters: Filters, which: ColumnElement[bool]) -> list[ColumnElement[bool]]:
-        return [which, *_filtered(filters), await matching(self._session, filters.text)]
+        return [which, *_build_filter_conditions(filters), await build_search_condition(self._session, filters.text)]
 
 
-def scanned(query: Select[str]) -> Select[str]:
+def wrap_query_for_thread(query: Select[str]) -> Select[str]:
     """Wrap a search query so that SQLite finds all its rows in a thread, instead of one by one in the event loop."""
     return select(query.cte().prefix_with("MATERIALIZED")).execution_options(**{SCANS: True})
 
 
-def services_column(incident: Incident) -> str:
+def format_services_column(incident: Incident) -> str:
     """Return an incident's services between line breaks, followed by their former names between `FORMER` marks."""
     former = "" if incident.former_services is None else FORMER.join(("", *incident.former_services, ""))
     originals = "".join(f"{_ORIGINAL}{name}{_ORIGINAL}" for _, name in incident.origins)
     return ("\n".join(("", *incident.services, "")) + former + originals).lower()
 
 
-def of_services(names: Sequence[str] | None) -> ColumnElement[bool]:
+def build_services_condition(names: Sequence[str] | None) -> ColumnElement[bool]:
     """Return the SQL condition that a role for these services covers an incident. None matches all incidents."""
     if names is None:
         return true()
@@ -217,7 +217,7 @@ def _options(filters: Filters) -> dict[str, bool]:
     return {SCANS: bool(filters.text)}
 
 
-def _group(moment: Moment) -> ColumnElement[Group]:
+def _group(moment: ListingMoment) -> ColumnElement[Group]:
     return case(
         (~_OPEN, "over"),
         (or_(_INCIDENT.snoozed_until > moment.now, _INCIDENT.id.in_(_literals(moment.silenced))), "quiet"),
@@ -233,7 +233,7 @@ def _literals(incidents: frozenset[IncidentId]) -> BindParameter[list[IncidentId
     return bindparam(None, sorted(incidents), expanding=True, literal_execute=True)
 
 
-def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
+def _build_filter_conditions(filters: Filters) -> Iterator[ColumnElement[bool]]:
     # For IS NOT NULL, SQLite would not use the index.
     yield _INCIDENT.practice_run >= "" if filters.practice else _INCIDENT.practice_run.is_(None)
     yield NOT_A_FIX
@@ -241,7 +241,7 @@ def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
         yield _INCIDENT.severity == filters.severity
     if filters.service:
         yield or_(_lists([filters.service], "\n"), _lists([filters.service], _ORIGINAL))
-    yield of_services(filters.within)
+    yield build_services_condition(filters.within)
     if filters.environment:
         yield _INCIDENT.environment == filters.environment.lower()
     if filters.since:
@@ -252,7 +252,7 @@ def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
         yield _involves(filters.responder)
 
 
-def _involves(responder: Responder) -> ColumnElement[bool]:
+def _involves(responder: ListedResponder) -> ColumnElement[bool]:
     holds = func.lower(_INCIDENT.taken_by).in_([func.lower(name) for name in responder.names])
     if not responder.person:
         return holds

@@ -10,16 +10,16 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.incident import TEST_SOURCE, Incident, IncidentStatus
 from incident_commander.core.privacy.concealment import conceal_incident
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import Window
 
-from ..dialect import insert_all
+from ..dialect import bulk_insert_rows
 from ..repository import is_for_limited_reader
-from ..search.finding import matching
-from ..search.words import folded
+from ..search.finding import build_search_condition
+from ..search.words import fold_case_and_accents
 from ..sqlite import SCANS
 from ..tables import IncidentRow
-from .incident_list import NOT_A_FIX, of_services, scanned, services_column
+from .incident_list import NOT_A_FIX, build_services_condition, format_services_column, wrap_query_for_thread
 
 _TABLE = IncidentRow.metadata.tables["incidents"]
 IS_TEST = _TABLE.c.document.contains(f'"sources":["{TEST_SOURCE}"]', autoescape=True)
@@ -132,7 +132,7 @@ class Incidents:
         if unsaved:
             self._titled.clear()
         if added := [{"id": id, "recorded_at": at, **_columns(unsaved[id])} for id, at in new.items()]:
-            await insert_all(self._session, _TABLE, added)
+            await bulk_insert_rows(self._session, _TABLE, added)
         if changed := [{"incident": id, **_columns(each)} for id, each in unsaved.items() if id not in new]:
             await self._session.execute(_UPDATE, changed)
 
@@ -185,9 +185,11 @@ class Incidents:
             search: Include only the incidents that match this text, using the same search as the incident list.
             with_fixes: Also include the records of the fixes of risks.
         """
-        query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run, with_fixes), of_services(within))
+        query = _DOCUMENTS.where(
+            *_filters(statuses, practice, practice_run, with_fixes), build_services_condition(within)
+        )
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
-        return await self._read(scanned(query.where(await self._matching(search))) if search else query)
+        return await self._read(wrap_query_for_thread(query.where(await self._matching(search))) if search else query)
 
     async def count(
         self,
@@ -202,7 +204,11 @@ class Incidents:
         query = (
             select(func.count())
             .select_from(IncidentRow)
-            .where(*_filters(statuses, practice, practice_run), of_services(within), await self._matching(search))
+            .where(
+                *_filters(statuses, practice, practice_run),
+                build_services_condition(within),
+                await self._matching(search),
+            )
         )
         return (await self._session.execute(query, execution_options={SCANS: bool(search)})).scalar_one()
 
@@ -224,7 +230,7 @@ class Incidents:
 
     async def _matching(self, search: str) -> ColumnElement[bool]:
         await self._flush_all()
-        return await matching(self._session, search)
+        return await build_search_condition(self._session, search)
 
     async def _read(self, query: Select[str]) -> tuple[Incident, ...]:
         await self._flush_all()
@@ -232,13 +238,15 @@ class Incidents:
 
 
 def _columns(incident: Incident) -> dict[str, object]:
-    incident = incident.updated({"title": redact(incident.title)})  # An edited title has not been validated.
+    incident = incident.updated({"title": redact_text(incident.title)})  # An edited title has not been validated.
     environment = (incident.environment or "").lower()
     return {
         **{name: getattr(incident, name) for name in _AS_THEY_ARE},
         "environment": environment,
-        "services": services_column(incident),
-        "words": folded(" ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services))),
+        "services": format_services_column(incident),
+        "words": fold_case_and_accents(
+            " ".join((incident.id, incident.title, environment, incident.taken_by, *incident.services))
+        ),
         "document": incident.model_dump_json(),
     }
 

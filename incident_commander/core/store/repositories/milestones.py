@@ -29,7 +29,7 @@ class Milestone(NamedTuple):
     payload: JsonObject
 
 
-class Scope(NamedTuple):
+class IncidentScope(NamedTuple):
     """An incident's current severity, its services in lower case, and whether it has only test alerts."""
 
     incident_id: IncidentId
@@ -79,7 +79,7 @@ class Milestones(Repository):
         """Return the sequence number of the ledger's last event of any kind, or 0 if the ledger is empty."""
         return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
 
-    async def scopes(self, after: int, last: int) -> list[Scope]:
+    async def scopes(self, after: int, last: int) -> list[IncidentScope]:
         """Return the scopes of the incidents that have an event with a sequence number above `after` and up to
         `last`.
         """
@@ -87,7 +87,7 @@ class Milestones(Repository):
         query = select(_INCIDENT.id, _INCIDENT.severity, _INCIDENT.services, IS_TEST).where(_INCIDENT.id.in_(changed))
         rows = await self._session.execute(query)
         return [
-            Scope(key, severity, tuple(filter(None, names.partition(FORMER)[0].split("\n"))), bool(is_test))
+            IncidentScope(key, severity, tuple(filter(None, names.partition(FORMER)[0].split("\n"))), bool(is_test))
             for key, severity, names, is_test in rows
         ]
 

@@ -7,14 +7,14 @@ from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.model_texts import in_our_words
+from incident_commander.core.texts.model_texts import replace_model_texts
 
 from .. import Unit
 
 _KINDS: tuple[EventKind, ...] = ("model.finished", "incident.status_changed", "cause.labelled", "label.withdrawn")
 
 
-async def model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict[IncidentId, ModelOpinion]:
+async def load_model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict[IncidentId, ModelOpinion]:
     """Return the model's opinion about each of up to a few hundred incidents, omitting those without an opinion."""
     finished = await unit.ledger.newest_of_each([each.id for each in incidents], "model.finished") if incidents else ()
     if not (ids := {each.incident_id for each in finished}):
@@ -28,21 +28,21 @@ async def model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict[Inci
     return {record.incident.id: opinion for record in records if (opinion := record.model_opinion)}
 
 
-async def readable_opinions(
+async def load_readable_opinions(
     unit: Unit, incidents: Sequence[Incident], *, may_read_model: bool, is_signed_in: bool = False
 ) -> dict[IncidentId, ModelOpinion]:
-    """Return the result of `model_opinions` for one reader, with the model's own text only if they may read it."""
-    opinions = await model_opinions(unit, incidents)
+    """Return the result of `load_model_opinions` for one reader, with the model's own text only if they may read it."""
+    opinions = await load_model_opinions(unit, incidents)
 
     def may_read(opinion: ModelOpinion) -> bool:
         return may_read_model and (is_signed_in or not opinion.conclusion.may_quote_diffs)
 
-    return {key: each if may_read(each) else in_our_words(each) for key, each in opinions.items()}
+    return {key: each if may_read(each) else replace_model_texts(each) for key, each in opinions.items()}
 
 
-async def recent_opinions(unit: Unit, most: int) -> list[tuple[Incident, ModelOpinion]]:
+async def load_recent_opinions(unit: Unit, most: int) -> list[tuple[Incident, ModelOpinion]]:
     """Return the opinions about open, real incidents, among the `most` investigations that finished last."""
     ids = {each.incident_id for each in await unit.ledger.recent("model.finished", most)}
     incidents = [each for each, _ in await unit.paging.states(ids) if each.ended_at is None] if ids else []
-    opinions = await model_opinions(unit, incidents)
+    opinions = await load_model_opinions(unit, incidents)
     return [(each, opinions[each.id]) for each in incidents if each.id in opinions]

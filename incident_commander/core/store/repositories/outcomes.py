@@ -10,7 +10,7 @@ from ..repository import Repository
 from ..tables import OutcomeRow
 
 
-class Outcomes(Repository):
+class OutcomeRepository(Repository):
     """Provides access to the outcomes within one transaction."""
 
     async def put(self, outcome: Outcome) -> None:

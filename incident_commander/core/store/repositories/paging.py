@@ -36,7 +36,7 @@ _REAL = _INCIDENT.practice_run.is_(None) & NOT_A_FIX
 log = logging.getLogger(__name__)
 
 
-class Fact(NamedTuple):
+class PagingEvent(NamedTuple):
     """A ledger event without its hashes, for reads that are several times faster. `at` is when it was recorded."""
 
     incident_id: IncidentId
@@ -67,12 +67,12 @@ class PagingFacts(Repository):
         """Return the sequence number of the ledger's last event."""
         return (await self._session.execute(select(func.max(_EVENT.sequence)))).scalar_one() or 0
 
-    async def between(self, after: int, last: int, kinds: Sequence[EventKind]) -> list[Fact]:
+    async def between(self, after: int, last: int, kinds: Sequence[EventKind]) -> list[PagingEvent]:
         """Return real incidents' events of these kinds within a range of sequence numbers, oldest first."""
         in_range = _EVENT.sequence > after, _EVENT.sequence <= last
         return await self._facts(*in_range, _EVENT.kind.in_(kinds), _EVENT.clock == "wall")
 
-    async def of_incident(self, incident_id: IncidentId, last: int, kinds: Sequence[EventKind]) -> list[Fact]:
+    async def of_incident(self, incident_id: IncidentId, last: int, kinds: Sequence[EventKind]) -> list[PagingEvent]:
         """Return an incident's events up to a sequence number.
 
         Of its diagnoses and messages, only the newest of each is included.
@@ -138,14 +138,14 @@ class PagingFacts(Repository):
         documents = {row.id: row.document for row in found}
         return dict(zip(documents, await self._masked.read(list(documents.values())), strict=True))
 
-    async def _facts(self, *conditions: ColumnElement[bool]) -> list[Fact]:
-        facts: list[Fact] = []
+    async def _facts(self, *conditions: ColumnElement[bool]) -> list[PagingEvent]:
+        facts: list[PagingEvent] = []
         rows = await self._session.execute(_FACTS.where(*conditions).order_by(_EVENT.sequence))
         masked_alerts: list[tuple[Fingerprint, JsonObject]] = []
         for incident_id, sequence, kind, actor, at, document in rows:
             try:
                 payload, originals = self._masked.mask_payload(kind, from_json(document))
-                facts.append(Fact(incident_id, sequence, kind, actor, datetime.fromisoformat(at), payload))
+                facts.append(PagingEvent(incident_id, sequence, kind, actor, datetime.fromisoformat(at), payload))
             except (ValueError, TypeError, AttributeError) as error:
                 log.error("sequence=<%s>, error=<%s> | a ledger event cannot be read", sequence, error)
                 continue

@@ -8,14 +8,14 @@ from ..values import Values
 _NAME = "saved/personal channels"
 
 
-async def encrypted_channels(values: Values) -> dict[str, str]:
+async def load_encrypted_channels(values: Values) -> dict[str, str]:
     """Return the encrypted channels of each account that has any, by the account's name in lower case."""
     return {account: str(encrypted) for account, encrypted in (await values.get(_NAME) or {}).items()}
 
 
 async def expire_devices(values: Values, secrets: EncryptedValues, account: str, reason: str) -> None:
     """Replace an account's push devices with a note that they have expired, and keep its numbers and addresses."""
-    if (encrypted := (await encrypted_channels(values)).get(account.lower())) is None:
+    if (encrypted := (await load_encrypted_channels(values)).get(account.lower())) is None:
         return
     try:
         entries = secrets.decrypt(encrypted, json.loads)
@@ -28,7 +28,7 @@ async def expire_devices(values: Values, secrets: EncryptedValues, account: str,
 
 async def put_encrypted_channels(values: Values, account: str, encrypted: str | None) -> None:
     """Replace an account's channels, or remove them if `encrypted` is None."""
-    stored = await encrypted_channels(values)
+    stored = await load_encrypted_channels(values)
     if encrypted is not None:
         await values.put(_NAME, {**stored, account.lower(): encrypted})
     elif stored.pop(account.lower(), None) is not None:

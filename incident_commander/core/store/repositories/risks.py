@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Literal
 
 from incident_commander.core.diagnosis.risk import RiskScore, TrackedRisk
-from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, in_slices
+from incident_commander.core.utilities.time_slices import PAUSE_SECONDS, iterate_in_time_slices
 
 from ..values import Values
 
@@ -22,10 +22,10 @@ _parsed: dict[str, TrackedRisk] = {}
 
 async def open_risks(values: Values) -> list[TrackedRisk]:
     """Return the risks that are listed now, the soonest first. Snoozed and dismissed ones are included."""
-    return [each for each in await unscored_risks(values) if each.is_listed]
+    return [each for each in await load_unscored_risks(values) if each.is_listed]
 
 
-async def unscored_risks(values: Values) -> list[TrackedRisk]:
+async def load_unscored_risks(values: Values) -> list[TrackedRisk]:
     """Return the risks that have not been scored yet, the soonest first, including those that have left the list."""
     found: dict[str, TrackedRisk] = {}
     async for document in _documents(values):
@@ -62,14 +62,16 @@ async def forget_outcomes(values: Values, before: datetime) -> None:
             await values.delete(name)
 
 
-async def score(values: Values, start: datetime, end: datetime) -> RiskScore:
+async def count_risk_outcomes(values: Values, start: datetime, end: datetime) -> RiskScore:
     """Count the outcomes of the forecasts that were scored in a period, whose times are in UTC."""
     days = (
         name for name in await values.names(_SCORED) if str(start.date()) <= name[len(_SCORED) :] <= str(end.date())
     )
-    stored = [each async for name in in_slices(days) for each in (await values.get(name) or {}).items()]
+    stored = [each async for name in iterate_in_time_slices(days) for each in (await values.get(name) or {}).items()]
     outcomes = [
-        outcome async for key, outcome in in_slices(stored) if start <= datetime.fromisoformat(key.split()[0]) < end
+        outcome
+        async for key, outcome in iterate_in_time_slices(stored)
+        if start <= datetime.fromisoformat(key.split()[0]) < end
     ]
     prevented = outcomes.count("prevented")
     return RiskScore(prevented=prevented, unattended=len(outcomes) - prevented, came_true=outcomes.count("came_true"))
@@ -80,7 +82,7 @@ async def _documents(values: Values) -> AsyncIterator[str]:
     after = ""
     while True:
         documents = await values.documents(_OPEN, after, _ROWS_AT_ONCE)
-        async for document in in_slices(documents.values()):
+        async for document in iterate_in_time_slices(documents.values()):
             yield document
         if len(documents) < _ROWS_AT_ONCE:
             return

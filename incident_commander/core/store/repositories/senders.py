@@ -8,7 +8,7 @@ from sqlalchemy import bindparam, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
-from ..dialect import insert_all
+from ..dialect import bulk_insert_rows
 from ..tables import SenderRow, SenderValueRow
 
 _VALUES = SenderValueRow.metadata.tables["sender_values"]
@@ -23,14 +23,14 @@ _EXACT_WITHIN = timedelta(seconds=15)
 
 
 @dataclass(frozen=True, slots=True)
-class Counts:
+class SenderCounts:
     """The number of incidents that have alerts from a sender, in total and for each label value."""
 
     incidents: int
     values: Mapping[str, int]
 
 
-class Senders:
+class SenderRepository:
     """Provides access to the senders within one transaction. Each sender and each value is read only once."""
 
     def __init__(self, session: AsyncSession) -> None:
@@ -69,11 +69,11 @@ class Senders:
         others = select(SenderRow).where(col(SenderRow.id) != but)
         return (await self._session.scalars(others.order_by(col(SenderRow.heard_at).desc()).limit(1))).first()
 
-    async def counts(self, sender: str, values: Collection[str]) -> Counts:
+    async def counts(self, sender: str, values: Collection[str]) -> SenderCounts:
         """Return how common the given label values are in a sender's alerts."""
         row = await self._sender(sender)
         await self._read(sender, values)
-        return Counts(row.incidents if row else 0, {value: self._values[sender, value] for value in values})
+        return SenderCounts(row.incidents if row else 0, {value: self._values[sender, value] for value in values})
 
     async def count(self, sender: str, values: Collection[str], *, new_incident: bool) -> None:
         """Increment the count of each label value that an alert adds to its incident for the first time."""
@@ -89,7 +89,7 @@ class Senders:
         unsaved, self._unsaved, counts = self._unsaved, set(), self._values
         if new := unsaved - self._stored:
             rows = [{"sender": sender, "value": value, "incidents": counts[sender, value]} for sender, value in new]
-            await insert_all(self._session, _VALUES, rows)
+            await bulk_insert_rows(self._session, _VALUES, rows)
         if changed := unsaved & self._stored:
             rows = [{"of": sender, "counted": value, "incidents": counts[sender, value]} for sender, value in changed]
             await self._session.execute(_UPDATE, rows)

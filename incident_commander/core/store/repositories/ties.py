@@ -18,20 +18,20 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.incident import Incident
 
-from ..dialect import insert_all
+from ..dialect import bulk_insert_rows
 from ..tables import AlertRow, IncidentRow, IncidentTieRow
 from .alerts import TAKES_ALERTS
 from .incidents import Incidents
 
 T = TypeVar("T")
 
-MOST_TIES = 1000
+MAX_INCIDENTS_PER_KEY = 1000
 """The maximum number of incidents to read for one grouping key. The most recent ones are read first."""
 
-_MOST_RULES = 20
+_MAX_RULES = 20
 _KEYS_READ = 200
 """How many keys are read in one query."""
-_INCIDENTS_READ, _MOST_OF_INCIDENTS = 100, 2500
+_MAX_INCIDENTS_PER_QUERY, _MAX_TIES_PER_QUERY = 100, 2500
 """The maximum numbers of incidents and of ties (grouping keys) that one query reads.
 
 Most incidents have about ten ties.
@@ -52,10 +52,10 @@ _OF_KEYS = (
     # If ended_after is null, the comparison is never true.
     .where(_HAS_KEY, or_(TAKES_ALERTS, _INCIDENTS.c.ended_at >= bindparam("ended_after")))
     .order_by(_TABLE.c.last_at.desc(), _TABLE.c.incident_id)
-    .limit(MOST_TIES)
+    .limit(MAX_INCIDENTS_PER_KEY)
 )
 _OF_INCIDENTS = _ROWS.where(_TABLE.c.incident_id.in_(bindparam("incidents", expanding=True)))
-_ALL_OF_INCIDENTS = _OF_INCIDENTS.limit(_MOST_OF_INCIDENTS)
+_ALL_OF_INCIDENTS = _OF_INCIDENTS.limit(_MAX_TIES_PER_QUERY)
 _SOME_OF_INCIDENTS = _OF_INCIDENTS.where(_HAS_KEY)
 _UPDATE = update(_TABLE).where(_TABLE.c.incident_id == bindparam("of"), _TABLE.c.key == bindparam("with_key"))
 
@@ -127,15 +127,15 @@ class Ties:
         unread = [each for each in dict.fromkeys(incidents) if each not in self._complete]
         if not unread:
             return
-        for some in _chunks([each for each in unread if each not in self._partial], _INCIDENTS_READ):
+        for some in _chunks([each for each in unread if each not in self._partial], _MAX_INCIDENTS_PER_QUERY):
             found = (await self._session.execute(_ALL_OF_INCIDENTS, {"incidents": some})).all()
-            if len(found) < _MOST_OF_INCIDENTS:
+            if len(found) < _MAX_TIES_PER_QUERY:
                 self._hold(found)
                 self._complete.update(some)
             else:
                 self._partial |= {each: set() for each in some}
         large = [each for each in unread if each in self._partial and not self._partial[each].issuperset(keys)]
-        for some in _chunks(large, _INCIDENTS_READ):
+        for some in _chunks(large, _MAX_INCIDENTS_PER_QUERY):
             self._hold(await self._session.execute(_SOME_OF_INCIDENTS, {"incidents": some, "keys": list(keys)}))
             for each in some:
                 self._partial[each].update(keys)
@@ -208,7 +208,7 @@ class Ties:
                 new.append({"incident_id": incident_id, "key": key, **columns})
             row.stored = True
         if new:
-            await insert_all(self._session, _TABLE, new)
+            await bulk_insert_rows(self._session, _TABLE, new)
         if changed:
             await self._session.execute(_UPDATE, changed)
 
@@ -245,7 +245,7 @@ class Ties:
 
     async def _read_keys(self, keys: Sequence[str], ended_after: datetime | None) -> None:
         found = (await self._session.execute(_OF_KEYS, {"keys": keys, "ended_after": ended_after})).all()
-        if len(found) == MOST_TIES and len(keys) > 1:  # a common key must not crowd out the others
+        if len(found) == MAX_INCIDENTS_PER_KEY and len(keys) > 1:  # a common key must not crowd out the others
             await self._read_keys(keys[: len(keys) // 2], ended_after)
             await self._read_keys(keys[len(keys) // 2 :], ended_after)
             return
@@ -283,7 +283,7 @@ def _extend(row: _Row, rule: str, at: datetime) -> bool:
     later, earlier = at > row.last_at + EXACT_WITHIN or rule not in rules, at < row.first_at
     if later:
         row.last_at = max(row.last_at, at)
-        row.rules = json.dumps([*(each for each in rules if each != rule), rule][-_MOST_RULES:])
+        row.rules = json.dumps([*(each for each in rules if each != rule), rule][-_MAX_RULES:])
     if earlier:
         row.first_at = at
     return later or earlier

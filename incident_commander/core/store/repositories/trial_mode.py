@@ -14,13 +14,13 @@ _NAME = "trial-mode"
 log = logging.getLogger(__name__)
 
 
-async def active_trial_mode(unit: Unit, now: datetime) -> TrialMode | None:
+async def load_active_trial_mode(unit: Unit, now: datetime) -> TrialMode | None:
     """Return trial mode if it is on at this time, and None otherwise."""
-    trial = await last_trial_mode(unit)
+    trial = await load_last_trial_mode(unit)
     return trial if trial is not None and trial.is_on(now) else None
 
 
-async def last_trial_mode(unit: Unit) -> TrialMode | None:
+async def load_last_trial_mode(unit: Unit) -> TrialMode | None:
     """Return the current or last period of trial mode. A value that cannot be read never turns paging off."""
     document = await unit.values.document(_NAME)
     try:

@@ -28,24 +28,24 @@ from ..masked_values import MaskedValues
 from ..repository import Repository
 from ..sqlite import SCANS
 from .index import TEXTS, has_term
-from .words import Term, folded, label_word, pair_term, terms
+from .words import Term, build_pair_term, build_search_terms, fold_case_and_accents, hash_label
 from .writing import NOTE
 
-LONGEST_SEARCH, MOST_WORDS = 200, 8
+MAX_SEARCH_LENGTH, MAX_SEARCH_WORDS = 200, 8
 _INCIDENTS, _ALERTS, _EVENTS = (TEXTS.metadata.tables[name] for name in ("incidents", "alerts", "ledger_events"))
 _OWN = TEXTS.alias()
 _FEW = 200
 """The number of incidents whose texts can be read in less time than it may take to look up a common word."""
-_SAMPLE, _MOST_ROWS = 100, 0.75
+_SAMPLE, _MAX_INDEX_MATCH_SHARE = 100, 0.75
 """The number of rows in a sample, and the share of them at which reading rows was measured to beat the index."""
 _COLUMNS = ("status", "fingerprint")
 """The fields of an alert that can be searched for like labels, but are found through their own columns."""
 
 
-def search_words(text: str) -> list[str]:
+def parse_search_words(text: str) -> list[str]:
     """Return the significant words of a search, without surrounding quotation marks."""
-    printable = "".join(each if each.isprintable() else " " for each in text[:LONGEST_SEARCH])
-    return [word if is_label(word) else word.strip("\"'“”") or word for word in printable.split()[:MOST_WORDS]]
+    printable = "".join(each if each.isprintable() else " " for each in text[:MAX_SEARCH_LENGTH])
+    return [word if is_label(word) else word.strip("\"'“”") or word for word in printable.split()[:MAX_SEARCH_WORDS]]
 
 
 def is_label(word: str) -> bool:
@@ -53,19 +53,19 @@ def is_label(word: str) -> bool:
     return "=" in word[1:]
 
 
-async def matching(session: AsyncSession, text: str) -> ColumnElement[bool]:
+async def build_search_condition(session: AsyncSession, text: str) -> ColumnElement[bool]:
     """Return the SQL condition that an incident matches each word of a search. Each session searches only once.
 
     A word matches any part of the id, title, services, environment or assignee, or the beginning of a word in an alert
     or a note. `name=value` matches a label, or the same pair in a text.
     """
-    if (matching, text) not in session.info:
+    if (build_search_condition, text) not in session.info:
         found: set[str] | None = None
         # Long words tend to be rare, and leave few incidents to check for the other words.
-        for word in sorted(dict.fromkeys(search_words(text)), key=len, reverse=True):
+        for word in sorted(dict.fromkeys(parse_search_words(text)), key=len, reverse=True):
             found = await _with_word(session, word, found)
-        session.info[matching, text] = true() if found is None else _among(session, found)
-    condition: ColumnElement[bool] = session.info[matching, text]
+        session.info[build_search_condition, text] = true() if found is None else _among(session, found)
+    condition: ColumnElement[bool] = session.info[build_search_condition, text]
     return condition
 
 
@@ -105,7 +105,7 @@ async def _with_word(session: AsyncSession, word: str, among: set[str] | None) -
         certain, possible = await _look_up(session, word)
         to_read = _among(session, possible - certain)
     has_word: ColumnElement[bool] = exists().where(_OWN.c.incident_id == _INCIDENTS.c.id, _has_all(_OWN, _terms(word)))
-    directly: ColumnElement[bool] = _INCIDENTS.c.words.contains(folded(word) or word, autoescape=True)
+    directly: ColumnElement[bool] = _INCIDENTS.c.words.contains(fold_case_and_accents(word) or word, autoescape=True)
     if is_label(word):
         name, value = _label(word)
         alerts = exists().where(_ALERTS.c.incident_id == _INCIDENTS.c.id)
@@ -128,7 +128,7 @@ async def _is_in_most_rows(session: AsyncSession, word: str) -> bool:
     sample = range(1, last + 1, last // _SAMPLE + 1)
     has_all = _has_all(TEXTS, _terms(word), indexed_only=True)
     count = await session.scalar(select(func.count()).where(TEXTS.c.id.in_(sample), has_all))
-    return (count or 0) > _MOST_ROWS * len(sample)
+    return (count or 0) > _MAX_INDEX_MATCH_SHARE * len(sample)
 
 
 async def _look_up(session: AsyncSession, word: str) -> tuple[set[str], set[str]]:
@@ -137,18 +137,18 @@ async def _look_up(session: AsyncSession, word: str) -> tuple[set[str], set[str]
     A match is uncertain if its row is outdated, or if the terms of the word were indexed with different rows.
     """
     first, *others = wanted = sorted(_terms(word), key=lambda each: len(each.word), reverse=True)
-    certain, possible = await _indexed(session, first, others)
+    certain, possible = await _look_up_term(session, first, others)
     if is_label(word):
-        labelled, was_labelled = await _indexed(session, Term(label_word(*_label(word)), is_prefix=False), ())
+        labelled, was_labelled = await _look_up_term(session, Term(hash_label(*_label(word)), is_prefix=False), ())
         return certain | labelled, possible | was_labelled
     for term in others:
         if len(possible - certain) > _FEW:
-            with_all, with_term = await _indexed(session, term, wanted)
+            with_all, with_term = await _look_up_term(session, term, wanted)
             certain, possible = certain | with_all, possible & with_term
     return certain, possible
 
 
-async def _indexed(session: AsyncSession, term: Term, others: Iterable[Term]) -> tuple[set[str], set[str]]:
+async def _look_up_term(session: AsyncSession, term: Term, others: Iterable[Term]) -> tuple[set[str], set[str]]:
     """Look up a term. Return the incidents whose row is current and has the other terms too, and then all incidents."""
     rows = select(TEXTS.c.incident_id, _has_all(TEXTS, others).label("is_match")).distinct()
     found = rows.where(has_term(session.get_bind().dialect.name, term)).subquery().c
@@ -172,7 +172,7 @@ def _among(session: AsyncSession, ids: Collection[str]) -> ColumnElement[bool]:
 
 
 def _terms(word: str) -> list[Term]:
-    return [pair_term(word)] if is_label(word) else terms(word)
+    return [build_pair_term(word)] if is_label(word) else build_search_terms(word)
 
 
 def _label(word: str) -> tuple[str, str]:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from cachetools import LRUCache
 
-_MOST_INCIDENTS, _MOST_WORDS = 1000, 500
+_MAX_INCIDENTS, _MAX_WORDS_PER_INCIDENT = 1000, 500
 """The limits of the memory. A word that was forgotten is indexed again, which does not change any search result."""
 
 
@@ -18,12 +18,12 @@ class IndexedWords:
     """
 
     def __init__(self) -> None:
-        self._of_incident = LRUCache[str, set[str]](_MOST_INCIDENTS)
+        self._of_incident = LRUCache[str, set[str]](_MAX_INCIDENTS)
 
     def columns(self, incident_id: str, words: str, labels: Sequence[str] = ()) -> dict[str, str]:
         """Divide the words of a new row of `search_texts` between its columns, and remember them as indexed."""
         known = self._of_incident.get(incident_id)
-        if known is None or len(known) > _MOST_WORDS:
+        if known is None or len(known) > _MAX_WORDS_PER_INCIDENT:
             known = self._of_incident[incident_id] = set()
         own = words.split()
         new = [word for word in dict.fromkeys((*own, *labels)) if word not in known]

@@ -4,7 +4,7 @@ from sqlalchemy import select
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from incident_commander.core.base import Fingerprint, IncidentId
-from incident_commander.core.privacy.redaction import redact, redact_secrets
+from incident_commander.core.privacy.redaction import redact_secrets, redact_text
 
 from ..masked_values import MaskedValues
 from ..repositories.alerts import Alerts
@@ -36,7 +36,7 @@ class Remasking:
         rows = (await self._session.execute(_ROWS.where(TEXTS.c.id > row_id))).all()
         unmasked = []
         for row in rows:
-            has_secret = bool(row.title) and redact(row.title) != row.title
+            has_secret = bool(row.title) and redact_text(row.title) != row.title
             if row.document:
                 has_secret |= bool(self._masked.parse(row.document).originals)
             elif row.source.startswith(NOTE):

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-MOST_CHARACTERS = 8_000
+MAX_INDEXED_CHARACTERS = 8_000
 """The maximum number of characters indexed per alert. Its name and summary come first, then labels, then description.
 """
-_LONGEST_WORD = 48
+_MAX_WORD_LENGTH = 48
 """The length to which words are truncated, both in the index and in searches."""
 
 _ACCENTS = dict.fromkeys(range(0x300, 0x370))
@@ -41,7 +41,7 @@ class Term(NamedTuple):
     is_prefix: bool
 
 
-def folded(text: str) -> str:
+def fold_case_and_accents(text: str) -> str:
     """Return the text in lower case and without accents."""
     if text.isascii():
         return text.lower()
@@ -49,29 +49,31 @@ def folded(text: str) -> str:
     return unicodedata.normalize("NFC", plain)
 
 
-def alert_texts(name: str, service: str | None, labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[str]:
+def list_searchable_texts(
+    name: str, service: str | None, labels: Mapping[str, str], annotations: Mapping[str, str]
+) -> list[str]:
     """Return the texts of an alert that a search covers."""
     summary, *details = (annotations.get(each, "") for each in ("summary", "description", "message"))
     return [name, service or "", summary, *labels.values(), *details]
 
 
-def indexed(texts: Iterable[str]) -> str:
+def build_index_text(texts: Iterable[str]) -> str:
     """Return the distinct words of the texts, separated by spaces.
 
     A compound name is also indexed from the start of each part, so that "crash", "loop" and "crashloop" all find
     KubePodCrashLooping. Text in writing systems that do not use spaces is indexed as overlapping pairs of characters.
     """
     words: list[str] = []
-    left = MOST_CHARACTERS
+    left = MAX_INDEXED_CHARACTERS
     for text in texts:
         for chunk in text[:left].split():
-            words += _indexed(chunk) if len(chunk) > 4 * _LONGEST_WORD else _remembered(chunk)
+            words += _split_index_words(chunk) if len(chunk) > 4 * _MAX_WORD_LENGTH else _remembered(chunk)
         if (left := left - len(text)) <= 0:
             break
     return " ".join(dict.fromkeys(words))
 
 
-def terms(word: str) -> list[Term]:
+def build_search_terms(word: str) -> list[Term]:
     """Return the terms that a text must contain to match a search word.
 
     A number must match exactly, unless it is at the end of the search word, where it may match as a prefix.
@@ -83,43 +85,43 @@ def terms(word: str) -> list[Term]:
     ]
 
 
-def pair_term(word: str) -> Term:
+def build_pair_term(word: str) -> Term:
     """Return the term that matches `name=value` in a text, such as a note about a setting."""
-    return Term(_symbols(folded(word).strip(".,;()")), is_prefix=False)
+    return Term(_symbols(fold_case_and_accents(word).strip(".,;()")), is_prefix=False)
 
 
-def label_words(alert: Mapping[str, Any]) -> list[str]:
+def list_label_words(alert: Mapping[str, Any]) -> list[str]:
     """Return one word for each `name=value` pair that finds an alert, which is given as a mapping of its fields."""
     fields = ((name, alert.get(name)) for name in FIELDS)
     pairs = dict.fromkeys((*alert.get("labels", {}).items(), *alert.get("annotations", {}).items(), *fields))
-    return [label_word(name, value) for name, value in pairs if value is not None and " " not in value]
+    return [hash_label(name, value) for name, value in pairs if value is not None and " " not in value]
 
 
 @lru_cache(maxsize=8192)
-def label_word(name: str, value: str) -> str:
+def hash_label(name: str, value: str) -> str:
     """Return the word that represents a label in the index. It is a hash, because labels can be long."""
     return _SYMBOLS * 2 + hashlib.blake2b(f"{name}={value}".lower().encode(errors="replace"), digest_size=6).hexdigest()
 
 
-def _indexed(chunk: str) -> tuple[str, ...]:
+def _split_index_words(chunk: str) -> tuple[str, ...]:
     words = list(_split(chunk)) or [_symbols(chunk)]
     for part in _PART_OF_NAME.finditer(chunk):
-        words.append(next(_split(chunk[part.start() : part.start() + _LONGEST_WORD + 1])))
+        words.append(next(_split(chunk[part.start() : part.start() + _MAX_WORD_LENGTH + 1])))
     if "=" in chunk:
-        words.append(pair_term(chunk).word)
+        words.append(build_pair_term(chunk).word)
     if not chunk.isascii():
-        words += (run[-1] for run in _UNSPACED.findall(folded(chunk)))
+        words += (run[-1] for run in _UNSPACED.findall(fold_case_and_accents(chunk)))
     return tuple(words)
 
 
-_remembered = lru_cache(maxsize=8192)(_indexed)
-"""A cached version of `_indexed`, because alerts repeat most of their words."""
+_remembered = lru_cache(maxsize=8192)(_split_index_words)
+"""A cached version of `_split_index_words`, because alerts repeat most of their words."""
 
 
 def _split(chunk: str) -> Iterator[str]:
-    text = _DOT_IN_NUMBER.sub(_DOT, folded(chunk).replace(_DOT, " "))
+    text = _DOT_IN_NUMBER.sub(_DOT, fold_case_and_accents(chunk).replace(_DOT, " "))
     if chunk.isascii():
-        return (word[:_LONGEST_WORD] for word in _ASCII_WORD.findall(text))
+        return (word[:_MAX_WORD_LENGTH] for word in _ASCII_WORD.findall(text))
     return _split_any_script(text)
 
 
@@ -129,8 +131,8 @@ def _split_any_script(text: str) -> Iterator[str]:
         if _UNSPACED.match(word):
             yield from (word[start : start + 2] for start in range(max(1, len(word) - 1)))
         else:
-            yield word[:_LONGEST_WORD]
+            yield word[:_MAX_WORD_LENGTH]
 
 
 def _symbols(chunk: str) -> str:
-    return _SYMBOLS + chunk.encode(errors="replace")[:_LONGEST_WORD].hex()
+    return _SYMBOLS + chunk.encode(errors="replace")[:_MAX_WORD_LENGTH].hex()

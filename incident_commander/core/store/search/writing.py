@@ -10,10 +10,10 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.event import Event
 
-from ..dialect import insert_all
+from ..dialect import bulk_insert_rows
 from .index import TEXTS
 from .indexed_words import IndexedWords
-from .words import FIELDS, alert_texts, indexed, label_words
+from .words import FIELDS, build_index_text, list_label_words, list_searchable_texts
 
 NOTE = "note/"
 """The prefix of a note's sequence number in the `source` column.
@@ -29,8 +29,8 @@ _SEARCHED = attrgetter(*FIELDS)
 async def add_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, Alert]]) -> None:
     """Index alerts that are new in their incidents."""
     if alerts:
-        known = indexed_words(session)
-        await insert_all(session, TEXTS, [_row(known, key, alert) for key, alert in alerts])
+        known = get_indexed_words(session)
+        await bulk_insert_rows(session, TEXTS, [_row(known, key, alert) for key, alert in alerts])
 
 
 async def replace_alerts(session: AsyncSession, alerts: Sequence[tuple[IncidentId, Alert]]) -> None:
@@ -49,29 +49,29 @@ async def add_notes(session: AsyncSession, notes: Sequence[Event]) -> None:
     """Index new events of the kind `incident.noted`."""
     for note in notes:
         row = {"incident_id": note.incident_id, "source": f"{NOTE}{note.sequence}"}
-        await insert_all(session, TEXTS, [row | {"words": indexed([str(note.payload.get("text", ""))])}])
+        await bulk_insert_rows(session, TEXTS, [row | {"words": build_index_text([str(note.payload.get("text", ""))])}])
 
 
 async def replace_note(session: AsyncSession, incident_id: IncidentId, source: str, text: str) -> None:
     """Index a note under the words of another text."""
     is_note = TEXTS.c.incident_id == incident_id, TEXTS.c.source == source
-    await session.execute(update(TEXTS).where(*is_note).values(words=indexed([text])))
+    await session.execute(update(TEXTS).where(*is_note).values(words=build_index_text([text])))
 
 
-def reads_differently(before: Alert, after: Alert) -> bool:
+def has_changed_words(before: Alert, after: Alert) -> bool:
     """Return whether an alert's words have changed, ignoring changed numbers in its annotations."""
     if before.labels != after.labels or _SEARCHED(before) != _SEARCHED(after):
         return True
     return before.annotations != after.annotations and before.wording != after.wording
 
 
-def indexed_words(session: AsyncSession) -> IndexedWords:
+def get_indexed_words(session: AsyncSession) -> IndexedWords:
     """Return the words that a session knows to be indexed. `Database.write` passes them on after each commit."""
     known: IndexedWords = session.info.get(IndexedWords) or IndexedWords()
     return known
 
 
 def _row(known: IndexedWords, incident_id: IncidentId, alert: Alert) -> dict[str, str]:
-    words = indexed(alert_texts(alert.name, alert.service, alert.labels, alert.annotations))
-    columns = known.columns(incident_id, words, label_words(vars(alert)))
+    words = build_index_text(list_searchable_texts(alert.name, alert.service, alert.labels, alert.annotations))
+    columns = known.columns(incident_id, words, list_label_words(vars(alert)))
     return {"incident_id": incident_id, "source": alert.fingerprint, **columns}

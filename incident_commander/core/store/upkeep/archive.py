@@ -9,14 +9,14 @@ from sqlalchemy import ColumnElement, Table, delete, exists, or_, select
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.event import EventKind
 
-from ..chain import Gap
-from ..dialect import allow_deletes, snapshot
+from ..chain import ArchivedRange
+from ..dialect import allow_deletes, open_database_snapshot
 from ..masked_values import PREFIX as MASKED_VALUES
 from ..repository import Repository
 from ..search.index import TEXTS
-from ..search.writing import indexed_words
+from ..search.writing import get_indexed_words
 from ..tables import EventRow
-from .rows import to_line
+from .rows import serialise_row
 
 _TABLES = EventRow.metadata.tables
 _EVENTS, _INCIDENTS, _RUNS = _TABLES["ledger_events"], _TABLES["incidents"], _TABLES["practice_runs"]
@@ -57,23 +57,25 @@ class Archive(Repository):
         await self._session.execute(delete(_EVENTS).where(_events_of(incidents), _EVENTS.c.kind.not_in(_LASTING)))
         await self._session.run_sync(lambda session: allow_deletes(session.connection(), _EVENTS.name, False))
         await self._session.execute(delete(TEXTS).where(TEXTS.c.incident_id.in_(incidents)))
-        indexed_words(self._session).clear()
+        get_indexed_words(self._session).clear()
         for table, condition in _other_rows(incidents):
             await self._session.execute(delete(table).where(condition))
 
 
-def export(url: str, incidents: Sequence[IncidentId], out: BufferedIOBase) -> tuple[Gap, ...]:
+def export_incidents(url: str, incidents: Sequence[IncidentId], out: BufferedIOBase) -> tuple[ArchivedRange, ...]:
     """Write one line for each row of these incidents. Return the ledger gaps that removing the rows would leave."""
-    gaps: list[Gap] = []
-    with snapshot(url) as connection:
+    gaps: list[ArchivedRange] = []
+    with open_database_snapshot(url) as connection:
         for table, condition in _other_rows(incidents):
-            out.writelines(to_line(table, row) for row in connection.execute(select(table).where(condition)).mappings())
+            out.writelines(
+                serialise_row(table, row) for row in connection.execute(select(table).where(condition)).mappings()
+            )
         events = select(_EVENTS).where(_events_of(incidents)).order_by(_EVENTS.c.sequence)
         for row in connection.execute(events.execution_options(yield_per=500)).mappings():
-            out.write(to_line(_EVENTS, row))
+            out.write(serialise_row(_EVENTS, row))
             if row["kind"] not in _LASTING:
                 first = gaps.pop().first if gaps and gaps[-1].last + 1 == row["sequence"] else row["sequence"]
-                gaps.append(Gap(first, row["sequence"], Digest(row["hash"])))
+                gaps.append(ArchivedRange(first, row["sequence"], Digest(row["hash"])))
     return tuple(gaps)
 
 

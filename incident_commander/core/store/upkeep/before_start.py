@@ -10,9 +10,9 @@ from sqlmodel import col
 
 from incident_commander.core.base import JsonObject
 
-from ..dialect import snapshot, unusable
+from ..dialect import build_unusable_database_error, open_database_snapshot
 from ..tables import IncidentRow, ValueRow
-from ..url import sqlite_file
+from ..url import find_sqlite_file
 
 T = TypeVar("T")
 
@@ -31,10 +31,10 @@ def has_incidents(url: str) -> bool:
 
 
 def _read(url: str, table: str, read: Callable[[Connection], T]) -> T | None:
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         return None
     try:
-        with snapshot(url) as connection:
+        with open_database_snapshot(url) as connection:
             return read(connection) if inspect(connection).has_table(table) else None
     except DatabaseError as error:
-        raise unusable(url, error) from error
+        raise build_unusable_database_error(url, error) from error

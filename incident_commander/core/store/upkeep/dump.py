@@ -10,11 +10,11 @@ from sqlalchemy import Connection, MetaData, Table, func, inspect, select, text
 
 from incident_commander.core.base import Value
 
-from ..dialect import migration_engine, snapshot
-from ..migrations import migrate_within
+from ..dialect import create_migration_engine, open_database_snapshot
+from ..migrations import create_schema_in_transaction
 from ..search.index import is_part_of_index
-from ..url import make_folder, sqlite_file
-from .rows import from_values, to_line
+from ..url import find_sqlite_file, make_folder
+from .rows import deserialise_row, serialise_row
 
 _ROWS_AT_ONCE = 500
 
@@ -26,28 +26,28 @@ class Dumped(Value):
     rows: dict[str, int]
 
 
-def dump(url: str, out: IO[bytes]) -> Dumped:
+def dump_database(url: str, out: IO[bytes]) -> Dumped:
     """Write one line for each row, all from one snapshot. This does not block writers."""
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         revision = connection.execute(text("SELECT version_num FROM alembic_version")).scalar_one()
         rows: dict[str, int] = {}
         for name, table in _tables(connection).items():
             rows[name] = 0
             for row in connection.execute(select(table).execution_options(yield_per=_ROWS_AT_ONCE)).mappings():
-                out.write(to_line(table, row))
+                out.write(serialise_row(table, row))
                 rows[name] += 1
     return Dumped(revision=revision, rows=rows)
 
 
-def load(url: str, revision: str, lines: Iterable[bytes]) -> Dumped:
+def load_database_dump(url: str, revision: str, lines: Iterable[bytes]) -> Dumped:
     """Create the schema and load a dump in one transaction. Tables that belong to other programs are skipped."""
     make_folder(url)
-    with migration_engine(url).begin() as connection:
-        migrate_within(connection, revision)
+    with create_migration_engine(url).begin() as connection:
+        create_schema_in_transaction(connection, revision)
         tables = _tables(connection)
         rows = dict.fromkeys(tables, 0)
         for name, group in groupby(map(json.loads, lines), itemgetter("table")):
-            values = (from_values(tables[each["table"]], each["row"]) for each in group)
+            values = (deserialise_row(tables[each["table"]], each["row"]) for each in group)
             while name in tables and (batch := list(islice(values, _ROWS_AT_ONCE))):
                 connection.execute(tables[name].insert(), batch)
                 rows[name] += len(batch)
@@ -59,9 +59,9 @@ def load(url: str, revision: str, lines: Iterable[bytes]) -> Dumped:
 
 def is_unused(url: str) -> bool:
     """Return whether a database contains no tables that belong to Incident Commander or its workflow engine."""
-    if (file := sqlite_file(url)) and not file.exists():
+    if (file := find_sqlite_file(url)) and not file.exists():
         return True
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         found = inspect(connection)
         return not (found.has_table("ledger_events") or found.has_table("workflow_status") or found.has_schema("dbos"))
 

@@ -33,7 +33,7 @@ def is_outage(error: BaseException) -> bool:
     return isinstance(error, exc.TimeoutError) or (error.__cause__ is not None and is_outage(error.__cause__))
 
 
-async def despite_outages(work: Callable[[], Awaitable[T]]) -> T:
+async def retry_during_outage(work: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `work`, retrying it for as long as it fails because of an outage."""
     while True:
         try:
@@ -41,11 +41,11 @@ async def despite_outages(work: Callable[[], Awaitable[T]]) -> T:
         except Exception as error:
             if not is_outage(error):
                 raise
-            _log.warning("error=<%s> | waiting for the database", brief(error))
+            _log.warning("error=<%s> | waiting for the database", summarise_database_error(error))
         await asyncio.sleep(RETRY_SECONDS)
 
 
-def brief(error: BaseException) -> str:
+def summarise_database_error(error: BaseException) -> str:
     """Return the first line of an error, without the statement and its parameters."""
     cause = error.orig if isinstance(error, exc.DBAPIError) else error
     return str(cause).partition("\n")[0][:300] or type(error).__name__

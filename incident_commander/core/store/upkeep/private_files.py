@@ -8,27 +8,27 @@ from pathlib import Path
 from typing import IO
 
 
-def private_folder(path: Path) -> None:
+def create_private_folder(path: Path) -> None:
     """Create a folder and its missing parents with mode 0700."""
     for folder in (*reversed(path.parents), path):
         if not folder.is_dir():
             folder.mkdir(mode=0o700, exist_ok=True)
 
 
-def private_file(path: Path) -> None:
+def create_private_file(path: Path) -> None:
     """Create an empty file with mode 0600.
 
     An existing file is not opened, because closing it would drop SQLite's locks.
     """
-    private_folder(path.parent)
+    create_private_folder(path.parent)
     with contextlib.suppress(FileExistsError):
         path.touch(mode=0o600, exist_ok=False)
 
 
 @contextlib.contextmanager
-def written_whole(path: Path) -> Iterator[IO[bytes]]:
+def open_atomic_file(path: Path) -> Iterator[IO[bytes]]:
     """Write a file atomically with mode 0600. When the block exits, the file is synced and renamed into place."""
-    private_folder(path.parent)
+    create_private_folder(path.parent)
     descriptor, draft = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
     try:
         with os.fdopen(descriptor, "wb") as file:

@@ -7,7 +7,7 @@ import time
 
 from ..database import Database, DatabaseClosed
 from ..ledger import LedgerBroken
-from .outage import brief
+from .outage import summarise_database_error
 
 ANSWER_SECONDS = 3.0
 """How long the probe's test write may take before the database counts as not ready.
@@ -20,12 +20,12 @@ FRESH_SECONDS = 1.0
 AFTER_FAILURE_SECONDS = 3.0
 """How long to report "not ready" after a failed write. A nearly full disk might still accept a probe's write.
 """
-LEAST_FREE_BYTES = 2**20
+MIN_FREE_BYTES = 2**20
 
 _log = logging.getLogger(__name__)
 
 
-class Readiness:
+class DatabaseReadiness:
     """Probes the database with a test write, running at most one probe at a time."""
 
     def __init__(self, database: Database) -> None:
@@ -50,7 +50,7 @@ class Readiness:
 
     async def _try(self) -> str:
         try:
-            if (free := self.free_bytes()) is not None and free < LEAST_FREE_BYTES:
+            if (free := self.free_bytes()) is not None and free < MIN_FREE_BYTES:
                 return "the disk of the database is full"
             await self._database.try_write()
         except DatabaseClosed:
@@ -58,7 +58,7 @@ class Readiness:
         except LedgerBroken:
             return "the ledger does not match its signature; run `incident-commander ledger verify`"
         except Exception as error:  # noqa: BLE001 - whatever it is, an alert would meet it too
-            _log.error("error=<%s> | not ready", brief(error))
+            _log.error("error=<%s> | not ready", summarise_database_error(error))
             return "the database is down, locked or full; the server's log says which"
         if time.monotonic() - self._database.failed_at < AFTER_FAILURE_SECONDS:
             return "the database refused a write a moment ago; the server's log says why"

@@ -7,13 +7,13 @@ from pydantic_core import to_json
 from sqlalchemy import DateTime, LargeBinary, RowMapping, Table
 
 
-def to_line(table: Table, row: RowMapping) -> bytes:
+def serialise_row(table: Table, row: RowMapping) -> bytes:
     """Serialise a row and the name of its table as one line of JSON."""
     values = {str(name): _in_utc(value) if isinstance(value, datetime) else value for name, value in row.items()}
     return to_json({"table": str(table.name), "row": values}, bytes_mode="hex") + b"\n"
 
 
-def from_values(table: Table, values: Mapping[str, object]) -> dict[str, object]:
+def deserialise_row(table: Table, values: Mapping[str, object]) -> dict[str, object]:
     """Convert the values in a line's `row` field to the column types of a reflected table."""
     row = dict(values)
     for column in table.columns:

@@ -10,7 +10,7 @@ from psycopg.conninfo import make_conninfo
 
 from ..dialect import ABANDONED_MS
 from ..earlier_workers import LEADER_LOCK
-from ..url import blocking_url
+from ..url import build_blocking_database_url
 
 PING_SECONDS = 2.0
 ANSWER_SECONDS = 8.0
@@ -28,7 +28,7 @@ class SessionLock:
     """Implements `LeaderLock`. The server releases the lock when its holder dies or is silent for ABANDONED_MS."""
 
     def __init__(self, url: str) -> None:
-        parsed = blocking_url(url)
+        parsed = build_blocking_database_url(url)
         _, options = parsed.get_dialect()().create_connect_args(parsed)
         self._address = make_conninfo(**options)
         self._connection: AsyncConnection | None = None

@@ -11,9 +11,9 @@ import sqlite3
 from pathlib import Path
 
 from ..data_version import DATA_VERSION, RELEASE_SERIES, read_data_version
-from ..dialect import DatabaseUnusable, snapshot
-from ..url import sqlite_file
-from .private_files import private_file, private_folder
+from ..dialect import DatabaseUnusable, open_database_snapshot
+from ..url import find_sqlite_file
+from .private_files import create_private_file, create_private_folder
 
 FOLDER_PREFIX = "backup-before-"
 SPARE_BYTES = 2**24
@@ -30,11 +30,11 @@ def back_up_before_upgrade(url: str) -> None:
     Raises:
         DatabaseUnusable: The copy cannot be written.
     """
-    file = sqlite_file(url)
+    file = find_sqlite_file(url)
     if file is None or not file.exists():
         return
     # The version and the copy come from one snapshot, because another process may raise the version at any moment.
-    with snapshot(url) as connection:
+    with open_database_snapshot(url) as connection:
         version = read_data_version(connection)
         if version is None or version >= DATA_VERSION:
             return
@@ -57,13 +57,13 @@ def back_up_before_upgrade(url: str) -> None:
 
 def _write_copy(source: sqlite3.Connection, copy: Path) -> None:
     """Write the copy under another name and then rename it, so that a crash never leaves half a copy."""
-    private_folder(copy.parent)
+    create_private_folder(copy.parent)
     draft = copy.with_name(f".{copy.name}.draft")
     with (copy.parent / ".lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # several workers may start at the same time
         draft.unlink(missing_ok=True)
         _require_space(source, copy.parent)
-        private_file(draft)
+        create_private_file(draft)
         try:
             with contextlib.closing(sqlite3.connect(draft)) as target:
                 target.execute("PRAGMA journal_mode=OFF")

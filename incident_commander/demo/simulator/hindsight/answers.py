@@ -23,9 +23,9 @@ from incident_commander.core.telemetry import FloatArray
 
 from ..alarms import Alarms
 from ..assumptions import Assumptions, load_assumptions
-from ..remedies import Impossible
-from ..scenarios import Episode, draw, scenario_named
-from ..state import TICK_SECONDS, State
+from ..remedies import ImpossibleInSimulation
+from ..scenarios import ScenarioEpisode, generate_episode, get_scenario
+from ..state import TICK_SECONDS, SimulationState
 from ..topology import Company, load_company
 from ..world import DAY_SECONDS, World
 
@@ -62,7 +62,7 @@ _STRETCH_SECONDS = 150.0
 
 
 @dataclass(slots=True)
-class Course:
+class CourseSimulation:
     """One simulation of the practice company, together with the state of its alarms."""
 
     world: World
@@ -71,14 +71,16 @@ class Course:
     first_firing: float | None = None
 
     @classmethod
-    def start(cls, company: Company, episode: Episode, figures: Assumptions | None = None) -> "Course":
+    def start(
+        cls, company: Company, episode: ScenarioEpisode, figures: Assumptions | None = None
+    ) -> "CourseSimulation":
         """Create a simulation at its starting time."""
         world = World(company, episode, figures)
         return cls(world, Alarms(world.archive, world.assumptions))
 
-    def fork(self) -> "Course":
+    def fork(self) -> "CourseSimulation":
         """Return an independent copy of the simulation."""
-        return Course(self.world.fork(), self.alarms.fork(), self.last_firing, self.first_firing)
+        return CourseSimulation(self.world.fork(), self.alarms.fork(), self.last_firing, self.first_firing)
 
     def run(self, until: float) -> Work[None]:
         """Simulate up to `until` seconds since the simulation began."""
@@ -139,7 +141,7 @@ class Course:
         return ended if ended <= end - QUIET_AT_THE_END_SECONDS else None
 
 
-def finish(work: Work[T]) -> T:
+def run_to_completion(work: Work[T]) -> T:
     """Run a generator to its end and return its result."""
     while True:
         try:
@@ -149,7 +151,7 @@ def finish(work: Work[T]) -> T:
             return result
 
 
-def answer(
+def derive_true_cause(
     scenario: str, seed: int, figures: Assumptions | None = None, company: Company | None = None
 ) -> Work[TrueCause]:
     """Derive the answer of a scenario and seed by trying every action.
@@ -162,14 +164,14 @@ def answer(
         ValueError: there is no such scenario.
     """
     company = company or load_company()
-    episode = draw(company, scenario_named(scenario), seed)
-    course, decided = yield from up_to_decision(company, episode, figures)
+    episode = generate_episode(company, get_scenario(scenario), seed)
+    course, decided = yield from simulate_until_decision(company, episode, figures)
     control = yield from Control.run(course, decided)
     tried = yield from _try(_everything(company, episode), course, control, episode)
     return _answer(episode, course, tried)
 
 
-def answer_on(
+def derive_cause_from_actions(
     scenario: str,
     seed: int,
     asked: Collection[TargetedAction],
@@ -185,8 +187,8 @@ def answer_on(
         ValueError: there is no such scenario.
     """
     company = company or load_company()
-    episode = draw(company, scenario_named(scenario), seed)
-    course, decided = yield from up_to_decision(company, episode, figures)
+    episode = generate_episode(company, get_scenario(scenario), seed)
+    course, decided = yield from simulate_until_decision(company, episode, figures)
     control = yield from Control.run(course, decided)
     tried = yield from _try(asked, course, control, episode)
     if episode.fault is not None and "mends" not in tried.values():
@@ -195,7 +197,7 @@ def answer_on(
     return _answer(episode, course, tried)
 
 
-def _everything(company: Company, episode: Episode) -> list[TargetedAction]:
+def _everything(company: Company, episode: ScenarioEpisode) -> list[TargetedAction]:
     """Return every combination of an action and a service.
 
     If the company has several brands, only the faulty service and the edge service are included.
@@ -207,7 +209,7 @@ def _everything(company: Company, episode: Episode) -> list[TargetedAction]:
 
 
 def _try(
-    actions: Iterable[TargetedAction], course: Course, control: "Control", episode: Episode
+    actions: Iterable[TargetedAction], course: CourseSimulation, control: "Control", episode: ScenarioEpisode
 ) -> Work[dict[TargetedAction, str]]:
     """Return a verdict for each action that the simulation accepts."""
     verdicts: dict[TargetedAction, str] = {}
@@ -215,13 +217,13 @@ def _try(
         trial = course.fork()
         try:
             trial.world.accept(Action(name=name, target=target), control.decided)
-        except Impossible:
+        except ImpossibleInSimulation:
             continue
         verdicts[name, target] = yield from _judge(trial, control, to_the_end=episode.fault is not None)
     return verdicts
 
 
-def _answer(episode: Episode, course: Course, tried: Mapping[TargetedAction, str]) -> TrueCause:
+def _answer(episode: ScenarioEpisode, course: CourseSimulation, tried: Mapping[TargetedAction, str]) -> TrueCause:
     return TrueCause(
         service=episode.service,
         fault=episode.fault,
@@ -232,18 +234,18 @@ def _answer(episode: Episode, course: Course, tried: Mapping[TargetedAction, str
     )
 
 
-def cost_of(rate_failed: float, rate_slow: float, assumptions: Assumptions) -> Decimal:
+def compute_cost_per_minute(rate_failed: float, rate_slow: float, assumptions: Assumptions) -> Decimal:
     """Return the cost in USD per minute, given failed and slow requests per second."""
     failed = Decimal(str(round(rate_failed * 60 * assumptions.usd_per_failed_request.value, 4)))
     return failed + Decimal(str(round(rate_slow * 60 * assumptions.usd_per_slow_request.value, 4)))
 
 
-_reached: dict[tuple[str, int, Assumptions, int], tuple[Course, float]] = {}
+_reached: dict[tuple[str, int, Assumptions, int], tuple[CourseSimulation, float]] = {}
 
 
-def up_to_decision(
-    company: Company, episode: Episode, figures: Assumptions | None = None
-) -> Work[tuple[Course, float]]:
+def simulate_until_decision(
+    company: Company, episode: ScenarioEpisode, figures: Assumptions | None = None
+) -> Work[tuple[CourseSimulation, float]]:
     """Simulate up to the time at which a fast responder would act, and return the simulation and that time.
 
     That time is the first alarm plus the assumed duration of the response stages from detection to authorisation.
@@ -255,7 +257,7 @@ def up_to_decision(
     asked = (episode.scenario, episode.seed, figures, len(company.services))
     if asked in _reached:
         return _reached[asked]
-    course = Course.start(company, episode, figures)
+    course = CourseSimulation.start(company, episode, figures)
     alarmed = yield from course.run_to_alarm(DAY_SECONDS - HORIZON_SECONDS)
     stages = course.world.assumptions.stage_seconds()
     thinking = sum(stages[s] for s in ("detect", "diagnose", "predict", "propose", "deliberate", "authorise"))
@@ -275,15 +277,15 @@ class Control:
             the model's state and the forces (injected faults or load) that have been ended.
     """
 
-    course: Course
+    course: CourseSimulation
     decided: float
-    glances: dict[float, tuple[State, frozenset[int]]]
+    glances: dict[float, tuple[SimulationState, frozenset[int]]]
 
     @classmethod
-    def run(cls, course: Course, decided: float) -> "Work[Control]":
+    def run(cls, course: CourseSimulation, decided: float) -> "Work[Control]":
         """Simulate a copy of `course` without any action, until `HORIZON_SECONDS` after `decided`."""
         control = course.fork()
-        glances: dict[float, tuple[State, frozenset[int]]] = {}
+        glances: dict[float, tuple[SimulationState, frozenset[int]]] = {}
         for seconds in np.arange(_GLANCE_EVERY_SECONDS, GLANCE_SECONDS, _GLANCE_EVERY_SECONDS):
             at = decided + float(seconds)
             yield from control.run(at)
@@ -295,7 +297,7 @@ class Control:
         """Return the share of affected customer requests shortly before `look`."""
         return float(self.course.harmed_share(look - _RECENT_SECONDS, look).mean())
 
-    def harm_added(self, trial: Course, until: float, look: float) -> float:
+    def harm_added(self, trial: CourseSimulation, until: float, look: float) -> float:
         """Return how much an action increased the share of affected requests, compared with no action.
 
         The increase is summed from the decision up to `until`, and averaged over the period from the decision up to
@@ -305,7 +307,7 @@ class Control:
         return float(more.sum()) / len(self.course.harmed_share(self.decided, look))
 
 
-def _judge(trial: Course, control: Control, *, to_the_end: bool) -> Work[str]:
+def _judge(trial: CourseSimulation, control: Control, *, to_the_end: bool) -> Work[str]:
     """Return the verdict on a trial of an action: `mends`, `harms` or `does not help`.
 
     Args:
@@ -326,24 +328,24 @@ def _judge(trial: Course, control: Control, *, to_the_end: bool) -> Work[str]:
             break
     else:
         if recent <= _STILL_HARMED and to_the_end:
-            while trial.world.seconds < decided + HORIZON_SECONDS and not _relapsed(trial, decided):
+            while trial.world.seconds < decided + HORIZON_SECONDS and not _has_relapsed(trial, decided):
                 yield from trial.run(min(decided + HORIZON_SECONDS, trial.world.seconds + _STRETCH_SECONDS))
-            if trial.world.seconds >= decided + HORIZON_SECONDS and mended_from(trial, decided) is not None:
+            if trial.world.seconds >= decided + HORIZON_SECONDS and find_lasting_recovery(trial, decided) is not None:
                 return "mends"
     return "harms" if control.harm_added(trial, look, look) > HARM_SHARE else "does not help"
 
 
-def _as_untouched(trial: Course, control: Control, since: float, *, to_the_end: bool) -> str:
+def _as_untouched(trial: CourseSimulation, control: Control, since: float, *, to_the_end: bool) -> str:
     """Return the verdict on an action whose simulation is identical to the control from `since` onwards."""
     decided = control.decided
-    if to_the_end and mended_from(control.course, decided) is not None:
+    if to_the_end and find_lasting_recovery(control.course, decided) is not None:
         return "mends"
     given_up = control.recent_harm(decided + GLANCE_SECONDS) > _STILL_HARMED
     look = decided + (GLANCE_SECONDS if given_up else FIRST_LOOK_SECONDS)
     return "harms" if control.harm_added(trial, since, look) > HARM_SHARE else "does not help"
 
 
-def _relapsed(trial: Course, decided: float) -> bool:
+def _has_relapsed(trial: CourseSimulation, decided: float) -> bool:
     """Return whether the problem persists or has returned after the time that is allowed for recovery.
 
     This is the case if customers were recently affected, or if an alarm is still firing long after the decision.
@@ -356,7 +358,7 @@ def _relapsed(trial: Course, decided: float) -> bool:
     return bool(trial.harmed_share(now - _STRETCH_SECONDS, now).mean() > 2 * NORMAL_SHARE)
 
 
-def mended_from(course: Course, since: float) -> float | None:
+def find_lasting_recovery(course: CourseSimulation, since: float) -> float | None:
     """Return the time at which the company recovered permanently.
 
     Return None if it recovered more than `SETTLE_SECONDS` after `since`, or if an alarm did not end.

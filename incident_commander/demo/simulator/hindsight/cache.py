@@ -17,28 +17,28 @@ from incident_commander.core.settings import PACKAGE
 
 from ..assumptions import Assumptions
 from ..topology import Company
-from .results import Hindsight, hindsight_of
+from .results import Hindsight, compute_hindsight
 
 log = logging.getLogger(__name__)
 
-MOST_FILES = 200
+MAX_CACHED_FILES = 200
 
 
-def cached_hindsight(
+def load_or_compute_hindsight(
     folder: Path, scenario: str, seed: int, figures: Assumptions, company: Company | None = None
 ) -> Hindsight:
-    """Return the result of `hindsight_of`. A result cached in `folder` is reused if the code has not changed."""
+    """Return the result of `compute_hindsight`. A result cached in `folder` is reused if the code has not changed."""
     key = hashlib.sha256(repr((_code(), scenario, seed, figures, company)).encode()).hexdigest()
     file = folder / f"{key}.json"
     try:
         return Hindsight.model_validate_json(file.read_bytes())
     except (OSError, ValidationError):  # not there, or not yet written to its end
-        found = hindsight_of(scenario, seed, figures, company)
+        found = compute_hindsight(scenario, seed, figures, company)
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         file.touch(0o600)
         file.write_text(found.model_dump_json(), "utf-8")
-        for old in sorted(folder.glob("*.json"), key=os.path.getmtime)[:-MOST_FILES]:
+        for old in sorted(folder.glob("*.json"), key=os.path.getmtime)[:-MAX_CACHED_FILES]:
             old.unlink(missing_ok=True)
     except OSError as error:
         log.info("the baselines of a practice run are not cached: %s", error)

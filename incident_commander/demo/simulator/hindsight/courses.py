@@ -14,19 +14,19 @@ from incident_commander.core.fixes.plan import Action
 from incident_commander.core.practice import Baseline, Flow, Handover, TrueCause
 from incident_commander.core.practice import Course as ShownCourse
 
-from ..assumptions import Assumed, Assumptions, assumed, load_assumptions
-from ..remedies import Impossible, Received
-from ..scenarios import draw, scenario_named
+from ..assumptions import Assumed, Assumptions, build_assumed_provenance, load_assumptions
+from ..remedies import ImpossibleInSimulation, Received
+from ..scenarios import generate_episode, get_scenario
 from ..topology import Company, load_company
 from ..world import DAY_SECONDS
 from .answers import (
     HORIZON_SECONDS,
     QUIET_AT_THE_END_SECONDS,
-    Course,
+    CourseSimulation,
     TargetedAction,
     Work,
-    mended_from,
-    up_to_decision,
+    find_lasting_recovery,
+    simulate_until_decision,
 )
 
 _DIGITS = 6
@@ -59,7 +59,7 @@ class CourseResult:
 
 
 @dataclass(frozen=True, slots=True)
-class Escalation:
+class SimulatedEscalation:
     """An escalation to the simulated engineer.
 
     `at` is when the engineer was paged. `fixes` lists the actions that fix the fault. The engineer is assumed to find
@@ -74,12 +74,12 @@ class Escalation:
 class _Repair:
     """A simulation in which the engineer fixed the fault. Times are in seconds since the simulation began."""
 
-    course: Course
+    course: CourseSimulation
     acted: float
     recovered: float
 
 
-def untouched(
+def simulate_baselines(
     scenario: str, seed: int, right: TrueCause, figures: Assumptions | None = None, company: Company | None = None
 ) -> Work[SeedWithoutUs]:
     """Simulate a seed twice: with the modelled engineer, who finds the right action, and with no response.
@@ -88,8 +88,8 @@ def untouched(
         ValueError: there is no such scenario.
     """
     company = company or load_company()
-    episode = draw(company, scenario_named(scenario), seed)
-    course, decided = yield from up_to_decision(company, episode, figures or load_assumptions())
+    episode = generate_episode(company, get_scenario(scenario), seed)
+    course, decided = yield from simulate_until_decision(company, episode, figures or load_assumptions())
     figures = course.world.assumptions
     alarmed = course.first_firing
     end = _costs_end(course, decided)
@@ -111,11 +111,11 @@ def untouched(
         acknowledged_seconds=acknowledged - since if acknowledged is not None else None,
         mttr_seconds=mended - since if mended is not None else None,
         customer_cost_usd={
-            "human": round(cost_usd(by_human, interval, figures), 2),
-            "nobody": round(cost_usd(by_nobody, interval, figures), 2),
+            "human": round(compute_course_cost_usd(by_human, interval, figures), 2),
+            "nobody": round(compute_course_cost_usd(by_nobody, interval, figures), 2),
         },
         assumptions=figures.as_json("human_", "usd_", "alert_"),
-        provenance=assumed(
+        provenance=build_assumed_provenance(
             "The engineer's response times and the cost of failures are assumptions. The rest is simulated."
         ),
     )
@@ -129,13 +129,13 @@ def untouched(
     )
 
 
-def fared(
+def simulate_customer_impact(
     scenario: str,
     seed: int,
     received: Sequence[Received],
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
-    escalation: Escalation | None = None,
+    escalation: SimulatedEscalation | None = None,
     company: Company | None = None,
 ) -> Work[CourseResult]:
     """Simulate the customer impact of a run that received these actions.
@@ -148,13 +148,13 @@ def fared(
         ValueError: there is no such scenario.
     """
     company = company or load_company()
-    episode = draw(company, scenario_named(scenario), seed)
-    before, decided = yield from up_to_decision(company, episode, figures)
+    episode = generate_episode(company, get_scenario(scenario), seed)
+    before, decided = yield from simulate_until_decision(company, episode, figures)
     end = _costs_end(before, decided)
     undisturbed = all(each.received_at >= decided for each in received) and (
         escalation is None or before.world.seconds_at(escalation.at) >= decided
     )
-    course = before.fork() if undisturbed else Course.start(company, episode, figures)
+    course = before.fork() if undisturbed else CourseSimulation.start(company, episode, figures)
     for each in received:
         course.world.replay(each)
     handover = None
@@ -165,11 +165,11 @@ def fared(
     shown = _shown("ours", course, episode.onset, end, acknowledged=before.first_firing, acted=acted)
     shown = shown.model_copy(update={"handover": handover})
     yield from course.run(max([end, *(_by(course, prediction) for prediction in predictions)]))
-    cost = cost_usd(shown, course.world.archive.interval, course.world.assumptions)
+    cost = compute_course_cost_usd(shown, course.world.archive.interval, course.world.assumptions)
     return CourseResult(shown, round(cost, 2), _crossings(course, before.first_firing, predictions))
 
 
-def cost_usd(course: ShownCourse, interval_seconds: float, figures: Assumptions) -> float:
+def compute_course_cost_usd(course: ShownCourse, interval_seconds: float, figures: Assumptions) -> float:
     total = 0.0
     for flow in course.flows:
         price: Assumed = getattr(figures, flow.price)
@@ -177,7 +177,7 @@ def cost_usd(course: ShownCourse, interval_seconds: float, figures: Assumptions)
     return total
 
 
-def untouched_crosses(
+def simulate_threshold_crossings(
     scenario: str, seed: int, predictions: Sequence[Prediction], company: Company | None = None
 ) -> Work[tuple[bool, ...]]:
     """Return whether each predicted metric crosses its threshold in time if nobody acts.
@@ -188,7 +188,7 @@ def untouched_crosses(
         ValueError: there is no such scenario.
     """
     company = company or load_company()
-    before, _ = yield from up_to_decision(company, draw(company, scenario_named(scenario), seed))
+    before, _ = yield from simulate_until_decision(company, generate_episode(company, get_scenario(scenario), seed))
     course = before.fork()
     alarmed = yield from course.run_to_alarm(DAY_SECONDS)
     if predictions:
@@ -197,7 +197,7 @@ def untouched_crosses(
 
 
 def _engineer(
-    course: Course, paged: float, fixes: Sequence[TargetedAction], end: float
+    course: CourseSimulation, paged: float, fixes: Sequence[TargetedAction], end: float
 ) -> Work[tuple[float, _Repair | None]]:
     """Simulate the engineer's response to a page, without changing `course`.
 
@@ -214,16 +214,18 @@ def _engineer(
         attempt = waiting.fork()
         try:
             attempt.world.accept(Action(name=name, target=target), attempt.world.seconds)
-        except Impossible:
+        except ImpossibleInSimulation:
             continue
         yield from attempt.run(end)
-        recovered = mended_from(attempt, acts)
+        recovered = find_lasting_recovery(attempt, acts)
         if recovered is not None:
             return acknowledged, _Repair(attempt, acts, recovered)
     return acknowledged, None
 
 
-def _hand_over(course: Course, escalation: Escalation, end: float) -> Work[tuple[Course, Handover]]:
+def _hand_over(
+    course: CourseSimulation, escalation: SimulatedEscalation, end: float
+) -> Work[tuple[CourseSimulation, Handover]]:
     """Return the simulation after the engineer has taken over, and the times at which the engineer responded."""
     world = course.world
     acknowledged, repair = yield from _engineer(course, world.seconds_at(escalation.at), escalation.fixes, end)
@@ -235,7 +237,7 @@ def _hand_over(course: Course, escalation: Escalation, end: float) -> Work[tuple
     return repair.course if repair else course, handover
 
 
-def _costs_end(course: Course, decided: float) -> float:
+def _costs_end(course: CourseSimulation, decided: float) -> float:
     """Return the time until which costs are counted, which is an hour after the simulated engineer would have acted."""
     figures = course.world.assumptions
     slowest = (
@@ -249,7 +251,7 @@ def _costs_end(course: Course, decided: float) -> float:
 
 def _shown(
     name: Literal["ours", "human", "nobody"],
-    course: Course,
+    course: CourseSimulation,
     since: float,
     end: float,
     *,
@@ -282,7 +284,7 @@ def _shown(
     )
 
 
-def _by(course: Course, prediction: Prediction) -> float:
+def _by(course: CourseSimulation, prediction: Prediction) -> float:
     """Return the time from which a prediction can be evaluated, in seconds since the simulation began.
 
     This is one scrape interval after the prediction's deadline.
@@ -290,12 +292,12 @@ def _by(course: Course, prediction: Prediction) -> float:
     return course.world.seconds_at(prediction.by) + course.world.archive.interval
 
 
-def _crossings(course: Course, alarmed: float | None, predictions: Sequence[Prediction]) -> tuple[bool, ...]:
+def _crossings(course: CourseSimulation, alarmed: float | None, predictions: Sequence[Prediction]) -> tuple[bool, ...]:
     first = int((alarmed or 0.0) / course.world.archive.interval)
     return tuple(_crosses(course, prediction, first) for prediction in predictions)
 
 
-def _crosses(course: Course, prediction: Prediction, first: int) -> bool:
+def _crosses(course: CourseSimulation, prediction: Prediction, first: int) -> bool:
     company, archive = course.world.company, course.world.archive
     if prediction.service not in company.index:
         return False

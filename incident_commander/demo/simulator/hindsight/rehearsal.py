@@ -5,24 +5,24 @@ from datetime import datetime
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.telemetry import LogRecord, Observations, Span, Window
 
-from ..alarm_signals import alarm_signal
+from ..alarm_signals import build_alarm_signal
 from ..alarms import Alarms
-from ..signals.logs import lines
-from ..signals.traces import spans
+from ..signals.logs import generate_log_lines
+from ..signals.traces import generate_spans
 from ..world import World
 
 SIMULATED = Provenance(kind="simulated", source="practice company")
 
 
-def observe(
+def read_simulated_telemetry(
     world: World, window: Window, onset_hint: datetime | None = None, alarms: Alarms | None = None
 ) -> Observations:
     """Return the data of all telemetry ports for a window. The simulation must be past the end of the window."""
-    logs: list[LogRecord] = [record for chunk in lines(world.archive, window) for record in chunk]
-    traced: list[Span] = [span for chunk in spans(world.archive, window) for span in chunk]
+    logs: list[LogRecord] = [record for chunk in generate_log_lines(world.archive, window) for record in chunk]
+    traced: list[Span] = [span for chunk in generate_spans(world.archive, window) for span in chunk]
     metrics = world.archive.series(window)
     firing = [
-        alarm_signal(alarm.rule, alarm.service, world.moment(alarm.fired_at), metrics)
+        build_alarm_signal(alarm.rule, alarm.service, world.moment(alarm.fired_at), metrics)
         for alarm in (alarms.alarms if alarms else ())
         if alarm.fired_at is not None
     ]

@@ -9,8 +9,8 @@ from incident_commander.core.practice import Baseline, Course, Courses, TrueCaus
 from ..assumptions import Assumptions
 from ..remedies import Received
 from ..topology import Company
-from .answers import answer, finish
-from .courses import Escalation, fared, untouched, untouched_crosses
+from .answers import derive_true_cause, run_to_completion
+from .courses import SimulatedEscalation, simulate_baselines, simulate_customer_impact, simulate_threshold_crossings
 
 
 class Hindsight(Value):
@@ -46,7 +46,7 @@ class RunOutcome(Value):
     happened: tuple[bool, ...]
 
 
-def hindsight_of(
+def compute_hindsight(
     scenario: str, seed: int, figures: Assumptions | None = None, company: Company | None = None
 ) -> Hindsight:
     """Derive the right answer by trying every action, and then use that answer to simulate the baselines.
@@ -58,8 +58,8 @@ def hindsight_of(
     Raises:
         ValueError: there is no such scenario.
     """
-    right = finish(answer(scenario, seed, figures, company))
-    others = finish(untouched(scenario, seed, right, figures, company))
+    right = run_to_completion(derive_true_cause(scenario, seed, figures, company))
+    others = run_to_completion(simulate_baselines(scenario, seed, right, figures, company))
     return Hindsight(
         answer=right,
         baseline=others.baseline,
@@ -71,13 +71,13 @@ def hindsight_of(
     )
 
 
-def outcome_of(
+def compute_run_outcome(
     scenario: str,
     seed: int,
     received: Sequence[Received],
     predictions: Sequence[Prediction],
     figures: Assumptions | None = None,
-    escalation: Escalation | None = None,
+    escalation: SimulatedEscalation | None = None,
     company: Company | None = None,
 ) -> RunOutcome:
     """Compute a run's cost given the actions it received, and score predictions against a run without actions.
@@ -85,12 +85,16 @@ def outcome_of(
     Raises:
         ValueError: there is no such scenario.
     """
-    ours = finish(fared(scenario, seed, received, predictions, figures, escalation, company))
-    crossed = finish(untouched_crosses(scenario, seed, predictions, company)) if predictions else ()
+    ours = run_to_completion(
+        simulate_customer_impact(scenario, seed, received, predictions, figures, escalation, company)
+    )
+    crossed = (
+        run_to_completion(simulate_threshold_crossings(scenario, seed, predictions, company)) if predictions else ()
+    )
     return RunOutcome(cost_usd=ours.cost_usd, course=ours.course, untouched=crossed, happened=ours.happened)
 
 
-def courses(known: Hindsight, outcome: RunOutcome) -> Courses:
+def build_impact_courses(known: Hindsight, outcome: RunOutcome) -> Courses:
     """Return a run's customer impact over time in three cases: agents, simulated engineer, and no response.
 
     The cost of each case is computed by multiplying each impact series by its price and adding up the results.

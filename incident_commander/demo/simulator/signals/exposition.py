@@ -7,10 +7,10 @@ from prometheus_client import CollectorRegistry, Gauge, generate_latest
 from incident_commander.core.alert import PRACTICE_RUN_LABEL
 from incident_commander.core.base import RunId
 
-from ..archive import COLUMN, COLUMNS, Archive
+from ..archive import COLUMN, COLUMNS, SampleArchive
 
 
-def expose(archives: Mapping[RunId, Archive]) -> str:
+def export_practice_metrics(archives: Mapping[RunId, SampleArchive]) -> str:
     """Return the newest sample of every metric, labelled `service` and `practice_run`."""
     registry = CollectorRegistry()
     gauges: dict[str, Gauge] = {}

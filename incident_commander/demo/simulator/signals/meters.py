@@ -5,7 +5,7 @@ import numpy as np
 from incident_commander.core.telemetry import FloatArray
 
 from ..archive import COLUMN, WIDTH
-from ..state import Influence, State
+from ..state import Influence, SimulationState
 from ..topology import Company
 
 NOISES = 14
@@ -43,7 +43,7 @@ class Meters:
         self._writes = np.array([s.write_share for s in specs])
         self._response_bytes = np.array([1000 * (s.response_kb or 0.0) for s in specs])
 
-    def read(self, state: State, influence: Influence, kills: list[float], noise: FloatArray) -> FloatArray:
+    def read(self, state: SimulationState, influence: Influence, kills: list[float], noise: FloatArray) -> FloatArray:
         """Return every column of every service.
 
         Args:
@@ -96,7 +96,7 @@ class Meters:
         ).T  # fmt: skip
         return row
 
-    def _read_edge(self, row: FloatArray, state: State, noise: FloatArray) -> None:
+    def _read_edge(self, row: FloatArray, state: SimulationState, noise: FloatArray) -> None:
         """Compute the metrics that the edge service reports about its clients.
 
         The edge service knows clients only by their addresses, and does not count requests that a block list rejects.
@@ -118,7 +118,7 @@ class Meters:
         row[1:, COLUMN["hostile_rate"]] = np.array(state.offered[1:]) * np.array(state.hostile_share[1:])
 
     def _read_stores(
-        self, row: FloatArray, state: State, noise: FloatArray, offered: FloatArray, busy: FloatArray
+        self, row: FloatArray, state: SimulationState, noise: FloatArray, offered: FloatArray, busy: FloatArray
     ) -> None:
         bulk, io, write_failing = np.array((state.bulk, state.io, state.write_failing))
         ordinary = np.maximum(0.0, offered - bulk) * self._response_bytes
@@ -127,7 +127,7 @@ class Meters:
         row[:, _IO_LATENCY] = self._io_ms * (io * (1 + 0.6 * busy)) * (1 + noise[:, 8])
         row[:, _WRITE_ERRORS] = self._writes * write_failing * offered * (1 + noise[:, 9])
 
-    def _read_identities(self, row: FloatArray, state: State, noise: FloatArray) -> None:
+    def _read_identities(self, row: FloatArray, state: SimulationState, noise: FloatArray) -> None:
         row[:, COLUMN["identity_call_rate"]] = np.array(state.identity_calls) * (1 + noise[:, 13])
         ordinary = 0.04 * np.exp(noise[:, 10] * 12)
         row[:, COLUMN["auth_failure_rate"]] = np.array(state.denials) * (1 + noise[:, 11]) + ordinary

@@ -8,7 +8,7 @@ from typing import Literal
 
 import numpy as np
 
-from ..archive import COLUMN, Archive
+from ..archive import COLUMN, SampleArchive
 
 _ROUTES = {
     "gateway": "GET /", "storefront": "GET /home", "search": "GET /search", "accounts": "GET /me",
@@ -63,7 +63,7 @@ _CHANCE = {
 class ServiceLog:
     """The log of the service at `position` during the scrape `row`."""
 
-    def __init__(self, archive: Archive, row: int, position: int, draw: np.random.Generator) -> None:
+    def __init__(self, archive: SampleArchive, row: int, position: int, draw: np.random.Generator) -> None:
         self._archive = archive
         self._row = row
         self._position = position

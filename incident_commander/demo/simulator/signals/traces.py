@@ -8,31 +8,31 @@ import numpy as np
 
 from incident_commander.core.telemetry import Span, Window
 
-from ..archive import COLUMN, Archive
-from ..load import stream
+from ..archive import COLUMN, SampleArchive
+from ..load import create_random_generator
 
 _TRACES_PER_SCRAPE = 2
-_DEEPEST = 5
+_MAX_DEPTH = 5
 _SIGMAS_TO_P99 = 2.3263
 _P50, _P99, _ERRORS = COLUMN["latency_p50_ms"], COLUMN["latency_p99_ms"], COLUMN["error_ratio"]
 
 
-def spans(archive: Archive, window: Window) -> Iterator[list[Span]]:
+def generate_spans(archive: SampleArchive, window: Window) -> Iterator[list[Span]]:
     """Yield the sampled spans that start inside the window, as one list per scrape."""
     low, high = archive.span(Window(start=window.start, end=window.end + timedelta(seconds=archive.interval)))
     for row in range(low, high):
-        yield [span for span in sampled(archive, row) if window.start <= span.start < window.end]
+        yield [span for span in generate_scrape_spans(archive, row) if window.start <= span.start < window.end]
 
 
-def sampled(archive: Archive, row: int) -> list[Span]:
+def generate_scrape_spans(archive: SampleArchive, row: int) -> list[Span]:
     """Return the spans of one scrape; they are generated on first use."""
     if row not in archive.spans:
         archive.spans[row] = _of_scrape(archive, row)
     return archive.spans[row]
 
 
-def _of_scrape(archive: Archive, row: int) -> list[Span]:
-    draw = stream(archive.text_seed, 2, row)
+def _of_scrape(archive: SampleArchive, row: int) -> list[Span]:
+    draw = create_random_generator(archive.text_seed, 2, row)
     begins = archive.at(row) - timedelta(seconds=archive.interval)
     found: list[Span] = []
     for _ in range(_TRACES_PER_SCRAPE):
@@ -44,7 +44,7 @@ def _of_scrape(archive: Archive, row: int) -> list[Span]:
 
 
 def _walk(
-    archive: Archive, row: int, i: int, trace: str, parent: str | None, start: datetime,
+    archive: SampleArchive, row: int, i: int, trace: str, parent: str | None, start: datetime,
     draw: np.random.Generator, found: list[Span], depth: int, failing: float | None,
 ) -> tuple[float, bool]:  # fmt: skip
     """Add a span for one call to service `i`, and spans for all calls that it makes.
@@ -64,7 +64,7 @@ def _walk(
         chosen = int(draw.choice(len(calls), p=[w for _, _, w in calls]))
         calls = [(calls[chosen][0], calls[chosen][1], 1.0)]
     for k, callee, weight in calls:
-        if depth >= _DEEPEST or draw.random() > min(1.0, weight):
+        if depth >= _MAX_DEPTH or draw.random() > min(1.0, weight):
             continue
         took, failed = _walk(
             archive, row, callee, trace, span_id, start + timedelta(milliseconds=below_ms + 0.5), draw, found,

@@ -9,7 +9,7 @@ from typing import Literal
 
 import numpy as np
 
-from ..archive import COLUMN, Archive
+from ..archive import COLUMN, SampleArchive
 
 Said = tuple[Literal["INFO", "WARN", "ERROR"], str]
 _AGENTS = ("python-requests/2.31", "Go-http-client/1.1", "-", "Mozilla/5.0 (compatible)")
@@ -22,7 +22,7 @@ _FOREIGN_NETS = ("203.0.113", "198.51.100", "192.0.2")
 _GIB_PER_PERCENT = 2.0
 
 
-def access(archive: Archive, row: int, draw: np.random.Generator) -> list[Said]:
+def generate_access_lines(archive: SampleArchive, row: int, draw: np.random.Generator) -> list[Said]:
     """Return the edge's log lines about its clients."""
     edge = archive.rows[row, 0]
 
@@ -41,7 +41,7 @@ def access(archive: Archive, row: int, draw: np.random.Generator) -> list[Said]:
         ))  # fmt: skip
     unknown = now("hostile_rate") + now("bot_rate")
     if unknown > 1.0:
-        path = "/" if now("hostile_rate") > 10 * _routed(archive, row) else _path(archive, row)
+        path = "/" if now("hostile_rate") > 10 * _measure_peak_hostile_rate(archive, row) else _path(archive, row)
         for _ in range(_some(draw, unknown * 0.02)):
             agent = _AGENTS[int(draw.integers(len(_AGENTS)))]
             clients = max(1.0, unknown * archive.interval * float(draw.uniform(0.2, 0.5)))
@@ -51,7 +51,7 @@ def access(archive: Archive, row: int, draw: np.random.Generator) -> list[Said]:
     return said
 
 
-def refusals(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
+def generate_refusal_lines(archive: SampleArchive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
     """Return a service's log lines about refused sources."""
     refused = float(archive.rows[row, i, COLUMN["turned_away"]]) * archive.interval
     if refused < 1.0 or draw.random() > 0.7:
@@ -59,7 +59,7 @@ def refusals(archive: Archive, row: int, i: int, draw: np.random.Generator) -> l
     return [("WARN", f"403 refused by source list: {refused:.0f} requests")]
 
 
-def volume(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
+def generate_volume_lines(archive: SampleArchive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
     """Return a service's log lines about its volume."""
     state = archive.rows[row, i]
 
@@ -87,7 +87,7 @@ def volume(archive: Archive, row: int, i: int, draw: np.random.Generator) -> lis
     return said
 
 
-def audit(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
+def generate_audit_lines(archive: SampleArchive, row: int, i: int, draw: np.random.Generator) -> list[Said]:
     """Return the audit log lines of one service.
 
     The lines record what was done under the service's identity. For a data store, they also record who read from it.
@@ -120,7 +120,7 @@ def audit(archive: Archive, row: int, i: int, draw: np.random.Generator) -> list
     return said
 
 
-def _reads(archive: Archive, row: int, store: int, draw: np.random.Generator) -> list[Said]:
+def _reads(archive: SampleArchive, row: int, store: int, draw: np.random.Generator) -> list[Said]:
     said: list[Said] = []
     callers = [k for k, callee, _ in archive.edges if callee == store and archive.services[k].kind in ("api", "worker")]
     if callers and draw.random() < 0.25:
@@ -145,22 +145,22 @@ def _reads(archive: Archive, row: int, store: int, draw: np.random.Generator) ->
     return said
 
 
-def _first_store(archive: Archive, i: int) -> int:
+def _first_store(archive: SampleArchive, i: int) -> int:
     kinds = ("database", "queue", "storage")
     return next((c for k, c, _ in archive.edges if k == i and archive.services[c].kind in kinds), -1)
 
 
-def _foreign(archive: Archive, draw: np.random.Generator) -> str:
+def _foreign(archive: SampleArchive, draw: np.random.Generator) -> str:
     """Return an external address; intruders use the same network for a whole day."""
     net = _FOREIGN_NETS[archive.text_seed % len(_FOREIGN_NETS)]
     return f"{net}.{archive.text_seed % 200 + 10 + int(draw.integers(4))}"
 
 
-def _routed(archive: Archive, row: int) -> float:
+def _measure_peak_hostile_rate(archive: SampleArchive, row: int) -> float:
     return float(archive.rows[row, 1:, COLUMN["hostile_rate"]].max())
 
 
-def _path(archive: Archive, row: int) -> str:
+def _path(archive: SampleArchive, row: int) -> str:
     """Return the most requested URL path among clients that failed the bot challenge.
 
     This is the path of the route whose load has grown most.

@@ -10,7 +10,7 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from ..screening import MAX_VALUE, THRESHOLD, compare
+from ..screening import MAX_VALUE, THRESHOLD, compare_with_references
 
 ALARM_SCORE = 0.5
 """The score of a sample whose distance from the baseline is exactly `THRESHOLD`."""
@@ -83,7 +83,7 @@ class StreamingDetector:
         if not reference_rows:
             return [0.0] * values.size
         history = self._values[None]
-        screening = compare(
+        screening = compare_with_references(
             self._times[None],
             history,
             smooth=history,

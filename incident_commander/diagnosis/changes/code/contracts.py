@@ -4,11 +4,11 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import build_word_set
 
-from ..diffs import emits_telemetry, quoted_line
+from ..diffs import emits_telemetry, quote_code_line
 from ..effect_kinds import Effect
-from ..settings import words_of
+from ..settings import extract_identifier_words
 
 BROKEN_CONTRACT_WEIGHT = 0.8
 """The weight of a removed name or a changed type. It is below 1, because no other program may have relied on it."""
@@ -18,7 +18,7 @@ _MAX_NAME_LENGTH = 119
 """A longer string is more likely to be data than a name."""
 _MAX_QUOTED_LENGTH = 50
 
-_KEYWORDS = word_set(
+_KEYWORDS = build_word_set(
     "return if else for while import from package var let const throw raise await yield case default go defer del "
     "assert with type class func def public new"
 )
@@ -40,9 +40,9 @@ class _Field(NamedTuple):
     type: str
 
 
-def contract_effects(removed: list[str], added: list[str]) -> Iterator[Effect]:
+def find_contract_effects(removed: list[str], added: list[str]) -> Iterator[Effect]:
     """Yield an effect for each removed name, changed type, new constant and changed cache key."""
-    added_strings = {text for line in added for text in string_literals(line)}
+    added_strings = {text for line in added for text in find_string_literals(line)}
     for line in removed:
         if not emits_telemetry(line):
             yield from _removed_names(line, added_strings)
@@ -51,7 +51,7 @@ def contract_effects(removed: list[str], added: list[str]) -> Iterator[Effect]:
     yield from _changed_cache_keys(removed, added)
 
 
-def string_literals(line: str) -> list[str]:
+def find_string_literals(line: str) -> list[str]:
     """Return the string literals in a line."""
     return [text for groups in _STRING.findall(line) for text in groups if text]
 
@@ -62,7 +62,7 @@ def is_name(text: str) -> bool:
 
 
 def _removed_names(line: str, added_strings: set[str]) -> Iterator[Effect]:
-    removed_strings = [text for text in string_literals(line) if text not in added_strings]
+    removed_strings = [text for text in find_string_literals(line) if text not in added_strings]
     names = [text for text in removed_strings if len(text) <= _MAX_NAME_LENGTH and is_name(text)]
     if names:
         parts = [part for name in names for part in re.findall(r"[\w-]{4,}", name)]
@@ -78,7 +78,9 @@ def _changed_types(line: str, added: list[str]) -> Iterator[Effect]:
     for new in map(_declared_field, added):
         if new is not None and new.name == old.name and new.type != old.type:
             description = f"changes the type of {old.name} from {old.type} to {new.type}"
-            yield Effect("contract", BROKEN_CONTRACT_WEIGHT, description, names=words_of(old.name) | {old.name})
+            yield Effect(
+                "contract", BROKEN_CONTRACT_WEIGHT, description, names=extract_identifier_words(old.name) | {old.name}
+            )
 
 
 def _declared_field(line: str) -> _Field | None:
@@ -93,7 +95,7 @@ def _declared_field(line: str) -> _Field | None:
 def _new_values(removed: list[str], added: list[str]) -> Iterator[Effect]:
     old_code = " ".join(removed)
     for line in added:
-        values = [text for text in string_literals(line) if _CONSTANT.match(text) and text not in old_code]
+        values = [text for text in find_string_literals(line) if _CONSTANT.match(text) and text not in old_code]
         if values and not emits_telemetry(line):
             yield Effect("contract", _NEW_VALUE_WEIGHT, f"introduces the value {values[0]!r}", names=frozenset(values))
 
@@ -101,4 +103,4 @@ def _new_values(removed: list[str], added: list[str]) -> Iterator[Effect]:
 def _changed_cache_keys(removed: list[str], added: list[str]) -> Iterator[Effect]:
     new_keys = [line for line in added if _CACHE_KEY.search(line)]
     if new_keys and any(_CACHE_KEY.search(line) for line in removed):
-        yield Effect("cache_key", 1.0, f"builds other cache keys: {quoted_line(new_keys[0])}")
+        yield Effect("cache_key", 1.0, f"builds other cache keys: {quote_code_line(new_keys[0])}")

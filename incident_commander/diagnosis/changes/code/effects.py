@@ -7,13 +7,13 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from ..diffs import Hunk, changed_lines, normalised, quoted_line, unmatched
+from ..diffs import Hunk, list_changed_lines, normalise_code_line, quote_code_line, remove_matching_lines
 from ..effect_kinds import Effect, EffectKind
-from ..settings import SETTINGS_FILE, settings_in
-from .contracts import contract_effects
-from .features import features
-from .growth import calls_in_loop, unbounded_growth
-from .logic import SIGNATURE, logic_effect, rare_names
+from ..settings import SETTINGS_FILE, find_changed_settings
+from .contracts import find_contract_effects
+from .features import load_code_features
+from .growth import find_calls_in_loop, find_unbounded_growth
+from .logic import SIGNATURE, classify_logic_change, find_rare_identifiers
 
 
 class _FeatureRule(NamedTuple):
@@ -71,30 +71,30 @@ _MAX_LINES_AFTER_CHECK = 2
 _LOG_CALL = re.compile(r"\b(log|logger|logging|slog|zap|console)\s*\.\s*\w+\(")
 
 
-def code_effects(hunks: list[Hunk], message: str) -> list[Effect]:
+def find_code_effects(hunks: list[Hunk], message: str) -> list[Effect]:
     """Return the runtime effects of a commit's code. Lines that only moved between hunks count as unchanged."""
     code_hunks = [hunk for hunk in hunks if _is_code(hunk.path)]
     effects = list(_added_logging(code_hunks, message))
 
     all_removed, all_added = _lines_without_settings(code_hunks)
-    removed, added = unmatched(all_removed, all_added, key=_mask_values)
+    removed, added = remove_matching_lines(all_removed, all_added, key=_mask_values)
     if len(removed) < len(all_removed):
         effects.append(Effect("logic", _NAMED_VALUE_WEIGHT, "moves a value into a named constant or variable"))
     if any(SIGNATURE.match(line) for line in added):
         # Code extracted into a function of its own may use other variable names.
-        removed, added = unmatched(removed, added, key=_mask_variables)
+        removed, added = remove_matching_lines(removed, added, key=_mask_variables)
     if not removed and not added:
         return effects
 
     effects += _removed_features(removed, added)
     effects += _added_features(removed, added)
     effects += _acquired_resources(removed, added)
-    effects += unbounded_growth(hunks, added)
-    effects += calls_in_loop(hunks, added)
-    effects += contract_effects(removed, added)
+    effects += find_unbounded_growth(hunks, added)
+    effects += find_calls_in_loop(hunks, added)
+    effects += find_contract_effects(removed, added)
     if all(effect.kind == "more_lines" for effect in effects):
         path = _path_of((removed or added)[0], hunks)
-        effects.append(logic_effect(path, removed, added, message))
+        effects.append(classify_logic_change(path, removed, added, message))
     return effects
 
 
@@ -115,8 +115,8 @@ def _lines_without_settings(hunks: list[Hunk]) -> tuple[list[str], list[str]]:
     removed: list[str] = []
     added: list[str] = []
     for hunk in hunks:
-        settings = settings_in(hunk)
-        old_lines, new_lines = changed_lines(hunk)
+        settings = find_changed_settings(hunk)
+        old_lines, new_lines = list_changed_lines(hunk)
         removed += [line for line in old_lines if line not in settings.removed_lines]
         added += [line for line in new_lines if line not in settings.added_lines]
     return removed, added
@@ -125,12 +125,12 @@ def _lines_without_settings(hunks: list[Hunk]) -> tuple[list[str], list[str]]:
 def _mask_values(line: str) -> str:
     """Return a line with its literals and named constants masked."""
     values = r"\"[^\"]*\"|'[^']*'|(?<![\w.])(\d[\d_.]*|[A-Z][A-Z0-9]*(_[A-Z0-9]+)*)(?![\w.(])"
-    return normalised(re.sub(values, "\0", line))
+    return normalise_code_line(re.sub(values, "\0", line))
 
 
 def _mask_variables(line: str) -> str:
     """Return a line with its local variable names masked."""
-    text = normalised(line).rstrip(";{")
+    text = normalise_code_line(line).rstrip(";{")
     return re.sub(r"(?<![\w.\"'])[a-z_]\w*(?![\w(\"'\[])(?!\.\w+\()", "_", text)
 
 
@@ -155,30 +155,30 @@ def _added_features(removed: list[str], added: list[str]) -> Iterator[Effect]:
 
 
 def _feature_effect(rule: _FeatureRule, verb: str, lines: list[str]) -> Effect:
-    description = f"{verb} {features()[rule.feature].description}: {quoted_line(lines[0])}"
-    return Effect(rule.kind, rule.weight, description, names=rare_names(*lines))
+    description = f"{verb} {load_code_features()[rule.feature].description}: {quote_code_line(lines[0])}"
+    return Effect(rule.kind, rule.weight, description, names=find_rare_identifiers(*lines))
 
 
 def _acquired_resources(removed: list[str], added: list[str]) -> Iterator[Effect]:
     acquiring = _surplus("acquire", added, compared_with=removed)
     if acquiring:
-        releasing = set(features()["release"].matching_lines(added)) - set(acquiring)
+        releasing = set(load_code_features()["release"].matching_lines(added)) - set(acquiring)
         weight = _RELEASED_RESOURCE_WEIGHT if releasing else _UNRELEASED_RESOURCE_WEIGHT
-        yield Effect("acquire_added", weight, f"acquires a resource for each call: {quoted_line(acquiring[0])}")
+        yield Effect("acquire_added", weight, f"acquires a resource for each call: {quote_code_line(acquiring[0])}")
 
 
 def _surplus(feature: str, lines: list[str], *, compared_with: list[str]) -> list[str]:
     """Return the lines that contain a feature, but only if there are more of them than in `compared_with`."""
-    matching = features()[feature].matching_lines(lines)
-    return matching if len(matching) > len(features()[feature].matching_lines(compared_with)) else []
+    matching = load_code_features()[feature].matching_lines(lines)
+    return matching if len(matching) > len(load_code_features()[feature].matching_lines(compared_with)) else []
 
 
 def _passes_error_to_caller(removed: list[str], added: list[str]) -> bool:
     """Return whether the change returns a call's result directly, instead of handling the call's error."""
-    returned = " ".join(normalised(line) for line in added if line.strip().startswith("return"))
+    returned = " ".join(normalise_code_line(line) for line in added if line.strip().startswith("return"))
     for line in removed:
         assignment = re.search(r":?=\s*(.+\(.*\))", line)
-        call = normalised(assignment[1]) if assignment else ""
+        call = normalise_code_line(assignment[1]) if assignment else ""
         if len(call) >= _MIN_CALL_LENGTH and call in returned:
             return True
     return False

@@ -28,7 +28,7 @@ class Feature(Value):
 
 
 @lru_cache(maxsize=1)
-def features() -> dict[str, Feature]:
+def load_code_features() -> dict[str, Feature]:
     """Return the constructs defined in `code_features.toml`, by name."""
     path = Path(__file__).with_name("code_features.toml")
     return TypeAdapter(dict[str, Feature]).validate_python(read_toml(path))

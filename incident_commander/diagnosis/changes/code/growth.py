@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterator
 
-from ..diffs import Hunk, quoted_line
+from ..diffs import Hunk, quote_code_line
 from ..effect_kinds import Effect
-from .features import features
-from .logic import rare_names
+from .features import load_code_features
+from .logic import find_rare_identifiers
 
 _LOOP = re.compile(r"^\s*(for|while|foreach)\b|\.(forEach|map|flatMap|each|filter)\s*\(|\bfor .* in\b")
 _REMOTE_CALL = re.compile(
@@ -41,19 +41,19 @@ _MAX_QUOTED_LENGTH = 60
 _TAB_WIDTH = 4
 
 
-def unbounded_growth(hunks: list[Hunk], added: list[str]) -> list[Effect]:
+def find_unbounded_growth(hunks: list[Hunk], added: list[str]) -> list[Effect]:
     """Return the effect of the first added line that fills a long-lived collection which is never emptied, if any."""
     new_code = "\n".join(text for hunk in hunks for sign, text in hunk.lines if sign != "-")
     for line in added:
         if _UNBOUNDED_CACHE.search(line):
-            description = f"caches without a limit: {quoted_line(line, _MAX_QUOTED_LENGTH)}"
+            description = f"caches without a limit: {quote_code_line(line, _MAX_QUOTED_LENGTH)}"
             return [Effect("growth", _UNBOUNDED_CACHE_WEIGHT, description)]
         if effect := _growing_collection(line, new_code, added):
             return [effect]
     return []
 
 
-def calls_in_loop(hunks: list[Hunk], added: list[str]) -> list[Effect]:
+def find_calls_in_loop(hunks: list[Hunk], added: list[str]) -> list[Effect]:
     """Return the effect of the first remote call that was added inside a loop, if any."""
     # Lines are compared by identity, because the same text may occur in several places.
     added_ids = set(map(id, added))
@@ -63,8 +63,8 @@ def calls_in_loop(hunks: list[Hunk], added: list[str]) -> list[Effect]:
             continue
         for line in _added_lines_in_loops(hunk):
             if id(line) in added_ids and _REMOTE_CALL.search(line):
-                description = f"makes a remote call for each item: {quoted_line(line)}"
-                return [Effect("calls_in_loop", 1.0, description, names=rare_names(line))]
+                description = f"makes a remote call for each item: {quote_code_line(line)}"
+                return [Effect("calls_in_loop", 1.0, description, names=find_rare_identifiers(line))]
     return []
 
 
@@ -83,7 +83,7 @@ def _growing_collection(line: str, new_code: str, added: list[str]) -> Effect | 
     if _is_emptied(name, new_code) or _is_bounded(name, added):
         return None
     weight = _GLOBAL_COLLECTION_WEIGHT if declaration else _FIELD_COLLECTION_WEIGHT
-    description = f"keeps adding to {name}, which is never emptied: {quoted_line(line, _MAX_QUOTED_LENGTH)}"
+    description = f"keeps adding to {name}, which is never emptied: {quote_code_line(line, _MAX_QUOTED_LENGTH)}"
     return Effect("growth", weight, description, names=frozenset((name,)))
 
 
@@ -109,7 +109,7 @@ def _is_emptied(collection: str, code: str) -> bool:
 
 
 def _is_bounded(collection: str, added: list[str]) -> bool:
-    return any(collection in line for line in features()["bound"].matching_lines(added))
+    return any(collection in line for line in load_code_features()["bound"].matching_lines(added))
 
 
 def _added_lines_in_loops(hunk: Hunk) -> Iterator[str]:

@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Callable
 from itertools import product
 
-from ..diffs import quoted_line
+from ..diffs import quote_code_line
 from ..effect_kinds import Effect
-from .features import features
+from .features import load_code_features
 
 SIGNATURE = re.compile(
     r"^\s*(export\s+)?(async\s+)?(func\b.*\{|def\b.*:|function\b.*\{|fn\b.*\{|const \w+ = (async )?\(.*=>|"
@@ -51,7 +51,7 @@ _MAX_ORDINARY_WORD_LENGTH = 9
 _MAX_QUOTED_LENGTH = 50
 
 
-def logic_effect(path: str, removed: list[str], added: list[str], message: str) -> Effect:
+def classify_logic_change(path: str, removed: list[str], added: list[str], message: str) -> Effect:
     """Return the effect of the removed and added lines on a file's logic. At least one line must be given.
 
     Args:
@@ -61,17 +61,17 @@ def logic_effect(path: str, removed: list[str], added: list[str], message: str) 
         return addition
     if _only_renames(removed, added) or _only_moves(removed, added):
         return Effect("inert", _RENAME_CERTAINTY, f"moves or renames lines of {path or 'the code'} without effect")
-    names = rare_names(*removed, *added)
+    names = find_rare_identifiers(*removed, *added)
     if condition := _first_edit(removed, added, _changes_condition):
         return Effect("condition", _WEIGHTS["condition"], f"changes a condition from {condition}", names=names)
     if calculation := _first_edit(removed, added, _changes_calculation):
         return Effect("logic", _WEIGHTS["calculation"], f"changes a calculation from {calculation}", names=names)
     weight = _WEIGHTS["refactoring" if _REFACTORING_MESSAGE.match(message) else "other"]
-    first_line = quoted_line((added or removed)[0])
+    first_line = quote_code_line((added or removed)[0])
     return Effect("logic", weight, f"changes what {path or 'it'} does ({first_line})", names=names)
 
 
-def rare_names(*lines: str) -> frozenset[str]:
+def find_rare_identifiers(*lines: str) -> frozenset[str]:
     """Return the identifiers in the lines that are unlikely to be ordinary words."""
     words = (word for line in lines for word in re.findall(r"[A-Za-z_][\w-]{4,}", line))
     return frozenset(word for word in words if _is_rare(word))
@@ -84,8 +84,10 @@ def _is_rare(word: str) -> bool:
 
 def _low_risk_addition(path: str, added: list[str]) -> Effect | None:
     """Return the effect of lines that only add a safeguard, a check or a definition, or None for any other lines."""
-    names = rare_names(*added)
-    if len(added) <= _MAX_SAFEGUARD_LINES and any(features()[name].matching_lines(added) for name in _SAFEGUARDS):
+    names = find_rare_identifiers(*added)
+    if len(added) <= _MAX_SAFEGUARD_LINES and any(
+        load_code_features()[name].matching_lines(added) for name in _SAFEGUARDS
+    ):
         return Effect("logic", _WEIGHTS["safeguard"], f"adds a safeguard to {path or 'the code'}", names=names)
     if _are_only_checks(added):
         return Effect("condition", _WEIGHTS["new_check"], f"adds a check to {path or 'the code'}", names=names)
@@ -159,7 +161,7 @@ def _first_edit(removed: list[str], added: list[str], is_edit: Callable[[str, st
     """Quote the first pair of lines that satisfies `is_edit` as "'old' to 'new'", or return an empty string."""
     for old, new in product(removed, added):
         if is_edit(old, new):
-            return f"{quoted_line(old, _MAX_QUOTED_LENGTH)} to {quoted_line(new, _MAX_QUOTED_LENGTH)}"
+            return f"{quote_code_line(old, _MAX_QUOTED_LENGTH)} to {quote_code_line(new, _MAX_QUOTED_LENGTH)}"
     return ""
 
 

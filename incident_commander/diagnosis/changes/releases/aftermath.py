@@ -10,12 +10,12 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.clues import SLIGHT, Clue
 
-from .cohorts import Release
-from .differences import old_instances_exceed
+from .cohorts import DeployedRelease
+from .differences import are_old_instances_above
 from .measures import MINUTE, Thresholds
 from .regressions import WINDOW_MINUTES, Regression
 
@@ -50,7 +50,9 @@ _CPU_PERIOD_SECONDS = 12 * MINUTE
 """The period after a release in which CPU use is measured. It is long enough that start-up does not dominate."""
 
 
-def aftermath(release: Release, regressions: Sequence[Regression], graph: CallGraph) -> tuple[Clue, ...]:
+def find_aftermath_clues(
+    release: DeployedRelease, regressions: Sequence[Regression], graph: CallGraph
+) -> tuple[Clue, ...]:
     """Return evidence that a release explains the location and timing of the regressions.
 
     The regressions that began first have the most weight.
@@ -71,13 +73,13 @@ def aftermath(release: Release, regressions: Sequence[Regression], graph: CallGr
     return (clue, *_higher_cpu_use(release, strength))
 
 
-def affects_old_instances(release: Release, regressions: Sequence[Regression]) -> bool:
+def affects_old_instances(release: DeployedRelease, regressions: Sequence[Regression]) -> bool:
     """Return whether the released service observes one of the regressions on its old instances too."""
     for regression in regressions:
         if regression.observer != release.service:
             continue
         level = max(regression.threshold, regression.after / _OLD_INSTANCES_DIVISOR)
-        if old_instances_exceed(release, regression.measure, level=level, since=regression.onset):
+        if are_old_instances_above(release, regression.measure, level=level, since=regression.onset):
             return True
     return False
 
@@ -106,7 +108,7 @@ def _weight(group: list[Regression], first_onset: float) -> float:
     return weight / (1.0 + lag_seconds / _DECAY_SECONDS)
 
 
-def _location_fit(release: Release, group: list[Regression], graph: CallGraph) -> float:
+def _location_fit(release: DeployedRelease, group: list[Regression], graph: CallGraph) -> float:
     """Score how well the release's position in the call graph explains regressions that are all in one service."""
     affected = group[0].service
     discount = _OLD_INSTANCES_FACTOR if affects_old_instances(release, group) else 1.0
@@ -122,7 +124,7 @@ def _location_fit(release: Release, group: list[Regression], graph: CallGraph) -
     return _UNRELATED_FIT
 
 
-def _was_called(release: Release, since: float) -> bool:
+def _was_called(release: DeployedRelease, since: float) -> bool:
     """Return whether the released service may have received requests when a problem began.
 
     A service that received no requests cannot have returned wrong results.
@@ -135,7 +137,7 @@ def _was_called(release: Release, since: float) -> bool:
     return not np.isnan(values[:, period]).all()
 
 
-def _timing_fit(release: Release, regression: Regression) -> float:
+def _timing_fit(release: DeployedRelease, regression: Regression) -> float:
     """Score how closely the start of a regression matches the time of a rollout step, in [0, 1]."""
     if regression.onset <= release.began:
         return 0.0
@@ -152,7 +154,7 @@ def _step_fit(step: float, regression: Regression) -> float:
     return float(np.exp(-early_seconds / _EARLY_SECONDS) * promptness)
 
 
-def _higher_cpu_use(release: Release, fit: float) -> Iterator[Clue]:
+def _higher_cpu_use(release: DeployedRelease, fit: float) -> Iterator[Clue]:
     """Yield evidence if the released service uses more CPU than before its release.
 
     This can happen, for example, because its callers retry their requests.
@@ -176,7 +178,7 @@ def _higher_cpu_use(release: Release, fit: float) -> Iterator[Clue]:
         yield Clue("metrics", sentence, SLIGHT * fit * strength, first_step)
 
 
-def _describe(release: Release, regression: Regression) -> str:
+def _describe(release: DeployedRelease, regression: Regression) -> str:
     measure = regression.measure
     name = "failure rate" if measure.kind == "failures" else "latency"
     requests = f"requests to {regression.service}"
@@ -185,6 +187,6 @@ def _describe(release: Release, regression: Regression) -> str:
     step = max((at for at in release.steps if at <= regression.onset), default=release.steps[0])
     return (
         f"The {name} of {requests} rose from {measure.text(regression.before)} to {measure.text(regression.after)} at "
-        f"{from_epoch(regression.onset):%H:%M} UTC. New instances of {release.service} started at "
-        f"{from_epoch(step):%H:%M} UTC."
+        f"{convert_epoch_to_utc(regression.onset):%H:%M} UTC. New instances of {release.service} started at "
+        f"{convert_epoch_to_utc(step):%H:%M} UTC."
     )

@@ -8,10 +8,17 @@ import numpy as np
 import numpy.typing as npt
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import Change, FloatArray, MetricSeries, Observations, from_epoch, steps_from
+from incident_commander.core.telemetry import (
+    Change,
+    FloatArray,
+    MetricSeries,
+    Observations,
+    build_release_steps,
+    convert_epoch_to_utc,
+)
 from incident_commander.diagnosis.call_graph import CallGraph
 
-from .measures import MINUTE, Measure, measure_of
+from .measures import MINUTE, ReleaseMeasure, measure_of
 
 _MAX_AGE_SECONDS = 3600.0
 """Releases that ended more than this long before the incident began are ignored."""
@@ -33,13 +40,13 @@ _EARLY_SAMPLE_SECONDS = 2 * MINUTE
 class Cohorts:
     """One metric of a service's new and old instances, as [instance, minute] arrays with NaN for missing samples."""
 
-    measure: Measure
+    measure: ReleaseMeasure
     new: FloatArray
     old: FloatArray
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Release:
+class DeployedRelease:
     """A deployment and its instances.
 
     If the deployment has neither rollout steps nor new instances, a single step is assumed one minute after the
@@ -80,7 +87,7 @@ class Release:
         return [cohorts for cohorts in self.request_cohorts if cohorts.measure.callee is None]
 
 
-def releases_in(telemetry: Observations, graph: CallGraph) -> tuple[Release, ...]:
+def find_latest_releases(telemetry: Observations, graph: CallGraph) -> tuple[DeployedRelease, ...]:
     """Return the latest release of each service around the incident.
 
     The result is empty if none of these releases has rollout steps or new instances.
@@ -97,7 +104,7 @@ def releases_in(telemetry: Observations, graph: CallGraph) -> tuple[Release, ...
     return tuple(sorted(releases, key=lambda release: (release.began, release.service)))
 
 
-def unreported_releases(telemetry: Observations) -> Iterator[Change]:
+def find_unreported_releases(telemetry: Observations) -> Iterator[Change]:
     """Yield a deployment for each service whose instances show a new version that no change source has reported."""
     reported = {change.service for change in telemetry.changes if change.kind == "deploy"}
     for service, instances in _by_service(telemetry.instances).items():
@@ -116,13 +123,13 @@ def _deploy_from_versions(service: ServiceName, instances: list[MetricSeries]) -
         return None
     started = _instance_starts(series for series in instances if series.version == version)
     return Change(
-        at=from_epoch(first_samples[version] - MINUTE),
+        at=convert_epoch_to_utc(first_samples[version] - MINUTE),
         service=service,
         kind="deploy",
         reference=version,
         summary=f"deploy {version}, which replaces {previous}",
         source=instances[0].source,
-        steps=steps_from((from_epoch(at), name) for name, at in started.items()),
+        steps=build_release_steps((convert_epoch_to_utc(at), name) for name, at in started.items()),
     )
 
 
@@ -145,13 +152,13 @@ def _latest(deploys: list[Change]) -> Change:
     return max(reports, key=lambda change: (bool(change.steps), change.at))
 
 
-def _is_measured(release: Release) -> bool:
+def _is_measured(release: DeployedRelease) -> bool:
     return bool(release.change.steps) or any(cohorts.new.size for cohorts in release.cohorts)
 
 
 def _release(
     service: ServiceName, change: Change, instances: list[MetricSeries], *, end: float, graph: CallGraph
-) -> Release | None:
+) -> DeployedRelease | None:
     """Return a release with its instances, or None if its first instances began to serve requests after `end`."""
     began = change.at.timestamp()
     new_since = _new_since(instances, change)
@@ -165,7 +172,7 @@ def _release(
     # A column is named after the end of its minute, so the last one lies after `end`.
     last_minute = int(end // MINUTE) + 1
     minutes = range(int(start // MINUTE), last_minute + 1)
-    return Release(
+    return DeployedRelease(
         change=change,
         service=service,
         steps=tuple(at for at in steps if at <= end),

@@ -11,7 +11,7 @@ import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
 
-from .cohorts import Cohorts, Release
+from .cohorts import Cohorts, DeployedRelease
 from .measures import EPSILON, MeasureKind
 
 MIN_LASTING_MINUTES = 3
@@ -33,7 +33,7 @@ _MIN_INSTANCES_FOR_MAJORITY = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Comparison:
+class CohortComparison:
     """The typical values of the new and the old instances.
 
     Attributes:
@@ -56,7 +56,7 @@ class Comparison:
     is_concurrent: bool
 
 
-def compare(release: Release, cohorts: Cohorts) -> Comparison | None:
+def compare_cohorts(release: DeployedRelease, cohorts: Cohorts) -> CohortComparison | None:
     """Compare the new and the old instances over the second half of the time in which both were running.
 
     If they did not run at the same time, compare the resource usage before and after the release instead. Return None
@@ -67,8 +67,8 @@ def compare(release: Release, cohorts: Cohorts) -> Comparison | None:
     kind = cohorts.measure.kind
     times = release.times
     warm_instances = _without_warm_up(cohorts.new, kind)
-    new = typical_by_minute(warm_instances, kind)
-    old = typical_by_minute(cohorts.old, kind)
+    new = compute_typical_by_minute(warm_instances, kind)
+    old = compute_typical_by_minute(cohorts.old, kind)
     # Instances differ by the machine that they run on, so the worst of the old ones shows what is normal.
     baseline = max(_instance_levels(cohorts.old[:, times < release.began], kind), default=0.0)
 
@@ -90,8 +90,8 @@ def compare(release: Release, cohorts: Cohorts) -> Comparison | None:
     margin = _WORSE_SHARE_OF_GAP * (new_level - old_level)
     is_worse = new[period] > np.maximum(old[period], old_level) + margin
     is_better = new[period] < old[period]
-    first_worse_minute = (typical_by_minute(cohorts.new, kind) > old_level + margin).argmax()
-    return Comparison(
+    first_worse_minute = (compute_typical_by_minute(cohorts.new, kind) > old_level + margin).argmax()
+    return CohortComparison(
         new=new_level,
         sustained=_sustained_level(new[period], new_level, kind),
         old=old_level,
@@ -104,7 +104,7 @@ def compare(release: Release, cohorts: Cohorts) -> Comparison | None:
     )
 
 
-def typical_by_minute(values: FloatArray, kind: MeasureKind) -> FloatArray:
+def compute_typical_by_minute(values: FloatArray, kind: MeasureKind) -> FloatArray:
     """Return the typical value of a group of instances for each minute.
 
     For failure rates this is the mean, because a single instance may receive few requests.

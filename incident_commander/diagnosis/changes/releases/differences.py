@@ -5,13 +5,19 @@ from collections.abc import Iterator
 import numpy as np
 import numpy.typing as npt
 
-from incident_commander.core.telemetry import FloatArray, from_epoch
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.telemetry import FloatArray, convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue
 
-from .cohorts import Release
-from .comparison import KINDS_WITH_WARM_UP, MIN_LASTING_MINUTES, Comparison, compare, typical_by_minute
-from .measures import EPSILON, MINUTE, Measure, MeasureKind, Thresholds
+from .cohorts import DeployedRelease
+from .comparison import (
+    KINDS_WITH_WARM_UP,
+    MIN_LASTING_MINUTES,
+    CohortComparison,
+    compare_cohorts,
+    compute_typical_by_minute,
+)
+from .measures import EPSILON, MINUTE, MeasureKind, ReleaseMeasure, Thresholds
 
 _DISPLAY_NAMES: dict[MeasureKind, str] = {"failures": "failure rate", "cpu": "CPU use", "memory": "memory use"}
 _RATIOS: dict[MeasureKind, Thresholds] = {
@@ -46,34 +52,34 @@ _MIN_ABNORMAL_SHARE = 0.5
 """The old instances have a problem too if at least this share of their minutes is abnormal."""
 
 
-def differences(release: Release) -> tuple[Clue, ...]:
+def find_cohort_differences(release: DeployedRelease) -> tuple[Clue, ...]:
     """Return the ways in which the new instances are worse than the old ones, the clearest first."""
     clues = [*_silent_instances(release), *_idle_instances(release), *_worse_metrics(release)]
     return tuple(sorted((clue for clue in clues if clue.strength > 0), key=lambda clue: -clue.strength))
 
 
-def is_compared(release: Release) -> bool:
+def is_compared(release: DeployedRelease) -> bool:
     """Return whether new and old instances served requests side by side for long enough to be compared."""
-    comparisons = (compare(release, cohorts) for cohorts in release.request_cohorts)
+    comparisons = (compare_cohorts(release, cohorts) for cohorts in release.request_cohorts)
     return any(comparison is not None and comparison.is_concurrent for comparison in comparisons)
 
 
-def old_instances_exceed(release: Release, measure: Measure, *, level: float, since: float) -> bool:
+def are_old_instances_above(release: DeployedRelease, measure: ReleaseMeasure, *, level: float, since: float) -> bool:
     """Return whether the old instances were mostly above `level` after `since`, in any metric like `measure`."""
     for cohorts in release.cohorts:
         is_alike = cohorts.measure.kind == measure.kind and cohorts.measure.callee == measure.callee
         if not is_alike or not cohorts.old.size:
             continue
-        values = typical_by_minute(cohorts.old, measure.kind)[release.times >= since]
+        values = compute_typical_by_minute(cohorts.old, measure.kind)[release.times >= since]
         values = values[~np.isnan(values)]
         if values.size and np.mean(values > level) >= _MIN_ABNORMAL_SHARE:
             return True
     return False
 
 
-def _worse_metrics(release: Release) -> Iterator[Clue]:
+def _worse_metrics(release: DeployedRelease) -> Iterator[Clue]:
     for cohorts in release.cohorts:
-        comparison = compare(release, cohorts)
+        comparison = compare_cohorts(release, cohorts)
         if comparison is None or comparison.sustained <= comparison.old:
             continue
         measure = cohorts.measure
@@ -81,7 +87,7 @@ def _worse_metrics(release: Release) -> Iterator[Clue]:
         yield Clue("metrics", _describe(release, measure, comparison), strength, comparison.since)
 
 
-def _size(measure: Measure, comparison: Comparison) -> float:
+def _size(measure: ReleaseMeasure, comparison: CohortComparison) -> float:
     """Score how far the difference is beyond normal variation, in [0, 1]."""
     size = _RATIOS[measure.kind].strength(comparison.sustained / max(comparison.old, EPSILON))
     if measure.unit in ("ratio", "ms") and measure.kind in _INCREASES:
@@ -91,7 +97,7 @@ def _size(measure: Measure, comparison: Comparison) -> float:
     return size
 
 
-def _importance(measure: Measure, comparison: Comparison) -> float:
+def _importance(measure: ReleaseMeasure, comparison: CohortComparison) -> float:
     """Score how much a difference matters, in [0, 1]. A release may need more of a resource and still work well."""
     if measure.is_of_requests:
         return 1.0
@@ -102,14 +108,14 @@ def _importance(measure: Measure, comparison: Comparison) -> float:
     return SUPPORTING
 
 
-def _reliability(measure: Measure, comparison: Comparison) -> float:
+def _reliability(measure: ReleaseMeasure, comparison: CohortComparison) -> float:
     """Score how long the difference lasted, up to 1. A comparison with an earlier period counts less."""
     needed_minutes = MIN_LASTING_MINUTES if measure.kind in KINDS_WITH_WARM_UP else MIN_LASTING_MINUTES - 1
     duration = min(1.0, (comparison.net_worse_minutes - 1) / needed_minutes)
     return duration if comparison.is_concurrent else duration * STRONG
 
 
-def _describe(release: Release, measure: Measure, comparison: Comparison) -> str:
+def _describe(release: DeployedRelease, measure: ReleaseMeasure, comparison: CohortComparison) -> str:
     new_value = measure.text(comparison.new)
     old_value = measure.text(comparison.old)
     new_group = "the new instance" if comparison.new_instances == 1 else f"the {comparison.new_instances} new instances"
@@ -125,7 +131,7 @@ def _describe(release: Release, measure: Measure, comparison: Comparison) -> str
     return f"The {name} is {new_value} {contrast} before the release."
 
 
-def _silent_instances(release: Release) -> Iterator[Clue]:
+def _silent_instances(release: DeployedRelease) -> Iterator[Clue]:
     """Yield evidence if the new instances reported no samples at all while the old ones kept reporting."""
     if not release.names_match or not release.cohorts:
         return
@@ -144,12 +150,12 @@ def _silent_instances(release: Release) -> Iterator[Clue]:
     strength = _IDLE_MINUTES.strength(missed_minutes) * (SLIGHT if has_reported.any() else DECISIVE)
     sentence = (
         f"The new instances of {release.service} reported no requests or other metrics for "
-        f"{counted(silent_minutes, 'minute')} after {from_epoch(first_step):%H:%M} UTC, {contrast}."
+        f"{format_count(silent_minutes, 'minute')} after {convert_epoch_to_utc(first_step):%H:%M} UTC, {contrast}."
     )
     yield Clue("metrics", sentence, strength, first_step)
 
 
-def _idle_instances(release: Release) -> Iterator[Clue]:
+def _idle_instances(release: DeployedRelease) -> Iterator[Clue]:
     """Yield evidence if the new instances serve no requests or never call a dependency, unlike the old instances."""
     if not release.request_cohorts:
         return
@@ -164,11 +170,11 @@ def _idle_instances(release: Release) -> Iterator[Clue]:
             yield _idle_clue(release, callee, expected_minutes)
 
 
-def _idle_clue(release: Release, callee: str | None, expected_minutes: float) -> Clue:
+def _idle_clue(release: DeployedRelease, callee: str | None, expected_minutes: float) -> Clue:
     # Clients that keep their connections open may simply not have found the new instances yet.
     strength = _IDLE_MINUTES.strength(expected_minutes / 2) * (STRONG if callee else SUPPORTING)
     behaviour = f"sent almost no requests to {callee}" if callee else "served almost no requests"
-    since = f"{from_epoch(release.steps[0]):%H:%M} UTC"
+    since = f"{convert_epoch_to_utc(release.steps[0]):%H:%M} UTC"
     sentence = f"Since {since}, the new instances of {release.service} have {behaviour}, unlike the old ones."
     return Clue("metrics", sentence, strength, release.steps[0])
 

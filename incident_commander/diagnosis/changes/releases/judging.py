@@ -8,10 +8,10 @@ from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 
-from .aftermath import affects_old_instances, aftermath
-from .cohorts import releases_in
-from .differences import differences, is_compared
-from .regressions import regressions_around
+from .aftermath import affects_old_instances, find_aftermath_clues
+from .cohorts import find_latest_releases
+from .differences import find_cohort_differences, is_compared
+from .regressions import find_release_regressions
 
 _MIN_BLAMED_SUPPORT = 0.35
 """The minimum evidence score at which the most likely release is blamed."""
@@ -86,16 +86,16 @@ def judge_releases(telemetry: Observations, graph: CallGraph, first: FirstSympto
 
     A release that began clearly after the first symptoms is left out.
     """
-    releases = [release for release in releases_in(telemetry, graph) if not first.precede(release.change)]
+    releases = [release for release in find_latest_releases(telemetry, graph) if not first.precede(release.change)]
     if not releases:
         return ()
-    regressions = regressions_around(releases, telemetry.metrics, graph)
+    regressions = find_release_regressions(releases, telemetry.metrics, graph)
     measured = [
         JudgedRelease(
             change=release.change,
             service=release.service,
-            differences=_clearest(differences(release)),
-            aftermath=aftermath(release, regressions, graph),
+            differences=_clearest(find_cohort_differences(release)),
+            aftermath=find_aftermath_clues(release, regressions, graph),
             is_shared=affects_old_instances(release, regressions),
             is_compared=is_compared(release),
         )

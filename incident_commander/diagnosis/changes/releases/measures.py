@@ -10,10 +10,10 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.core.texts.wording import metric_text
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.meaning.metric_kinds import Meaning, meaning_of, milliseconds
-from incident_commander.diagnosis.words import amount
+from incident_commander.core.texts.wording import format_metric_name
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.meaning.metric_kinds import Meaning, convert_to_milliseconds, infer_metric_meaning
+from incident_commander.diagnosis.words import format_rounded_amount
 
 MINUTE = 60.0
 _MACHINE_WORDS = frozenset(("node", "host", "machine"))
@@ -41,7 +41,7 @@ class Thresholds(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Measure:
+class ReleaseMeasure:
     """A conversion of one of a service's metrics to a scale on which higher is worse.
 
     Attributes:
@@ -72,10 +72,10 @@ class Measure:
 
     def text(self, value: float) -> str:
         """Format a converted value with its unit."""
-        return amount(round(value, 4), self.unit)
+        return format_rounded_amount(round(value, 4), self.unit)
 
 
-def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None) -> Measure | None:
+def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None) -> ReleaseMeasure | None:
     """Return the conversion for one metric of one service, or None if the metric is irrelevant to releases.
 
     Args:
@@ -87,20 +87,20 @@ def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None)
     if not callee and callee_in_name:
         callee = ServiceName(callee_in_name)
     values = np.concatenate([series.values[np.isfinite(series.values)] for series in instances])
-    if not values.size or not _MACHINE_WORDS.isdisjoint(words_in(metric)):
+    if not values.size or not _MACHINE_WORDS.isdisjoint(split_metric_name(metric)):
         return None
 
-    name = metric_text(metric)
-    meaning = meaning_of(metric, unit)
+    name = format_metric_name(metric)
+    meaning = infer_metric_meaning(metric, unit)
     full_scale = meaning.capacity(unit, float(values.max()))
     if meaning.kind == "availability" and full_scale:
-        return Measure(name, "failures", callee, "ratio", scale=-1.0 / full_scale, offset=1.0)
+        return ReleaseMeasure(name, "failures", callee, "ratio", scale=-1.0 / full_scale, offset=1.0)
     if meaning.kind == "errors" and full_scale:
-        return Measure(name, "failures", callee, "ratio", scale=1.0 / full_scale)
+        return ReleaseMeasure(name, "failures", callee, "ratio", scale=1.0 / full_scale)
     if meaning.kind == "errors":
-        return Measure(name, "events", callee, unit)
+        return ReleaseMeasure(name, "events", callee, unit)
     if meaning.kind == "latency":
-        return Measure(name, "latency", callee, "ms", scale=_milliseconds_per_unit(unit, values))
+        return ReleaseMeasure(name, "latency", callee, "ms", scale=_milliseconds_per_unit(unit, values))
     if meaning.kind == "saturation" and meaning.resource in ("cpu", "memory"):
         return _usage_measure(metric, unit, meaning, values)
     return None
@@ -108,15 +108,15 @@ def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None)
 
 def _milliseconds_per_unit(unit: str, values: FloatArray) -> float:
     guess = 1000.0 if np.median(values) < _MAX_LATENCY_IN_SECONDS else 1.0
-    return milliseconds(1.0, unit) or guess
+    return convert_to_milliseconds(1.0, unit) or guess
 
 
-def _usage_measure(metric: str, unit: str, meaning: Meaning, values: FloatArray) -> Measure:
+def _usage_measure(metric: str, unit: str, meaning: Meaning, values: FloatArray) -> ReleaseMeasure:
     kind: MeasureKind = "cpu" if meaning.resource == "cpu" else "memory"
     # The use of a resource can exceed its request, so the largest value does not show the scale.
     full_scale = meaning.capacity(unit, float(np.median(values)))
-    if "percent" in words_in(metric) and float(values.max()) > _MAX_USAGE_RATIO:
+    if "percent" in split_metric_name(metric) and float(values.max()) > _MAX_USAGE_RATIO:
         full_scale = 100.0
     if full_scale:
-        return Measure(metric_text(metric), kind, callee=None, unit="ratio", scale=1.0 / full_scale)
-    return Measure(metric_text(metric), kind, callee=None, unit=unit)
+        return ReleaseMeasure(format_metric_name(metric), kind, callee=None, unit="ratio", scale=1.0 / full_scale)
+    return ReleaseMeasure(format_metric_name(metric), kind, callee=None, unit=unit)

@@ -11,9 +11,9 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries
 from incident_commander.diagnosis.call_graph import CallGraph
 
-from .cohorts import Release
+from .cohorts import DeployedRelease
 from .comparison import MIN_LASTING_MINUTES
-from .measures import EPSILON, MINUTE, Measure, MeasureKind, Thresholds, measure_of
+from .measures import EPSILON, MINUTE, MeasureKind, ReleaseMeasure, Thresholds, measure_of
 
 WINDOW_MINUTES = 6
 """The length of the beginning, or of the end, of a regression. It is long enough that one odd sample does not count."""
@@ -49,7 +49,7 @@ class Regression:
     """
 
     observer: ServiceName
-    measure: Measure
+    measure: ReleaseMeasure
     last_good: float
     onset: float
     before: float
@@ -63,8 +63,8 @@ class Regression:
         return self.measure.callee or self.observer
 
 
-def regressions_around(
-    releases: Sequence[Release], metrics: tuple[MetricSeries, ...], graph: CallGraph
+def find_release_regressions(
+    releases: Sequence[DeployedRelease], metrics: tuple[MetricSeries, ...], graph: CallGraph
 ) -> tuple[Regression, ...]:
     """Return the regressions that began around the releases, except those that a dependency explains."""
     regressions = []

@@ -8,7 +8,7 @@ _MAX_ITEM_TOKENS = 8
 _SEPARATORS = frozenset((",", '"', "'"))
 
 
-def condensed(tokens: Form) -> Form:
+def condense_tokens(tokens: Form) -> Form:
     """Normalise bracketed lists, repeated groups and adjacent variables, so that lists of any length match."""
     tokens = _lists_as_variables(tokens)
     tokens = _quotes_as_words(tokens)

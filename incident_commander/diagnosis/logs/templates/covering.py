@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from .scanning import VARIABLE, Form, is_mark
 
 
-class Cover:
+class TemplateIndex:
     """An index of templates, keyed by the positions of their variables.
 
     Lookups are fast, because the number of distinct position sets stays small even when there are many templates. A

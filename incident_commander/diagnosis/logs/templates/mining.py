@@ -5,17 +5,17 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Self
 
-from .condensing import condensed
-from .covering import Cover
-from .scanning import VARIABLE, Form, Scanner
-from .varying import unify
+from .condensing import condense_tokens
+from .covering import TemplateIndex
+from .scanning import VARIABLE, Form, LogTokeniser
+from .varying import unify_templates
 
 MAX_FORMS = 10_000
 """The default for the number of distinct token sequences that are compared. It trades run time for fewer templates."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Template:
+class LogTemplate:
     """The common part of a group of similar log lines.
 
     Instances are compared by identity, and each mining run creates one instance per template.
@@ -47,39 +47,39 @@ class Template:
 class Templates:
     """The templates mined from a log, which can also be used to classify new lines."""
 
-    def __init__(self, scanner: Scanner, known: dict[Form, Template], constants: frozenset[str]) -> None:
+    def __init__(self, scanner: LogTokeniser, known: dict[Form, LogTemplate], constants: frozenset[str]) -> None:
         self._scanner = scanner
         self._known = known
         self._by_form = {template.form: template for template in known.values()}
-        self._cover = Cover(self._by_form, constants)
+        self._cover = TemplateIndex(self._by_form, constants)
 
     def __len__(self) -> int:
         return len(self._by_form)
 
-    def of(self, line: str) -> Template | None:
+    def of(self, line: str) -> LogTemplate | None:
         """Return the template that matches a line, or None."""
         tokens = self._scanner.tokens(line)
         if tokens in self._known:
             return self._known[tokens]
-        general = self._cover.of(condensed(tokens))
+        general = self._cover.of(condense_tokens(tokens))
         return None if general is None else self._by_form[general]
 
 
-class Mined(tuple[Template, ...]):
+class Mined(tuple[LogTemplate, ...]):
     """The template of each line of a log, in the order of the lines. `templates` classifies further lines."""
 
     templates: Templates
 
-    def __new__(cls, templates: Templates, of_lines: Iterable[Template]) -> Self:
+    def __new__(cls, templates: Templates, of_lines: Iterable[LogTemplate]) -> Self:
         mined = super().__new__(cls, of_lines)
         mined.templates = templates
         return mined
 
-    def __getnewargs__(self) -> tuple[Templates, tuple[Template, ...]]:
+    def __getnewargs__(self) -> tuple[Templates, tuple[LogTemplate, ...]]:
         return self.templates, self.of_lines
 
     @property
-    def of_lines(self) -> tuple[Template, ...]:
+    def of_lines(self) -> tuple[LogTemplate, ...]:
         """The template of each line, as a plain tuple."""
         return tuple(self)
 
@@ -96,7 +96,7 @@ def mine_templates(lines: Iterable[str], constants: frozenset[str] = frozenset()
             time. Beyond this limit, a line is assigned to a matching template if one exists, and otherwise gets its own
             template.
     """
-    scanner = Scanner(constants)
+    scanner = LogTokeniser(constants)
     forms: list[Form] = []
     of_line: dict[str, Form] = {}
     examples: dict[Form, str] = {}
@@ -112,19 +112,19 @@ def mine_templates(lines: Iterable[str], constants: frozenset[str] = frozenset()
 
 def _template_of_each_form(
     examples: dict[Form, str], constants: frozenset[str], max_forms: int
-) -> dict[Form, Template]:
+) -> dict[Form, LogTemplate]:
     """Return the template of each token sequence, given a line with that sequence."""
-    unified = unify(itertools.islice(examples, max_forms), constants)
-    cover = Cover(unified.values(), constants)
-    templates: dict[Form, Template] = {}
-    of_form: dict[Form, Template] = {}
+    unified = unify_templates(itertools.islice(examples, max_forms), constants)
+    cover = TemplateIndex(unified.values(), constants)
+    templates: dict[Form, LogTemplate] = {}
+    of_form: dict[Form, LogTemplate] = {}
     for form, line in examples.items():
         general = unified.get(form)
         if general is None:  # The form is beyond the limit.
-            general = condensed(form)
+            general = condense_tokens(form)
             general = cover.of(general) or general
         if general not in templates:
-            templates[general] = Template(_text_of(general, line), general)
+            templates[general] = LogTemplate(_text_of(general, line), general)
         of_form[form] = templates[general]
     return of_form
 

@@ -6,7 +6,7 @@ than any program's format. The `varying` module finds other variables, such as n
 
 import re
 
-from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import build_word_set
 
 VARIABLE = "<*>"
 MAX_CHARACTERS = 2000
@@ -52,16 +52,16 @@ _HEXADECIMAL = re.compile(r"[0-9a-fA-F]{6,}")
 _VALUE_WITHOUT_DIGITS = re.compile(r"true|false|[a-f]{8,}", re.IGNORECASE)
 """Matches two kinds of value without digits: booleans, and hexadecimal numbers too long to be English words."""
 _HEX_BYTES = frozenset(a + b for letters in ("abcdef", "ABCDEF") for a in letters for b in letters) - {"be"}
-_NULLS = word_set("null nil none None NULL NaN nan")
+_NULLS = build_word_set("null nil none None NULL NaN nan")
 _BEFORE_VALUES = frozenset("=:(")
 """After these tokens, a word such as `null` is a value and not a part of the message."""
 _NUMBERS = re.compile(r"/?-?\d(?:[\d.:-]*\d)?")
-_DATE_WORDS = word_set(
+_DATE_WORDS = build_word_set(
     "Mon Tue Wed Thu Fri Sat Sun Monday Tuesday Wednesday Thursday Friday Saturday Sunday Jan Feb Mar Apr May "
     "Jun Jul Aug Sep Oct Nov Dec January February March April June July August September October November "
     "December"
 )
-_UNITS = word_set(
+_UNITS = build_word_set(
     "B KB MB GB TB PB kB kb mb gb KiB MiB GiB TiB byte bytes Bytes ns us µs ms msec msecs s sec secs second "
     "seconds m min mins minute minutes h hr hrs hour hours d day days nanoseconds microseconds millis "
     "millisecond milliseconds % AM PM am pm UTC GMT CET CEST EET EEST BST MSK IST JST KST AEST AEDT EST EDT CST CDT "
@@ -72,7 +72,7 @@ _CONTEXTUAL = frozenset((VARIABLE, ")")) | _NULLS | _DATE_WORDS | _UNITS | _HEX_
 """Tokens whose treatment depends on the tokens before them."""
 
 
-class Scanner:
+class LogTokeniser:
     """Splits log lines into tokens, using a bounded cache of the text that it has already split.
 
     Args:
@@ -103,7 +103,7 @@ class Scanner:
                 else:
                     _append_contextual(tokens, token, unit_positions)
         if len(line) > MAX_CHARACTERS or len(tokens) > MAX_TOKENS:
-            return _truncated(tokens)
+            return _truncate_tokens(tokens)
         return tuple(tokens)
 
     def _split_and_cache(self, piece: str) -> Form:
@@ -170,7 +170,7 @@ def _append_contextual(tokens: list[str], token: str, unit_positions: list[int])
         tokens.append(token)
 
 
-def _truncated(tokens: list[str]) -> Form:
+def _truncate_tokens(tokens: list[str]) -> Form:
     """Return the first tokens of a long line, with one variable in place of the rest."""
     head = tuple(tokens[:MAX_TOKENS])
     return head if head[-1].endswith(VARIABLE) else (*head, VARIABLE)

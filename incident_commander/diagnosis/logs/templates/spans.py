@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from .scanning import VARIABLE, Form, is_mark
-from .words import MESSAGE_KEYS, MIN_VALUES, expects_value, meaningful_words
+from .words import MESSAGE_KEYS, MIN_VALUES, count_meaningful_words, expects_value
 
 _CLOSING = {"(": ")", "[": "]", "{": "}", "“": "”"}
 _LIST_JOINTS = frozenset(",:@")
@@ -27,7 +27,7 @@ def merge_spans(forms: set[Form], constants: frozenset[str]) -> dict[Form, Form]
     supported.sort(key=lambda template: (-len(instances[template]), template))
     merges: dict[Form, Form] = {}
     for template in supported:
-        if template not in merges and meaningful_words(template) >= _MIN_CONTEXT_WORDS:
+        if template not in merges and count_meaningful_words(template) >= _MIN_CONTEXT_WORDS:
             for form in instances[template]:
                 merges.setdefault(form, template)
     return merges
@@ -35,7 +35,7 @@ def merge_spans(forms: set[Form], constants: frozenset[str]) -> dict[Form, Form]
 
 def _generalisations(form: Form, forms: set[Form], protected: frozenset[str]) -> Iterator[tuple[Form, Form]]:
     """Yield the pairs of a possible template and its instance, in which `form` is one or the other."""
-    for start, end in (*_bracketed(form), *_lists(form), *_titles(form)):
+    for start, end in (*_find_bracketed_ranges(form), *_lists(form), *_titles(form)):
         span = form[start:end]
         if span != (VARIABLE,) and protected.isdisjoint(span):
             yield (*form[:start], VARIABLE, *form[end:]), form
@@ -47,7 +47,7 @@ def _generalisations(form: Form, forms: set[Form], protected: frozenset[str]) ->
             yield form, instance
 
 
-def _bracketed(form: Form) -> Iterator[tuple[int, int]]:
+def _find_bracketed_ranges(form: Form) -> Iterator[tuple[int, int]]:
     """Yield the token ranges inside braces and curly quotes, and of printed objects such as `view=Panel{...}`."""
     opened: list[int] = []
     for i, token in enumerate(form):

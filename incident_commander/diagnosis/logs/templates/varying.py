@@ -10,11 +10,11 @@ import re
 from collections import Counter
 from collections.abc import Iterable
 
-from .condensing import condensed
-from .covering import Cover
+from .condensing import condense_tokens
+from .covering import TemplateIndex
 from .scanning import VARIABLE, Form, is_mark
 from .spans import merge_spans
-from .words import MIN_VALUES, expects_value, is_resource_name, meaningful_words
+from .words import MIN_VALUES, count_meaningful_words, expects_value, is_resource_name
 
 _MIN_VALUES_IN_PROSE = 6
 """The number of distinct plain words that make a position in a sentence a variable."""
@@ -28,21 +28,21 @@ _STATE = re.compile(r"[A-Z][A-Z_]+(?: .*)?|[A-Za-z]+(?:ed|ing)")
 _FUNCTION_NAME = re.compile(r"[A-Za-z][a-z]+(?:[A-Z][a-z]*)+")
 
 
-def unify(forms: Iterable[Form], constants: frozenset[str] = frozenset()) -> dict[Form, Form]:
+def unify_templates(forms: Iterable[Form], constants: frozenset[str] = frozenset()) -> dict[Form, Form]:
     """Map each token sequence to its template, which has `<*>` in place of each variable word.
 
     Words in `constants` are never treated as variables.
     """
-    general = {form: condensed(form) for form in forms}
+    general = {form: condense_tokens(form) for form in forms}
     for _ in range(_MAX_ROUNDS):
         merges: dict[Form, Form] = {}
         for group in _groups_of_same_shape(set(general.values()), constants):
-            merges |= _unified(group)
+            merges |= _merge_similar_forms(group)
         merges = merges or merge_spans(set(general.values()), constants)
         if not merges:
             break
         general = {
-            form: condensed(_final_form(current, merges)) if current in merges else current
+            form: condense_tokens(_final_form(current, merges)) if current in merges else current
             for form, current in general.items()
         }
     return general
@@ -63,7 +63,7 @@ def _groups_of_same_shape(forms: set[Form], constants: frozenset[str]) -> list[l
     return [sorted(members) for members in classes.values() if len(members) > 1]
 
 
-def _unified(forms: list[Form]) -> dict[Form, Form]:
+def _merge_similar_forms(forms: list[Form]) -> dict[Form, Form]:
     """Merge similar forms, and map each form that changed to its merged form."""
     templates = {form: form for form in forms}
     for _ in range(_MAX_ROUNDS):
@@ -71,7 +71,7 @@ def _unified(forms: list[Form]) -> dict[Form, Form]:
         merges = _by_one_word(remaining) or _by_anchors(remaining) or _by_names(remaining)
         if not merges:
             break
-        new_templates = Cover(merges.values())
+        new_templates = TemplateIndex(merges.values())
         for form in remaining:
             general = merges.get(form) or new_templates.of(form)
             if general is not None:
@@ -135,7 +135,7 @@ def _rare_words_vary(template: Form, group: list[Form], positions: list[int]) ->
         values = sorted({form[i] for form in group})
         if len(values) < MIN_VALUES or not _varies(values, i, template):
             return False
-    return 0 < len(holes) < meaningful_words(template)
+    return 0 < len(holes) < count_meaningful_words(template)
 
 
 def _by_names(forms: list[Form]) -> dict[Form, Form]:
@@ -149,7 +149,7 @@ def _by_names(forms: list[Form]) -> dict[Form, Form]:
         groups.setdefault(masked, []).append(form)
     merges: dict[Form, Form] = {}
     for masked, group in groups.items():
-        if len(group) > 1 and meaningful_words(masked) > 0:
+        if len(group) > 1 and count_meaningful_words(masked) > 0:
             holes = _differing_positions(group)
             merges |= dict.fromkeys(group, tuple(VARIABLE if i in holes else t for i, t in enumerate(group[0])))
     return merges
@@ -157,7 +157,7 @@ def _by_names(forms: list[Form]) -> dict[Form, Form]:
 
 def _varies(values: list[str], i: int, rest: Form) -> bool:
     """Return whether the word at position `i` is a variable, given its distinct values and the rest of its form."""
-    context_words = meaningful_words(rest)
+    context_words = count_meaningful_words(rest)
     if context_words == 0:
         return False
     if VARIABLE in values and (context_words > 1 or i > 0):

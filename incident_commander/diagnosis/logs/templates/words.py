@@ -2,7 +2,7 @@
 
 import re
 
-from incident_commander.diagnosis.vocabulary import word_set
+from incident_commander.diagnosis.vocabulary import build_word_set
 
 from .scanning import VARIABLE, Form, is_mark
 
@@ -11,17 +11,17 @@ MIN_VALUES = 4
 
 A smaller number of words is treated as a fixed set of alternatives, such as ok, warning and critical.
 """
-MESSAGE_KEYS = word_set("msg message event error err")
+MESSAGE_KEYS = build_word_set("msg message event error err")
 """The fields of a structured log line whose value describes the event."""
-_PREPOSITIONS = word_set("of to for from in on at by as with via")
-_FUNCTION_WORDS = _PREPOSITIONS | word_set(
+_PREPOSITIONS = build_word_set("of to for from in on at by as with via")
+_FUNCTION_WORDS = _PREPOSITIONS | build_word_set(
     "a an the is are was were be been has have had and or not no it its this that set"
 )
 _BEFORE_VALUES = _PREPOSITIONS | frozenset("=:([{<\"'“@,")
 _RESOURCE = re.compile(r"[a-z][a-z_-]+(?:[./][a-z_-]{2,})+")
 
 
-def meaningful_words(tokens: Form) -> int:
+def count_meaningful_words(tokens: Form) -> int:
     """Return the number of words, excluding variables and stop words such as articles and prepositions."""
     return sum(
         word != VARIABLE and not is_mark(word) and word.lower() not in _FUNCTION_WORDS

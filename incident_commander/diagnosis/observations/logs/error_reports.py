@@ -6,15 +6,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import from_epoch
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.telemetry import convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.meaning.errors import is_excerpt_of
-from incident_commander.diagnosis.meaning.observation_kinds import CONNECTING, NOT_REACHED, observation_kind
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.meaning.observation_kinds import CONNECTING, NOT_REACHED, get_observation_kind
+from incident_commander.diagnosis.words import quote_log_message
 
 from ..components import Components
 from ..observation import Observation
-from ..period import Period
+from ..period import IncidentPeriod
 from .new_errors import ANNOUNCEMENT_VALID_SECONDS, NewError
 from .timeline import LogTimeline
 
@@ -84,14 +84,14 @@ def _clarity(error: NewError) -> tuple[bool, int, str]:
 def _quote(error: NewError, similar: Sequence[NewError], times: Sequence[float]) -> str:
     is_logged = error.group.signal == "logs"
     subject = f"{error.group.service} {'logged' if is_logged else 'reported'}"
-    quotation = quoted(error.reason.excerpt)
-    time = f"{from_epoch(times[0]):%H:%M} UTC"
+    quotation = quote_log_message(error.reason.excerpt)
+    time = f"{convert_epoch_to_utc(times[0]):%H:%M} UTC"
     if len(times) == 1 or error.reason.kind == "changed":
         return f"{subject} {quotation} at {time}"
     texts = {message.text for each in similar for message in each.group.messages}
     if all(is_excerpt_of(error.reason.excerpt, text) for text in texts):
-        return f"{subject} {quotation} {counted(len(times), 'time')} since {time}"
-    return f"{subject} {counted(len(times), 'line' if is_logged else 'error')} like {quotation} since {time}"
+        return f"{subject} {quotation} {format_count(len(times), 'time')} since {time}"
+    return f"{subject} {format_count(len(times), 'line' if is_logged else 'error')} like {quotation} since {time}"
 
 
 def _size(error: NewError, times: Sequence[float], timeline: LogTimeline) -> float:
@@ -101,14 +101,14 @@ def _size(error: NewError, times: Sequence[float], timeline: LogTimeline) -> flo
     size *= _timeliness(error, times, timeline.period)
     if error.reason.kind in NOT_REACHED:
         size *= _fade(timeline.period.first_alert - times[-1], CONNECTION_ERROR_FADE_SECONDS)
-    if len(times) >= FULL_SIZE_LINES and not observation_kind(error.reason.kind).is_event:
+    if len(times) >= FULL_SIZE_LINES and not get_observation_kind(error.reason.kind).is_event:
         last_line_at = timeline.line_times.get(error.group.service, times)[-1]
         size *= _fade(min(last_line_at, timeline.period.first_alert) - times[-1], RECOVERY_FADE_SECONDS)
     return size
 
 
 def _size_of_single_line(error: NewError) -> float:
-    kind = observation_kind(error.reason.kind)
+    kind = get_observation_kind(error.reason.kind)
     if kind.is_event:  # such as a crash, which is logged only once
         return 1.0
     if error.group.is_routine or kind.weight < MIN_SINGLE_LINE_WEIGHT:
@@ -118,8 +118,8 @@ def _size_of_single_line(error: NewError) -> float:
     return DEFAULT_LINE_SIZE
 
 
-def _timeliness(error: NewError, times: Sequence[float], period: Period) -> float:
-    kind = observation_kind(error.reason.kind)
+def _timeliness(error: NewError, times: Sequence[float], period: IncidentPeriod) -> float:
+    kind = get_observation_kind(error.reason.kind)
     if kind.is_event and kind.faults:
         return period.timeliness(times[0], times[-1] + ANNOUNCEMENT_VALID_SECONDS)
     return period.timeliness(times[0], times[-1])

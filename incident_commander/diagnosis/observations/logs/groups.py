@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import DATABASE_FINDING, LogRecord, Observations, Signal, Span
-from incident_commander.diagnosis.logs.patterns import templates_of
+from incident_commander.diagnosis.logs.patterns import mine_record_templates
 
 MIN_FREQUENCY_FACTOR = 4.0
 """A known error is evidence if it is this many times as frequent as before. Less may only reflect more traffic."""
@@ -20,7 +20,7 @@ _SPAN_ERROR_FIELD = re.compile("error|exception|message")
 _NUMBERS = re.compile(r"\b[0-9a-f]*\d[0-9a-f]*\b")
 
 
-class Message(NamedTuple):
+class LogMessage(NamedTuple):
     """One message, with its time in seconds since the epoch."""
 
     at: float
@@ -38,7 +38,7 @@ class MessageGroup:
     service: ServiceName
     signal: Signal
     is_routine: bool
-    messages: list[Message] = field(default_factory=list)
+    messages: list[LogMessage] = field(default_factory=list)
 
 
 def group_messages(telemetry: Observations) -> list[MessageGroup]:
@@ -51,7 +51,7 @@ def group_messages(telemetry: Observations) -> list[MessageGroup]:
 
 def _group_log_lines(records: tuple[LogRecord, ...]) -> Iterable[MessageGroup]:
     groups: dict[object, MessageGroup] = {}
-    for record, template in zip(records, templates_of(records), strict=True):
+    for record, template in zip(records, mine_record_templates(records), strict=True):
         # A structured log may use one message for all failures, and give the reason in a field.
         reasons = [value for name, value in record.attributes if name in _REASON_FIELDS]
         key = (record.service, template, *reasons[:1])
@@ -61,7 +61,7 @@ def _group_log_lines(records: tuple[LogRecord, ...]) -> Iterable[MessageGroup]:
         if not _is_routine(record):
             group.is_routine = False
         suffix = "".join(f": {reason}" for reason in reasons if reason not in record.message)
-        group.messages.append(Message(record.at.timestamp(), record.message + suffix))
+        group.messages.append(LogMessage(record.at.timestamp(), record.message + suffix))
     return groups.values()
 
 
@@ -79,7 +79,7 @@ def _group_failed_spans(spans: Iterable[Span]) -> Iterable[MessageGroup]:
         if text:
             key = (span.service, _NUMBERS.sub("", text))
             group = groups.setdefault(key, MessageGroup(span.service, "traces", is_routine=False))
-            group.messages.append(Message(span.start.timestamp(), text))
+            group.messages.append(LogMessage(span.start.timestamp(), text))
     return groups.values()
 
 
@@ -88,7 +88,7 @@ def _group_summaries(telemetry: Observations) -> Iterable[MessageGroup]:
     groups: dict[object, MessageGroup] = {}
     for summary in telemetry.log_summaries:
         if summary.bad and summary.count >= MIN_FREQUENCY_FACTOR * max(1, summary.usual):
-            message = Message(telemetry.onset_hint.timestamp(), summary.template)
+            message = LogMessage(telemetry.onset_hint.timestamp(), summary.template)
             messages = [message] * min(summary.count, MAX_LINES_PER_SUMMARY)
             groups[summary] = MessageGroup(summary.service, "logs", is_routine=False, messages=messages)
     return groups.values()

@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.meaning.errors import ParsedError, excerpt_of, parse_error
-from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, OF_CLOUD_ROLE, observation_kind
+from incident_commander.diagnosis.meaning.errors import ParsedError, extract_error_excerpt, parse_error
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, OF_CLOUD_ROLE, get_observation_kind
 
 from ..components import Components
-from ..period import Period
-from .groups import MIN_FREQUENCY_FACTOR, Message, MessageGroup, group_messages
+from ..period import IncidentPeriod
+from .groups import MIN_FREQUENCY_FACTOR, LogMessage, MessageGroup, group_messages
 from .timeline import LogTimeline
 
 ANNOUNCEMENT_VALID_SECONDS = 600.0
@@ -83,7 +83,7 @@ def _new_error(group: MessageGroup, timeline: LogTimeline, components: Component
     return NewError(replace(group, messages=recent), reason, blamed)
 
 
-def _recent_messages(group: MessageGroup, timeline: LogTimeline) -> list[Message]:
+def _recent_messages(group: MessageGroup, timeline: LogTimeline) -> list[LogMessage]:
     """Return the messages after the baseline, or all of them if they announce a fault shortly before it ends."""
     recent = [message for message in group.messages if message.at >= timeline.baseline_end]
     first = group.messages[0]
@@ -93,25 +93,27 @@ def _recent_messages(group: MessageGroup, timeline: LogTimeline) -> list[Message
     return group.messages if reason and reason.kind == "node_lost" else []
 
 
-def _is_novel(group: MessageGroup, recent: Sequence[Message], timeline: LogTimeline) -> bool:
+def _is_novel(group: MessageGroup, recent: Sequence[LogMessage], timeline: LogTimeline) -> bool:
     """Return whether a service keeps logging a message that was not among its earlier lines."""
     is_absent_from_baseline = len(recent) == len(group.messages)
     keeps_coming = len(recent) >= MIN_NEW_MESSAGE_LINES
     return is_absent_from_baseline and keeps_coming and timeline.logged_in_baseline(group.service)
 
 
-def _is_occasional_throttling(reason: ParsedError, recent: Sequence[Message]) -> bool:
+def _is_occasional_throttling(reason: ParsedError, recent: Sequence[LogMessage]) -> bool:
     """Return whether a few requests were throttled and are being retried, which happens to healthy clients too."""
     is_retried = reason.kind == "rate_limited" and "retrying" in reason.line.lower()
     return is_retried and len(recent) < MIN_NEW_MESSAGE_LINES
 
 
-def _is_response_to_alert(group: MessageGroup, reason: ParsedError, recent: Sequence[Message], period: Period) -> bool:
+def _is_response_to_alert(
+    group: MessageGroup, reason: ParsedError, recent: Sequence[LogMessage], period: IncidentPeriod
+) -> bool:
     """Return whether the messages report an orderly restart or change that came after the first alert."""
     return reason.kind == "changed" and group.is_routine and recent[0].at > period.first_alert
 
 
-def _frequency_factor(recent: Sequence[Message], earlier_count: int, timeline: LogTimeline) -> float:
+def _frequency_factor(recent: Sequence[LogMessage], earlier_count: int, timeline: LogTimeline) -> float:
     """Return how many times as frequent a message has become."""
     recent_seconds = max(min(timeline.period.now, recent[-1].at) - recent[0].at, MIN_COMPARED_SECONDS)
     baseline_seconds = max(timeline.baseline_end - timeline.baseline_start, 1)
@@ -119,7 +121,7 @@ def _frequency_factor(recent: Sequence[Message], earlier_count: int, timeline: L
     return len(recent) / max(expected_count, 1)
 
 
-def _without_background(recent: list[Message], period: Period) -> list[Message]:
+def _without_background(recent: list[LogMessage], period: IncidentPeriod) -> list[LogMessage]:
     return [message for message in recent if message.at >= period.onset - MAX_SECONDS_BEFORE_ONSET] or recent
 
 
@@ -137,12 +139,12 @@ def _reason(group: MessageGroup, text: str, *, is_novel: bool = False) -> Parsed
 
 def _unknown_reason(group: MessageGroup, text: str, *, is_novel: bool) -> ParsedError | None:
     if not group.is_routine:
-        return ParsedError(kind="error", is_vague=False, line=text, excerpt=excerpt_of(text))
+        return ParsedError(kind="error", is_vague=False, line=text, excerpt=extract_error_excerpt(text))
     is_access_log = _REQUEST.search(text) is not None
     if is_novel and not is_access_log:
-        return ParsedError(kind="new_message", is_vague=False, line=text, excerpt=excerpt_of(text))
+        return ParsedError(kind="new_message", is_vague=False, line=text, excerpt=extract_error_excerpt(text))
     return None
 
 
 def _is_failed_call(reason: ParsedError) -> bool:
-    return observation_kind(reason.kind).about in ("peer", "dns") or reason.kind in OF_CLOUD_ROLE
+    return get_observation_kind(reason.kind).about in ("peer", "dns") or reason.kind in OF_CLOUD_ROLE

@@ -3,18 +3,18 @@
 from collections.abc import Iterator
 
 from incident_commander.core.telemetry import DATABASE_FINDING, Observations
-from incident_commander.diagnosis.logs.database_findings import text_of
+from incident_commander.diagnosis.logs.database_findings import describe_database_finding
 
 from ..components import Components
 from ..observation import Observation
-from ..period import Period
+from ..period import IncidentPeriod
 from .error_reports import summarise_errors
 from .new_errors import find_new_errors
 from .silences import read_silences
 from .timeline import LogTimeline
 
 
-def read_logs(telemetry: Observations, period: Period, components: Components) -> Iterator[Observation]:
+def read_logs(telemetry: Observations, period: IncidentPeriod, components: Components) -> Iterator[Observation]:
     """Yield an observation for each reason that a service gives much more often than before, and each silent log."""
     timeline = LogTimeline.of(telemetry, period)
     new_errors = find_new_errors(telemetry, timeline, components)
@@ -31,6 +31,6 @@ def _read_database_locks(telemetry: Observations) -> Iterator[Observation]:
                 about=record.service,
                 source=record.service,
                 signal="logs",
-                what=text_of(record).removesuffix("."),
+                what=describe_database_finding(record).removesuffix("."),
                 since=record.at.timestamp(),
             )

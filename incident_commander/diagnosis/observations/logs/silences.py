@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 
 from ..observation import Observation
 from .timeline import LogTimeline
@@ -36,7 +36,7 @@ def read_silences(telemetry: Observations, timeline: LogTimeline) -> Iterator[Ob
             about=service,
             source=service,
             signal="logs",
-            what=f"{service} logged regularly until {from_epoch(start):%H:%M} UTC and then fell silent",
+            what=f"{service} logged regularly until {convert_epoch_to_utc(start):%H:%M} UTC and then fell silent",
             since=start,
             size=timeline.period.timeliness(start, end),
         )

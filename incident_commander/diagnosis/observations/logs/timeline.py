@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 
-from ..period import Period
+from ..period import IncidentPeriod
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,13 +18,13 @@ class LogTimeline:
         line_times: The ascending times of the lines of each service that logged anything.
     """
 
-    period: Period
+    period: IncidentPeriod
     baseline_start: float
     baseline_end: float
     line_times: Mapping[ServiceName, Sequence[float]]
 
     @classmethod
-    def of(cls, telemetry: Observations, period: Period) -> "LogTimeline":
+    def of(cls, telemetry: Observations, period: IncidentPeriod) -> "LogTimeline":
         """Return the timeline of the logs in the telemetry."""
         # A log store may return only errors, so the first line does not say when the telemetry begins.
         first_samples = [float(series.timestamps[0]) for series in telemetry.metrics if series.timestamps.size]

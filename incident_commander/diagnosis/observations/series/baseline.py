@@ -8,9 +8,9 @@ import numpy.typing as npt
 
 from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.diagnosis.anomalies.deviations import clean_series
 
-from ..period import Period
+from ..period import IncidentPeriod
 
 MIN_BASELINE_SAMPLES = 3
 """The fewest samples whose median is not decided by a single outlier."""
@@ -76,14 +76,14 @@ class SplitSeries:
     baseline: FloatArray
     times: FloatArray
     values: FloatArray
-    period: Period
+    period: IncidentPeriod
     step: float = 0.0
     covered_seconds: float = 0.0
 
     @classmethod
-    def of(cls, series: MetricSeries, period: Period, begins: float) -> "SplitSeries | None":
+    def of(cls, series: MetricSeries, period: IncidentPeriod, begins: float) -> "SplitSeries | None":
         """Split a series of a component whose telemetry begins at a given time. Return None if too little is known."""
-        times, values = clean(series.timestamps, series.values)
+        times, values = clean_series(series.timestamps, series.values)
         baseline_end = period.baseline_end(begins)
         split = int(times.searchsorted(baseline_end))
         if split == times.size:

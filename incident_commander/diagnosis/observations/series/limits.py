@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from incident_commander.core.base import ServiceName
-from incident_commander.diagnosis.meaning import pairs_among
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning import find_metric_pairs
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
 from ..components import Components
 from ..observation import Observation
@@ -80,14 +80,14 @@ def _stated_shares(metrics: Sequence[Metric]) -> Iterator[_Usage]:
             is_activity = not metric.measure.tags.isdisjoint(("disk_io", "throughput"))
             yield _Usage(metric, "" if is_activity else metric.measure.resource, limit=_FULL_PERCENT)
     for metric in filter(_is_used_share, metrics):
-        meaning = meaning_of(metric.name, metric.unit)
+        meaning = infer_metric_meaning(metric.name, metric.unit)
         # The time for which a disk is busy is classified as CPU, and must not be read as a full disk.
         resource = "cpu" if meaning.resource == "cpu" else _resource_of(metric)
         yield _Usage(metric, resource, limit=meaning.capacity(metric.unit, metric.samples.baseline_max) or 1)
 
 
 def _is_used_share(metric: Metric) -> bool:
-    meaning = meaning_of(metric.name, metric.unit)
+    meaning = infer_metric_meaning(metric.name, metric.unit)
     if metric.condition or meaning.kind != "saturation" or not meaning.share or "counter" in metric.measure.tags:
         return False
     # An exporter's ratios about memory are often about something else, such as fragmentation.
@@ -95,7 +95,7 @@ def _is_used_share(metric: Metric) -> bool:
 
 
 def _resource_of(metric: Metric) -> str:
-    return metric.measure.resource or meaning_of(metric.name, metric.unit).resource
+    return metric.measure.resource or infer_metric_meaning(metric.name, metric.unit).resource
 
 
 def _paired_with_limits(metrics: Sequence[Metric]) -> Iterator[_Usage]:
@@ -103,7 +103,7 @@ def _paired_with_limits(metrics: Sequence[Metric]) -> Iterator[_Usage]:
     by_name: defaultdict[str, list[Metric]] = defaultdict(list)
     for metric in metrics:
         by_name[metric.name].append(metric)
-    for pair in pairs_among({name: same_name[0].measure for name, same_name in by_name.items()}):
+    for pair in find_metric_pairs({name: same_name[0].measure for name, same_name in by_name.items()}):
         if pair.relation != "used and limit":
             continue
         for used in by_name[pair.first]:

@@ -4,16 +4,16 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache
 
-from incident_commander.core.aws.cloudwatch_names import cloudwatch_name
+from incident_commander.core.aws.cloudwatch_names import parse_cloudwatch_name
 from incident_commander.core.base import ServiceName
-from incident_commander.core.privacy.redaction import redact
-from incident_commander.core.telemetry import MetricSeries, from_epoch
-from incident_commander.core.texts.wording import metric_of
+from incident_commander.core.privacy.redaction import redact_text
+from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_service_metric
 from incident_commander.diagnosis.meaning import Measure, measure_of
-from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name
-from incident_commander.diagnosis.meaning.lexicon import Condition, words_in
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.words import amount
+from incident_commander.diagnosis.meaning.conditions import infer_metric_condition, measure_of_bare_name
+from incident_commander.diagnosis.meaning.lexicon import Condition, split_metric_name
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.words import format_rounded_amount
 
 from ..observation import Observation
 from .baseline import LevelShift, SplitSeries
@@ -52,10 +52,10 @@ class Metric:
     @classmethod
     def of(cls, series: MetricSeries, samples: SplitSeries, *, is_standard: bool) -> "Metric":
         """Work out what a series measures."""
-        name, labels = name_and_labels(series.metric)
-        if own_name := cloudwatch_name(series.help):
+        name, labels = split_name_and_labels(series.metric)
+        if own_name := parse_cloudwatch_name(series.help):
             measure = measure_of_bare_name(own_name, labels, "counter" if series.unit == "per_second" else "gauge")
-            return cls(series, name, labels, measure, samples, is_standard, own_name, condition_of(measure))
+            return cls(series, name, labels, measure, samples, is_standard, own_name, infer_metric_condition(measure))
         measure = _measure(series, name, labels)
         return cls(series=series, name=name, labels=labels, measure=measure, samples=samples, is_standard=is_standard)
 
@@ -77,7 +77,7 @@ class Metric:
     @property
     def standard_kind(self) -> str:
         """What a standard series measures, such as `errors` or `latency`. It is empty for any other series."""
-        return meaning_of(self.name, self.unit).kind if self.is_standard else ""
+        return infer_metric_meaning(self.name, self.unit).kind if self.is_standard else ""
 
     @property
     def is_housekeeping(self) -> bool:
@@ -102,12 +102,12 @@ class Metric:
         )
 
     def _describe(self, kind: str, shift: LevelShift) -> str:
-        time = f"{from_epoch(shift.since):%H:%M} UTC"
+        time = f"{convert_epoch_to_utc(shift.since):%H:%M} UTC"
         if kind == "changed":
             return f"{self.series.service} restarted at {time}"
         verb = "rose" if shift.after > shift.before else "fell"
-        before = amount(shift.before, self.unit)
-        after = amount(shift.after, self.unit)
+        before = format_rounded_amount(shift.before, self.unit)
+        after = format_rounded_amount(shift.after, self.unit)
         change = f"{verb} from {before} to {after}"
         if self.name == "up" and shift.after < shift.before:
             instance = f" on {self.series.instance}" if self.series.instance else ""
@@ -119,7 +119,7 @@ class Metric:
     def _subject(self) -> str:
         series = self.series
         if self.is_standard:
-            title = metric_of(series.metric, series.service)
+            title = format_service_metric(series.metric, series.service)
             is_ordinary_word = title[1:2].islower()  # unlike "CPU", which keeps its capitals
             return f"the {title[0].lower()}{title[1:]}" if is_ordinary_word else f"the {title}"
         # An exporter's own name is kept, so that it can be looked up.
@@ -127,10 +127,10 @@ class Metric:
         is_one_of_several = self.name == "up" or (self.cloudwatch_name and series.instance != series.service)
         if is_one_of_several and series.instance:
             name += f" on {series.instance}"
-        return f"{redact(name)} of {series.service}"
+        return f"{redact_text(name)} of {series.service}"
 
 
-def name_and_labels(metric: str) -> tuple[str, dict[str, str]]:
+def split_name_and_labels(metric: str) -> tuple[str, dict[str, str]]:
     """Take apart a series' name such as `queue_depth{queue="mail"}`."""
     name, _, label_text = metric.partition("{")
     return name, {label.replace(".", "_"): value for label, value in _LABEL.findall(label_text)}
@@ -149,4 +149,4 @@ def _measure(series: MetricSeries, name: str, labels: dict[str, str]) -> Measure
 
 @lru_cache(maxsize=16384)
 def _words(metric: str) -> str:
-    return " ".join(words_in(metric))
+    return " ".join(split_metric_name(metric))

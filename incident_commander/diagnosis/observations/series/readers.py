@@ -7,23 +7,23 @@ from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries, Observations
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from ..components import Components
 from ..observation import DOUBTFUL_FACTOR, Observation
-from ..period import Period
+from ..period import IncidentPeriod
 from .baseline import LevelShift, SplitSeries
 from .conditions import read_conditions
 from .limits import read_limits
 from .metric import Metric
-from .rules import first_match
-from .scrapes import kind_after_timeouts, read_slow_scrapes
+from .rules import match_series_rules
+from .scrapes import read_slow_scrapes, refine_kind_for_timeouts
 
 _USEFUL_NODE_METRICS = re.compile(r"node_(?:filesystem|disk_util|filefd|nf_conntrack|timex_offset)")
 """Matches the series of the node exporter that are read. Its hundreds of others move with any change in load."""
 
 
-def read_series(telemetry: Observations, period: Period, components: Components) -> Iterator[Observation]:
+def read_series(telemetry: Observations, period: IncidentPeriod, components: Components) -> Iterator[Observation]:
     """Yield what the series of each component show about the component or about its dependencies."""
     by_service: defaultdict[ServiceName, list[MetricSeries]] = defaultdict(list)
     for series in (*telemetry.metrics, *telemetry.discovered):
@@ -42,7 +42,7 @@ def read_series(telemetry: Observations, period: Period, components: Components)
 
 
 def _metrics_with_baseline(
-    all_series: Sequence[MetricSeries], standard: Set[MetricSeries], period: Period
+    all_series: Sequence[MetricSeries], standard: Set[MetricSeries], period: IncidentPeriod
 ) -> list[Metric]:
     begins = min((float(series.timestamps[0]) for series in all_series if series.timestamps.size), default=0.0)
     metrics = []
@@ -56,10 +56,10 @@ def _metrics_with_baseline(
 
 def _read_shifts(metrics: Sequence[Metric], components: Components) -> Iterator[Observation]:
     for metric in metrics:
-        match = None if metric.is_housekeeping or metric.condition else first_match(metric)
+        match = None if metric.is_housekeeping or metric.condition else match_series_rules(metric)
         if match is None or match.shift is None:
             continue
-        kind = kind_after_timeouts(match.kind, metric, metrics)
+        kind = refine_kind_for_timeouts(match.kind, metric, metrics)
         dependency = components.called_in(metric.series.service, metric.name, metric.labels)
         if _is_noise(kind, metric.series.service, dependency, components):
             continue
@@ -76,7 +76,7 @@ def _is_noise(kind: str, service: ServiceName, dependency: ServiceName | None, c
     if kind == "misses":
         # A program has many small caches, which miss whenever its work changes.
         return components.kind_of(dependency or service) != "cache"
-    if observation_kind(kind).about == "dns":
+    if get_observation_kind(kind).about == "dns":
         # Resolvers try several names for each lookup, so only the server's count says much.
         return components.kind_of(service) != "dns"
     return False
@@ -94,12 +94,12 @@ def _about_dependency(metric: Metric, kind: str, shift: LevelShift, dependency: 
 def _about_own_service(metric: Metric, kind: str, shift: LevelShift, components: Components) -> Observation:
     """Return an observation about the service that reports a series. It is a hint if a dependency may be at fault."""
     service = metric.series.service
-    may_be_passed_on = observation_kind(kind).about != "self" and kind != "failing"
+    may_be_passed_on = get_observation_kind(kind).about != "self" and kind != "failing"
     measures_service_itself = components.is_store(service) or "probe" in metric.name
     return metric.observation(kind, shift, about=service, is_placed=measures_service_itself or not may_be_passed_on)
 
 
-def _discount_if_routine(observation: Observation, telemetry: Observations, period: Period) -> Observation:
+def _discount_if_routine(observation: Observation, telemetry: Observations, period: IncidentPeriod) -> Observation:
     """Discount a rise that also took place at this time on a day without alerts."""
     day = period.recurs(observation.series, telemetry.quiet_days) if observation.series else ""
     if not day:

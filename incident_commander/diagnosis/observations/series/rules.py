@@ -14,8 +14,8 @@ from typing import NamedTuple
 import numpy as np
 
 from incident_commander.diagnosis.meaning.errors import parse_error
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of, milliseconds
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.metric_kinds import convert_to_milliseconds, infer_metric_meaning
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from .baseline import LevelShift, MinRise
 from .metric import Metric
@@ -77,17 +77,17 @@ _IN_PROGRESS = re.compile(r"\b(?:busy|active|running|working|in ?flight|in progr
 _CHANGES_ROUTINELY = re.compile(r"\b(?:states|id|idle|last|load|in progress)\b")
 
 
-class Match(NamedTuple):
+class SeriesMatch(NamedTuple):
     """A rule's answer: the kind of observation, and the shift that shows it, or None if the series is normal."""
 
     kind: str
     shift: LevelShift | None
 
 
-Rule = Callable[[Metric], Match | None]
+Rule = Callable[[Metric], SeriesMatch | None]
 
 
-def first_match(metric: Metric) -> Match | None:
+def match_series_rules(metric: Metric) -> SeriesMatch | None:
     """Return the answer of the first rule that recognises a series, or None if no rule does."""
     for rule in RULES:
         if (match := rule(metric)) is not None:
@@ -95,53 +95,53 @@ def first_match(metric: Metric) -> Match | None:
     return None
 
 
-def _process_gone(metric: Metric) -> Match | None:
+def _process_gone(metric: Metric) -> SeriesMatch | None:
     """A process has vanished. For example, `pg_up` falls to 0."""
     if not _PROCESS_EXISTS.fullmatch(metric.name):
         return None
-    return Match("down", metric.samples.fall_to_zero())
+    return SeriesMatch("down", metric.samples.fall_to_zero())
 
 
-def _probe_fails(metric: Metric) -> Match | None:
+def _probe_fails(metric: Metric) -> SeriesMatch | None:
     """A probe from outside fails. For example, the blackbox exporter gets a 503."""
     if metric.name != "probe_success_ratio":
         return None
     samples = metric.samples
     is_failing = samples.values < MAX_PROBE_SUCCESS_SHARE * samples.usual_low
-    return Match("failing", samples.shift_where(is_failing, min_samples=1))
+    return SeriesMatch("failing", samples.shift_where(is_failing, min_samples=1))
 
 
-def _consumers_gone(metric: Metric) -> Match | None:
+def _consumers_gone(metric: Metric) -> SeriesMatch | None:
     """A queue has lost its consumers. For example, `rabbitmq_queue_consumers` falls to 0."""
     if "consumer" not in metric.words or metric.is_rate or metric.measure.kind == "backlog":
         return None
     # Other gauges about consumers, such as their utilisation, fall to zero whenever a queue is empty.
     counts_consumers = metric.name.endswith("consumers")
-    return Match("no_consumers", metric.samples.fall_to_zero() if counts_consumers else None)
+    return SeriesMatch("no_consumers", metric.samples.fall_to_zero() if counts_consumers else None)
 
 
-def _restarted(metric: Metric) -> Match | None:
+def _match_restart(metric: Metric) -> SeriesMatch | None:
     """A process was restarted. For example, `process_start_time_seconds` jumps."""
     if metric.measure.kind != "restarts":
         return None
-    return Match("changed", metric.samples.flip() or metric.samples.rise(MIN_RESTART_RISE))
+    return SeriesMatch("changed", metric.samples.flip() or metric.samples.rise(MIN_RESTART_RISE))
 
 
-def _clock_wrong(metric: Metric) -> Match | None:
+def _clock_wrong(metric: Metric) -> SeriesMatch | None:
     """A machine's clock is wrong. For example, `node_timex_offset_seconds` moves to -300."""
     if not metric.name.startswith("node_timex"):
         return None
     samples = metric.samples
     is_wrong = np.abs(samples.values) >= MIN_CLOCK_OFFSET_SECONDS + 2 * abs(samples.usual)
-    return Match("clock", samples.shift_where(is_wrong))
+    return SeriesMatch("clock", samples.shift_where(is_wrong))
 
 
-def _named_error(metric: Metric) -> Match | None:
+def _named_error(metric: Metric) -> SeriesMatch | None:
     """A series rises whose name or labels state a reason. For example, `pg_stat_database_deadlocks` rises."""
     error = parse_error(metric.words)
     if error is None or error.is_vague:
         return None
-    is_specific = observation_kind(error.kind).weight >= MIN_NAMED_ERROR_WEIGHT or error.kind == "held"
+    is_specific = get_observation_kind(error.kind).weight >= MIN_NAMED_ERROR_WEIGHT or error.kind == "held"
     is_setting = bool(metric.measure.tags & {"ceiling", "period"})  # such as the length of a lock timeout
     if not is_specific or is_setting:
         return None
@@ -149,7 +149,7 @@ def _named_error(metric: Metric) -> Match | None:
     if error.kind == "held":
         min_amount *= HELD_SESSIONS_FACTOR
     shift = metric.samples.rise(MinRise(MIN_NAMED_ERROR_RISE_FACTOR, min_amount))
-    return Match(error.kind, shift.scaled(NAMED_ERROR_FACTOR) if shift else None)
+    return SeriesMatch(error.kind, shift.scaled(NAMED_ERROR_FACTOR) if shift else None)
 
 
 def _min_error_amount(metric: Metric, kind: str) -> float:
@@ -162,63 +162,65 @@ def _min_error_amount(metric: Metric, kind: str) -> float:
     return 1
 
 
-def _replica_behind(metric: Metric) -> Match | None:
+def _replica_behind(metric: Metric) -> SeriesMatch | None:
     """Replication lags or stops. For example, `pg_replication_lag_seconds` rises, or a link's state falls to 0."""
     if metric.is_rate or not _REPLICATION.search(metric.name):
         return None
     if metric.measure.kind == "backlog":
-        return Match("replication", metric.samples.rise(MIN_LAG_BYTES_RISE if metric.unit == "bytes" else MIN_LAG_RISE))
+        return SeriesMatch(
+            "replication", metric.samples.rise(MIN_LAG_BYTES_RISE if metric.unit == "bytes" else MIN_LAG_RISE)
+        )
     if metric.measure.kind == "state":
-        return Match("replication", metric.samples.fall_to_zero())
+        return SeriesMatch("replication", metric.samples.fall_to_zero())
     return None
 
 
-def _more_failures(metric: Metric) -> Match | None:
+def _more_failures(metric: Metric) -> SeriesMatch | None:
     """More requests fail. For example, the rate of `http_requests_total{status="500"}` rises."""
-    has_name_of_errors = bool(metric.cloudwatch_name) and meaning_of(metric.cloudwatch_name).kind == "errors"
+    has_name_of_errors = bool(metric.cloudwatch_name) and infer_metric_meaning(metric.cloudwatch_name).kind == "errors"
     counts_failures = metric.is_rate and ("failed" in metric.measure.tags or has_name_of_errors)
     if metric.standard_kind != "errors" and not counts_failures:
         return None
     if metric.unit == "percent":
-        return Match("failing", metric.samples.rise(MIN_ERROR_PERCENT_RISE))
-    return Match("failing", metric.samples.rise(MIN_ERROR_RATE_RISE if metric.is_rate else MIN_ERROR_RATIO_RISE))
+        return SeriesMatch("failing", metric.samples.rise(MIN_ERROR_PERCENT_RISE))
+    return SeriesMatch("failing", metric.samples.rise(MIN_ERROR_RATE_RISE if metric.is_rate else MIN_ERROR_RATIO_RISE))
 
 
-def _slower(metric: Metric) -> Match | None:
+def _slower(metric: Metric) -> SeriesMatch | None:
     """Operations take longer. For example, the mean of `http_request_duration_seconds` rises."""
     is_mean_duration = metric.measure.kind == "duration" and metric.name.endswith("_mean")
     if metric.standard_kind != "latency" and not is_mean_duration:
         return None
     # A standard series without a unit is in milliseconds.
-    ms_per_unit = 1.0 if metric.is_standard and not metric.unit else milliseconds(1.0, metric.unit)
+    ms_per_unit = 1.0 if metric.is_standard and not metric.unit else convert_to_milliseconds(1.0, metric.unit)
     if ms_per_unit and metric.samples.usual > 0:
-        return Match("slow", metric.samples.rise(MinRise(MIN_LATENCY_FACTOR, MIN_LATENCY_RISE_MS / ms_per_unit)))
-    return Match("slow", None)
+        return SeriesMatch("slow", metric.samples.rise(MinRise(MIN_LATENCY_FACTOR, MIN_LATENCY_RISE_MS / ms_per_unit)))
+    return SeriesMatch("slow", None)
 
 
-def _lower_hit_ratio(metric: Metric) -> Match | None:
+def _lower_hit_ratio(metric: Metric) -> SeriesMatch | None:
     """A cache answers a smaller share of lookups. For example, `cache_hit_ratio` falls from 0.95 to 0.4."""
     if metric.standard_kind != "cache":
         return None
     samples = metric.samples
-    all_hits = meaning_of(metric.name, metric.unit).capacity(metric.unit, samples.baseline_max)  # 1 or 100
+    all_hits = infer_metric_meaning(metric.name, metric.unit).capacity(metric.unit, samples.baseline_max)  # 1 or 100
     if not all_hits:
         return None
     min_misses = max(
         MIN_MISS_SHARE_FACTOR * (all_hits - samples.usual),
         all_hits - samples.usual_low + MIN_HIT_SHARE_DROP * all_hits,
     )
-    return Match("misses", samples.shift_where(all_hits - samples.values >= min_misses))
+    return SeriesMatch("misses", samples.shift_where(all_hits - samples.values >= min_misses))
 
 
-def _more_misses(metric: Metric) -> Match | None:
+def _more_misses(metric: Metric) -> SeriesMatch | None:
     """More lookups miss a cache. For example, the rate of `redis_keyspace_misses_total` rises."""
     if not metric.is_rate or "miss" not in metric.measure.tags:
         return None
-    return Match("misses", metric.samples.rise(MIN_MISS_RATE_RISE))
+    return SeriesMatch("misses", metric.samples.rise(MIN_MISS_RATE_RISE))
 
 
-def _throughput_changed(metric: Metric) -> Match | None:
+def _throughput_changed(metric: Metric) -> SeriesMatch | None:
     """Traffic surges, or work stops. For example, the rate of `nginx_http_requests_total` triples, or falls to 0."""
     if not metric.is_rate:
         return None
@@ -227,32 +229,32 @@ def _throughput_changed(metric: Metric) -> Match | None:
     if counts_requests and not measure.is_outbound and metric.samples.usual != 0:
         surge = metric.samples.rise(MIN_DEMAND_RISE)
         if surge:
-            return Match("demand", surge)
+            return SeriesMatch("demand", surge)
     # A series with labels counts only some requests, which may stop while the others go on.
     counts_all_requests = counts_requests and not metric.labels
     counts_jobs = measure.kind == "progress" and "job" in measure.tags
-    return Match("idle", metric.samples.fall_to_zero() if counts_all_requests or counts_jobs else None)
+    return SeriesMatch("idle", metric.samples.fall_to_zero() if counts_all_requests or counts_jobs else None)
 
 
-def _waiting_for_pool(metric: Metric) -> Match | None:
+def _waiting_for_pool(metric: Metric) -> SeriesMatch | None:
     """Clients wait for a connection. For example, `pgbouncer_pools_client_waiting_connections` rises."""
     if metric.measure.kind not in ("waiting", "backlog") or not metric.measure.tags & {"connections", "pool"}:
         return None
-    return Match("pool_full", metric.samples.rise(MIN_POOL_WAITERS_RISE) if metric.unit == "count" else None)
+    return SeriesMatch("pool_full", metric.samples.rise(MIN_POOL_WAITERS_RISE) if metric.unit == "count" else None)
 
 
-def _backlog_grows(metric: Metric) -> Match | None:
+def _backlog_grows(metric: Metric) -> SeriesMatch | None:
     """Work waits in a queue. For example, `rabbitmq_queue_messages_ready` rises."""
     if metric.measure.kind != "backlog" or metric.unit == "bytes":
         return None
-    return Match("backlog", metric.samples.rise(MIN_BACKLOG_RISE))
+    return SeriesMatch("backlog", metric.samples.rise(MIN_BACKLOG_RISE))
 
 
-def _setting_changed(metric: Metric) -> Match | None:
+def _setting_changed(metric: Metric) -> SeriesMatch | None:
     """A limit, a setting or a flag has a new value. For example, `pg_settings_max_connections` falls to 10."""
     if not _is_setting(metric):
         return None
-    return Match("setting", None if _CHANGES_ROUTINELY.search(metric.words) else metric.samples.flip())
+    return SeriesMatch("setting", None if _CHANGES_ROUTINELY.search(metric.words) else metric.samples.flip())
 
 
 def _is_setting(metric: Metric) -> bool:
@@ -266,19 +268,19 @@ def _is_setting(metric: Metric) -> bool:
     return bool(tags & {"flag", "boolean"} and metric.samples.values.max() <= 1)
 
 
-def _more_in_progress(metric: Metric) -> Match | None:
+def _more_in_progress(metric: Metric) -> SeriesMatch | None:
     """More operations are in progress at once. For example, `http_requests_in_flight` rises."""
     is_count = metric.unit == "count" and metric.measure.kind in ("usage", "none", "state")
     if not is_count or not _IN_PROGRESS.search(metric.words):
         return None
-    return Match("busy", metric.samples.rise(MIN_IN_PROGRESS_RISE))
+    return SeriesMatch("busy", metric.samples.rise(MIN_IN_PROGRESS_RISE))
 
 
 RULES: tuple[Rule, ...] = (
     _process_gone,
     _probe_fails,
     _consumers_gone,
-    _restarted,
+    _match_restart,
     _clock_wrong,
     _named_error,
     _replica_behind,

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.diagnosis.meaning.metric_kinds import milliseconds
+from incident_commander.diagnosis.meaning.metric_kinds import convert_to_milliseconds
 
 from ..components import Components
 from ..observation import Observation
@@ -40,7 +40,7 @@ def read_slow_scrapes(
         yield metric.observation("slow", shift, about=service)
 
 
-def kind_after_timeouts(kind: str, metric: Metric, metrics: Sequence[Metric]) -> str:
+def refine_kind_for_timeouts(kind: str, metric: Metric, metrics: Sequence[Metric]) -> str:
     """Return a more exact kind for a scrape or probe that failed by running into its timeout, or else the same kind."""
     if kind == "down" and _ran_into_timeout("scrape_duration_seconds", metrics):
         return "hung"
@@ -53,7 +53,7 @@ def _ran_into_timeout(duration_name: str, metrics: Sequence[Metric]) -> bool:
     for metric in metrics:
         if metric.name != duration_name:
             continue
-        ms_per_unit = milliseconds(1.0, metric.unit) or 1.0
+        ms_per_unit = convert_to_milliseconds(1.0, metric.unit) or 1.0
         if metric.samples.rise(MinRise(MIN_TIMEOUT_FACTOR, MIN_TIMEOUT_RISE_MS / ms_per_unit)):
             return True
     return False

@@ -12,18 +12,18 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.core.texts.wording import metric_of
-from incident_commander.diagnosis.anomalies.shifts import Shift
+from incident_commander.core.texts.wording import format_service_metric
+from incident_commander.diagnosis.anomalies.shifts import MedianShift
 from incident_commander.diagnosis.clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Transient
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.observations import observation_kind
-from incident_commander.diagnosis.weights import says
-from incident_commander.diagnosis.words import amount, sentence
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.observations import get_observation_kind
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.diagnosis.words import describe_deviation, format_rounded_amount
 
 from ..alerts import ReadAlert
 from ..incident_reading import IncidentReading
 from ..registry import lead_rule, shared_lead_rule
-from ..resources import FAULT_OF_RESOURCE, fault_of, jumped, nearly_used_up
+from ..resources import FAULT_OF_RESOURCE, find_nearly_exhausted_resource, get_resource_fault, is_sudden_rise
 from .stopped_services import is_restarting_for_release
 
 _OFTEN_SIDE_EFFECTS: frozenset[FaultKind] = frozenset(
@@ -61,7 +61,7 @@ def _component_on_machine(alert: ReadAlert, reading: IncidentReading) -> Service
     """Return the component in which a machine's series show the fault that the machine's alert reports."""
     machine = reading.components.machine_at(alert.alert.labels)
     for observation in reading.observations:
-        if observation.source == machine and alert.fault in observation_kind(observation.kind).faults:
+        if observation.source == machine and alert.fault in get_observation_kind(observation.kind).faults:
             return observation.about
     return None
 
@@ -72,15 +72,15 @@ def _metrics_agree_with(alert: ReadAlert, service: ServiceName, reading: Inciden
     They are inconsistent if the resource is back to normal, or if its metric jumped suddenly while no service has
     symptoms.
     """
-    deviations = [d for d in reading.harmful if d.series.service == service and fault_of(d) == alert.fault]
-    if alert.fault in _GRADUAL_FAULTS and not reading.symptomatic and any(map(jumped, deviations)):
+    deviations = [d for d in reading.harmful if d.series.service == service and get_resource_fault(d) == alert.fault]
+    if alert.fault in _GRADUAL_FAULTS and not reading.symptomatic and any(map(is_sudden_rise, deviations)):
         return False
     if alert.is_beyond is not None:
         return alert.is_beyond
     if deviations:
         return True
     # No metric is abnormal. That contradicts the alert only if the resource is measured.
-    measured = {meaning_of(series.metric, series.unit).resource for series in reading.series.get(service, ())}
+    measured = {infer_metric_meaning(series.metric, series.unit).resource for series in reading.series.get(service, ())}
     return all(FAULT_OF_RESOURCE.get(resource) != alert.fault for resource in measured)
 
 
@@ -111,14 +111,14 @@ def growing_queue(reading: IncidentReading) -> Iterator[Lead]:
     largest_backlogs = {d.series.service: d for d in reversed(reading.abnormal) if d.meaning.resource == "queue"}
     for queue, backlog in largest_backlogs.items():
         for consumer in reading.consumers(queue):
-            what = f"{sentence(backlog)} {consumer} consumes this queue."
+            what = f"{describe_deviation(backlog)} {consumer} consumes this queue."
             clues = [Clue("metrics", what, STRONG * backlog.score, backlog.onset)]
             if stall := _stalled_rate(consumer, reading):
                 clues.append(Clue("metrics", stall.sentence, SUPPORTING))
             yield Lead(consumer, "queue_backlog", backlog.onset, tuple(clues), concern=0.0)
 
 
-def _stalled_rate(consumer: ServiceName, reading: IncidentReading) -> Shift | None:
+def _stalled_rate(consumer: ServiceName, reading: IncidentReading) -> MedianShift | None:
     """Return the clearest drop in any rate of a consumer, or None."""
     for shift in reading.shifts:
         is_consumer_rate = shift.series.service == consumer and shift.series.unit == "per_second"
@@ -141,11 +141,11 @@ def always_full(reading: IncidentReading) -> Iterator[Lead]:
 
 
 def _always_full_lead(series: MetricSeries) -> Lead | None:
-    resource = nearly_used_up(series)
+    resource = find_nearly_exhausted_resource(series)
     if resource is None or resource == "memory":
         return None
-    level = amount(float(np.nanmedian(series.values)), series.unit)
-    what = f"{metric_of(series.metric, series.service)} has been near {level} for the whole period."
+    level = format_rounded_amount(float(np.nanmedian(series.values)), series.unit)
+    what = f"{format_service_metric(series.metric, series.service)} has been near {level} for the whole period."
     return Lead(
         service=series.service,
         fault=FAULT_OF_RESOURCE[resource],
@@ -166,9 +166,9 @@ def held_connections(reading: IncidentReading) -> Iterator[Lead]:
             yield Lead(holder, "connection_pool_exhaustion", reading.onset, (clue,), concern=0.0)
 
 
-def _is_rise_in_held_connections(shift: Shift) -> bool:
+def _is_rise_in_held_connections(shift: MedianShift) -> bool:
     has_grown = shift.after >= _MIN_HELD_GROWTH_FACTOR * max(1.0, shift.before)
-    return has_grown and says("held_connections", shift.series.metric)
+    return has_grown and has_topic_phrase("held_connections", shift.series.metric)
 
 
 def _likely_connection_holder(database: ServiceName, reading: IncidentReading) -> ServiceName | None:

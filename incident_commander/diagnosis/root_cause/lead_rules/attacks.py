@@ -13,18 +13,18 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import Deviation, clean
-from incident_commander.diagnosis.call_graph import mentioned
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean_series
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
 from incident_commander.diagnosis.clues import REFUTING, STRONG, SUPPORTING, Clue, Lead
-from incident_commander.diagnosis.logs.patterns import Pattern
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.weights import says
-from incident_commander.diagnosis.words import sentence
+from incident_commander.diagnosis.logs.patterns import TemplatePattern
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.diagnosis.words import describe_deviation
 
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import GROWN, is_symptom, own_strength, traffic_factor
-from .entry_points import edge_services, services_behind
+from ..resources import GROWN, compute_traffic_factor, is_symptom, measure_own_exhaustion
+from .entry_points import find_edge_services, find_services_behind_edge
 
 _URL_SEPARATORS = re.compile(r"[/?=]")
 
@@ -68,7 +68,7 @@ class _AttackSigns:
 
     suspicious_clients: list[Deviation]
     refusals: list[Deviation]
-    challenges: list[Pattern]
+    challenges: list[TemplatePattern]
 
     @property
     def edge_is_defending(self) -> bool:
@@ -78,7 +78,7 @@ class _AttackSigns:
 @shared_lead_rule
 def hostile_traffic(reading: IncidentReading) -> Iterator[Lead]:
     """For each edge service that receives hostile requests, suggest an attack on the most loaded service behind it."""
-    for edge in edge_services(reading.telemetry, reading.graph):
+    for edge in find_edge_services(reading.telemetry, reading.graph):
         signs = _attack_signs(edge, reading)
         if not signs.suspicious_clients and not signs.edge_is_defending:
             continue
@@ -92,7 +92,7 @@ def _attack_signs(edge: ServiceName, reading: IncidentReading) -> _AttackSigns:
     return _AttackSigns(
         suspicious_clients=[d for d in deviations if d.meaning.kind == "clients"],
         refusals=[d for d in deviations if d.meaning.kind == "refusals"],
-        challenges=[p for p in reading.patterns if p.service == edge and says("challenged", p.example)],
+        challenges=[p for p in reading.patterns if p.service == edge and has_topic_phrase("challenged", p.example)],
     )
 
 
@@ -100,7 +100,7 @@ def _attack_lead(edge: ServiceName, signs: _AttackSigns, reading: IncidentReadin
     """Collect the clues for and against an attack that enters at an edge service."""
     target = _attacked_service(edge, signs.challenges, reading)
     load = _load_of(target, reading)
-    growth = traffic_factor(edge, reading.deviations)
+    growth = compute_traffic_factor(edge, reading.deviations)
 
     clues = list(_clues_at_edge(signs, growth))
     if load > _MIN_LOAD:
@@ -123,7 +123,7 @@ def _clues_at_edge(signs: _AttackSigns, growth: float) -> Iterator[Clue]:
         yield _suspicious_clients_clue(deviation, growth)
     for refusal in signs.refusals:
         strength = SUPPORTING * min(1.0, refusal.score / _FULL_REFUSAL_SCORE)
-        yield Clue("metrics", sentence(refusal), strength, refusal.onset)
+        yield Clue("metrics", describe_deviation(refusal), strength, refusal.onset)
     if signs.challenges:
         pattern = signs.challenges[0]
         yield Clue("logs", pattern.sentence, STRONG, pattern.first_seen.timestamp())
@@ -141,7 +141,7 @@ def _suspicious_clients_clue(deviation: Deviation, growth: float) -> Clue:
 
     excess = share_of_added - _CROWD_SUSPICIOUS_FACTOR * usual_share
     weight = float(np.clip(excess / _FULL_SUSPICIOUS_EXCESS, 0.0, 1.0))
-    what = f"{sentence(deviation)} That is {share_of_added:.0%} of the additional requests."
+    what = f"{describe_deviation(deviation)} That is {share_of_added:.0%} of the additional requests."
     return Clue("metrics", what, deviation.excursion.score * weight)
 
 
@@ -153,7 +153,7 @@ def _purchases_clue(edge: ServiceName, growth: float, reading: IncidentReading) 
     if growth < GROWN:
         return None
     for series in reading.series.get(edge, ()):
-        if meaning_of(series.metric, series.unit).kind != "conversion":
+        if infer_metric_meaning(series.metric, series.unit).kind != "conversion":
             continue
         conversion = _conversion_of_added_traffic(series, growth)
         if conversion > _MIN_CUSTOMER_CONVERSION:
@@ -164,7 +164,7 @@ def _purchases_clue(edge: ServiceName, growth: float, reading: IncidentReading) 
 
 def _conversion_of_added_traffic(conversion: MetricSeries, growth: float) -> float:
     """Return the conversion rate of the additional requests as a share of the usual rate, up to 1, or 0 if unknown."""
-    _, values = clean(conversion.timestamps, conversion.values)
+    _, values = clean_series(conversion.timestamps, conversion.values)
     if values.size < _MIN_CONVERSION_SAMPLES:
         return 0.0
     usual_rate = float(np.median(values[: values.size // 2]))
@@ -176,9 +176,9 @@ def _conversion_of_added_traffic(conversion: MetricSeries, growth: float) -> flo
     return min(added_purchases / expected_purchases, 1.0)
 
 
-def _attacked_service(edge: ServiceName, challenges: list[Pattern], reading: IncidentReading) -> ServiceName:
+def _attacked_service(edge: ServiceName, challenges: list[TemplatePattern], reading: IncidentReading) -> ServiceName:
     """Return the likeliest target behind an edge service, or the edge service itself if there is none."""
-    backends = services_behind(edge, reading.telemetry, reading.graph)
+    backends = find_services_behind_edge(edge, reading.telemetry, reading.graph)
     logged = _backends_in_logs(backends, challenges, reading)
 
     def likelihood(service: ServiceName) -> tuple[float, ServiceName]:
@@ -195,21 +195,21 @@ def _attacked_service(edge: ServiceName, challenges: list[Pattern], reading: Inc
 
 
 def _backends_in_logs(
-    backends: tuple[ServiceName, ...], challenges: list[Pattern], reading: IncidentReading
+    backends: tuple[ServiceName, ...], challenges: list[TemplatePattern], reading: IncidentReading
 ) -> set[ServiceName]:
     """Return the services whose names appear in the URLs of challenged requests."""
     logged: set[ServiceName] = set()
     for pattern in challenges:
-        logged.update(mentioned(_URL_SEPARATORS.sub(" ", pattern.example), backends))
+        logged.update(find_service_names_in_text(_URL_SEPARATORS.sub(" ", pattern.example), backends))
     # A path such as /search need not lead to the service of that name, so traffic must confirm it where it can.
-    busier = {service for service in backends if traffic_factor(service, reading.deviations) >= GROWN}
+    busier = {service for service in backends if compute_traffic_factor(service, reading.deviations) >= GROWN}
     return logged & busier if busier else logged
 
 
 def _load_of(service: ServiceName, reading: IncidentReading) -> float:
     """Return how loaded a service is, in [0, 1], judging by its CPU, its symptoms and its traffic."""
     deviations = [d for d in reading.harmful if d.series.service == service]
-    cpu = max((own_strength(d) for d in deviations if d.meaning.resource == "cpu"), default=0.0)
+    cpu = max((measure_own_exhaustion(d) for d in deviations if d.meaning.resource == "cpu"), default=0.0)
     symptoms = max((d.score for d in deviations if is_symptom(d)), default=0.0)
-    added_traffic = min(1.0, max(0.0, traffic_factor(service, reading.deviations) - 1.0))
+    added_traffic = min(1.0, max(0.0, compute_traffic_factor(service, reading.deviations) - 1.0))
     return max(cpu, _SYMPTOM_LOAD_WEIGHT * symptoms, _TRAFFIC_LOAD_WEIGHT * added_traffic)

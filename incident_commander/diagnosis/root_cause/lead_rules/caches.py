@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.clues import DECISIVE, STRONG, Clue, Lead
-from incident_commander.diagnosis.words import sentence
+from incident_commander.diagnosis.words import describe_deviation
 
-from ..dependencies import stores_behind
+from ..dependencies import find_stores_behind_cache
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
+from ..resources import SIMULTANEOUS_SECONDS, is_symptom, measure_own_exhaustion
 
 _MIN_MISS_GROWTH_FACTOR = 2.5
 """How much the share of misses must grow. The load on the stores follows the misses, not the hit ratio."""
@@ -27,9 +27,9 @@ def cache_misses(reading: IncidentReading) -> Iterator[Lead]:
         service = drop.series.service
         if any(each.about == service and each.kind == "failing" for each in reading.observations):
             continue  # Errors are not cached, so the misses are an effect of the failures.
-        clues = [Clue("metrics", sentence(drop), DECISIVE * drop.score, drop.onset)]
+        clues = [Clue("metrics", describe_deviation(drop), DECISIVE * drop.score, drop.onset)]
         if strain := _strain_on_stores(drop, reading):
-            what = f"Cache misses go to {strain.series.service}. {sentence(strain)}"
+            what = f"Cache misses go to {strain.series.service}. {describe_deviation(strain)}"
             clues.append(Clue("metrics", what, STRONG * strain.score))
         # A database misses its own cache when queries begin to read far more pages.
         is_database = reading.telemetry.topology.kind_of(service) == "database"
@@ -49,10 +49,10 @@ def _is_large_drop_in_hits(deviation: Deviation) -> bool:
 
 def _strain_on_stores(drop: Deviation, reading: IncidentReading) -> Deviation | None:
     """Return the most important problem that the stores behind a cache have had since its hit ratio fell."""
-    stores = stores_behind(drop.series.service, reading)
+    stores = find_stores_behind_cache(drop.series.service, reading)
     for deviation in reading.harmful:
         if deviation.series.service not in stores or deviation.onset < drop.onset - SIMULTANEOUS_SECONDS:
             continue
-        if own_strength(deviation) > _MIN_STORE_STRAIN or is_symptom(deviation):
+        if measure_own_exhaustion(deviation) > _MIN_STORE_STRAIN or is_symptom(deviation):
             return deviation
     return None

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from incident_commander.core.telemetry import Signal
-from incident_commander.core.texts.wording import counted, listed
+from incident_commander.core.texts.wording import format_count, join_with_and
 from incident_commander.diagnosis.clues import Clue, Lead
 from incident_commander.diagnosis.defects.detected import PROBABLE, PROVEN, DetectedDefect
 from incident_commander.platforms.aws.defects.checks import CHECKS as ACCOUNT_CHECKS
@@ -136,7 +136,7 @@ def _missing_replicas(defect: DetectedDefect) -> Iterator[Clue]:
     if app is not None and app.ready_pods < app.desired_pods:
         yield Clue(
             "cluster",
-            f"{app.name} has {app.ready_pods} of {counted(app.desired_pods, 'replica')} ready.",
+            f"{app.name} has {app.ready_pods} of {format_count(app.desired_pods, 'replica')} ready.",
             _DETAIL_STRENGTH,
         )
 
@@ -149,7 +149,7 @@ def _pod_status(defect: DetectedDefect) -> Iterator[Clue]:
     unready = (status for status in pod.statuses if not status.ready)
     states = (state for status in unready for state in (status.state.waiting, status.ended))
     if reasons := list(dict.fromkeys(state.reason for state in states if state and state.reason)):
-        yield Clue("cluster", f"The status of pod {pod.name} shows {listed(reasons)}.", _POD_STATUS_STRENGTH)
+        yield Clue("cluster", f"The status of pod {pod.name} shows {join_with_and(reasons)}.", _POD_STATUS_STRENGTH)
 
 
 def _rollout(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
@@ -168,8 +168,8 @@ def _other_services(defect: DetectedDefect, reading: IncidentReading) -> Iterato
         return
     names: list[str] = list(others[:_MAX_LISTED])
     if len(others) > _MAX_LISTED:
-        names.append(counted(len(others) - _MAX_LISTED, "other service"))
-    yield Clue(_signal(defect), f"The defect also affects {listed(names)}.", _SPREAD_STRENGTH)
+        names.append(format_count(len(others) - _MAX_LISTED, "other service"))
+    yield Clue(_signal(defect), f"The defect also affects {join_with_and(names)}.", _SPREAD_STRENGTH)
 
 
 def _link_to_alert(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:

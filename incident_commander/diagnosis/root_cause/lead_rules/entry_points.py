@@ -4,10 +4,10 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Observations
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.meaning.lexicon import MetricKind
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 
 
-def edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
+def find_edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
     """Return the services at which requests enter the system.
 
     These are the topology's edge services. If there are none, the services that have metrics about their clients are
@@ -18,7 +18,7 @@ def edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceNam
     return tuple(sorted(declared or _services_measuring("clients", telemetry) or without_callers))
 
 
-def services_behind(edge: ServiceName, telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
+def find_services_behind_edge(edge: ServiceName, telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
     """Return the services that an edge service calls.
 
     Without a call graph, return all other services that have traffic.
@@ -29,4 +29,6 @@ def services_behind(edge: ServiceName, telemetry: Observations, graph: CallGraph
 
 
 def _services_measuring(kind: MetricKind, telemetry: Observations) -> set[ServiceName]:
-    return {series.service for series in telemetry.metrics if meaning_of(series.metric, series.unit).kind == kind}
+    return {
+        series.service for series in telemetry.metrics if infer_metric_meaning(series.metric, series.unit).kind == kind
+    }

@@ -6,12 +6,12 @@ from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.words import multiple, sentence
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.words import describe_deviation, format_growth_factor
 
 from ..incident_reading import IncidentReading
 from ..registry import lead_rule
-from ..resources import SIMULTANEOUS_SECONDS, SURGE, is_symptom, traffic_factor
+from ..resources import SIMULTANEOUS_SECONDS, SURGE, compute_traffic_factor, is_symptom
 
 _REQUEST_WORDS = frozenset(("requests", "request", "rps"))
 _MIN_BUSIER_SERVICES = 2
@@ -34,13 +34,15 @@ _MAX_RETRY_THROUGHPUT_FACTOR = 0.9
 @lead_rule
 def more_demand(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest an overload when traffic grew at the entry point and most services behind it saw proportional growth."""
-    request_series = {s for s in reading.telemetry.metrics if not _REQUEST_WORDS.isdisjoint(words_in(s.metric))}
+    request_series = {
+        s for s in reading.telemetry.metrics if not _REQUEST_WORDS.isdisjoint(split_metric_name(s.metric))
+    }
     measured = {series.service for series in request_series}
     rises = {d.series.service: d for d in reading.deviations if _is_rising_traffic(d) and d.series in request_series}
     if len(rises) < max(_MIN_BUSIER_SERVICES, _MIN_BUSIER_SHARE * len(measured)):
         return
 
-    growth = {service: traffic_factor(service, reading.deviations) for service in rises}
+    growth = {service: compute_traffic_factor(service, reading.deviations) for service in rises}
     entry = _busiest_entry_point(growth, measured, reading.graph)
     is_proportional = min(growth.values()) >= _MIN_SHARE_OF_ENTRY_GROWTH * growth[entry]
     if growth[entry] < SURGE or not is_proportional:
@@ -52,12 +54,12 @@ def more_demand(reading: IncidentReading) -> Iterator[Lead]:
         return
     overloaded = _most_visibly_overloaded(strained, entry=entry, busier=rises, alerting=reading.alerting)
     what = (
-        f"Requests to {entry} grew to {multiple(growth[entry])} times the usual rate, "
+        f"Requests to {entry} grew to {format_growth_factor(growth[entry])} times the usual rate, "
         f"and they grew similarly at {len(rises)} of {len(measured)} services."
     )
     clues = (
         Clue("metrics", what, DECISIVE),
-        Clue("metrics", f"Traffic rose first. {sentence(rise)}", SLIGHT, rise.onset),
+        Clue("metrics", f"Traffic rose first. {describe_deviation(rise)}", SLIGHT, rise.onset),
     )
     yield Lead(_bottleneck(overloaded, rises, reading), "overload", rise.onset, clues, concern=_OVERLOAD_CONCERN)
 
@@ -68,10 +70,10 @@ def are_repeated(service: ServiceName, deviations: tuple[Deviation, ...], graph:
     A retry storm continues after its trigger is gone. Shedding load ends it, but adding capacity may not (Bronson et
     al., *Metastable failures in distributed systems*, HotOS 2021).
     """
-    if traffic_factor(service, deviations) < _MIN_RETRY_GROWTH_FACTOR:
+    if compute_traffic_factor(service, deviations) < _MIN_RETRY_GROWTH_FACTOR:
         return False
     callees = graph.callees.get(service, frozenset())
-    return any(traffic_factor(callee, deviations) < _MAX_RETRY_THROUGHPUT_FACTOR for callee in callees)
+    return any(compute_traffic_factor(callee, deviations) < _MAX_RETRY_THROUGHPUT_FACTOR for callee in callees)
 
 
 def _is_rising_traffic(deviation: Deviation) -> bool:

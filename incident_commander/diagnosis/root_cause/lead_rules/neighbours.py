@@ -6,13 +6,13 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.weights import says
-from incident_commander.diagnosis.words import multiple, quoted, sentence
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.diagnosis.words import describe_deviation, format_growth_factor, quote_log_message
 
 from ..incident_reading import IncidentReading
 from ..registry import lead_rule
-from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, compute_traffic_factor
 
 _THROTTLING_WORDS = frozenset(("throttled", "throttling", "steal"))
 _MAX_JOB_LEAD_SECONDS = 300.0
@@ -37,10 +37,10 @@ def background_job(reading: IncidentReading) -> Iterator[Lead]:
     heaviest_loads = {d.series.service: d for d in reversed(reading.harmful) if _is_disk_or_cpu_load(d)}
     for service, load in sorted(heaviest_loads.items()):
         job = _last_job_start(service, load.onset, reading.telemetry.logs)
-        if job is None or traffic_factor(service, reading.deviations) >= GROWN:
+        if job is None or compute_traffic_factor(service, reading.deviations) >= GROWN:
             continue
         what = (
-            f"{job.service} logged {quoted(job.message, _MAX_QUOTED_CHARACTERS)} at {job.at:%H:%M:%S} UTC, "
+            f"{job.service} logged {quote_log_message(job.message, _MAX_QUOTED_CHARACTERS)} at {job.at:%H:%M:%S} UTC, "
             f"and {service} has been busy since."
         )
         job_clue = Clue("logs", what, STRONG, job.at.timestamp())
@@ -49,7 +49,7 @@ def background_job(reading: IncidentReading) -> Iterator[Lead]:
 
 
 def _is_throttling(deviation: Deviation) -> bool:
-    return not _THROTTLING_WORDS.isdisjoint(words_in(deviation.series.metric))
+    return not _THROTTLING_WORDS.isdisjoint(split_metric_name(deviation.series.metric))
 
 
 def _is_disk_or_cpu_load(deviation: Deviation) -> bool:
@@ -64,13 +64,13 @@ def _last_job_start(service: ServiceName, busy_since: float, logs: tuple[LogReco
         if not -SIMULTANEOUS_SECONDS <= lead_seconds <= _MAX_JOB_LEAD_SECONDS:
             continue
         is_about_service = record.service == service or service in record.message
-        if is_about_service and says("job_begins", record.message):
+        if is_about_service and has_topic_phrase("job_begins", record.message):
             return record
     return None
 
 
 def _metric_clue(deviation: Deviation, strength: float) -> Clue:
-    return Clue("metrics", sentence(deviation), strength * deviation.score, deviation.onset)
+    return Clue("metrics", describe_deviation(deviation), strength * deviation.score, deviation.onset)
 
 
 def _busy_node_clue(reading: IncidentReading) -> Clue:
@@ -83,7 +83,9 @@ def _busy_node_clue(reading: IncidentReading) -> Clue:
 
 def _traffic_clue(service: ServiceName, reading: IncidentReading) -> Clue:
     """Return a clue that supports an external cause if traffic is steady, and counts against it if traffic grew."""
-    growth = traffic_factor(service, reading.deviations)
+    growth = compute_traffic_factor(service, reading.deviations)
     if growth < GROWN:
         return Clue("metrics", f"Requests to {service} did not grow.", SLIGHT)
-    return Clue("metrics", f"Requests to {service} grew to {multiple(growth)} times the usual rate.", -STRONG)
+    return Clue(
+        "metrics", f"Requests to {service} grew to {format_growth_factor(growth)} times the usual rate.", -STRONG
+    )

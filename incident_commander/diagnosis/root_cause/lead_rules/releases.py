@@ -14,7 +14,7 @@ from ..registry import shared_lead_rule
 @shared_lead_rule
 def worse_new_instances(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release if only the new instances are failing, slow, idle or exhausting a resource."""
-    for release in suspected_releases(reading):
+    for release in find_suspected_releases(reading):
         if release.differences:
             yield Lead(release.service, "bad_deploy", release.onset, release.differences, concern=release.difference)
 
@@ -22,25 +22,25 @@ def worse_new_instances(reading: IncidentReading) -> Iterator[Lead]:
 @shared_lead_rule
 def began_with_release(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release that coincided with failing or slow requests in the released service or a neighbour."""
-    for release in suspected_releases(reading):
+    for release in find_suspected_releases(reading):
         if release.aftermath:
             # Timing alone is never decisive.
             clues = tuple(replace(clue, strength=STRONG * clue.strength) for clue in release.aftermath)
             yield Lead(release.service, "bad_deploy", release.onset, clues, concern=0.0)
 
 
-def blamed_release(telemetry: Observations) -> JudgedRelease | None:
+def find_blamed_release(telemetry: Observations) -> JudgedRelease | None:
     """Return the release that measurements clearly identify as the cause, or None.
 
     All voting agents may use this result.
     """
-    for release in suspected_releases(IncidentReading(telemetry)):
+    for release in find_suspected_releases(IncidentReading(telemetry)):
         if release.is_blamed and not release.is_doubtful:
             return release
     return None
 
 
-def suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
+def find_suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
     """Return the releases that may be the cause.
 
     A release is omitted if the cluster's state already shows the exact defect of its rollout.

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import clean
-from incident_commander.diagnosis.anomalies.medians import running_median
+from incident_commander.diagnosis.anomalies.deviations import clean_series
+from incident_commander.diagnosis.anomalies.medians import compute_running_median
 
 _MIN_SAMPLES = 20
 """With fewer samples, the usual level cannot be told apart from the current one."""
@@ -49,16 +49,16 @@ class Rise:
     start: float
 
 
-def rise_of(series: MetricSeries) -> Rise | None:
+def measure_rise(series: MetricSeries) -> Rise | None:
     """Return the rise of a series from its usual value, or None if it did not rise or has too few points."""
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if values.size < _MIN_SAMPLES:
         return None
     usual = float(np.median(values[: values.size // 2]))
     current = float(np.median(values[-_RECENT_SAMPLES:]))
     if current <= usual or usual <= 0:
         return None
-    progress = (running_median(values, _SMOOTHING_SAMPLES) - usual) / (current - usual)
+    progress = (compute_running_median(values, _SMOOTHING_SAMPLES) - usual) / (current - usual)
     end = int(np.argmax(progress >= _RISE_END_SHARE))
     at_baseline = np.flatnonzero(progress[:end] < _RISE_START_SHARE)
     start = int(at_baseline[-1]) if at_baseline.size else 0
@@ -70,7 +70,7 @@ def rise_of(series: MetricSeries) -> Rise | None:
     )
 
 
-def growth_z_score(summands: list[MetricSeries], since: float) -> float | None:
+def compute_growth_z_score(summands: list[MetricSeries], since: float) -> float | None:
     """Return how unusual the growth of a sum of series since a time is, in standard deviations.
 
     The growth is compared with the growth over earlier periods of the same length. The result is None if there is too
@@ -109,7 +109,7 @@ def _sum_of(summands: list[MetricSeries]) -> tuple[FloatArray, FloatArray] | Non
     """
     if not summands:
         return None
-    samples = [clean(series.timestamps, series.values) for series in summands]
+    samples = [clean_series(series.timestamps, series.values) for series in summands]
     times, _ = samples[0]
     if times.size < _MIN_SAMPLES or not all(np.array_equal(other_times, times) for other_times, _ in samples):
         return None

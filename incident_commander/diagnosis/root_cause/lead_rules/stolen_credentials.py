@@ -8,19 +8,19 @@ from collections.abc import Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.anomalies.deviations import Deviation
-from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, announcement
+from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, find_work_announcement
 from incident_commander.diagnosis.clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
-from incident_commander.diagnosis.logs.audit_trail import AuditLine, bare_names, strange_calls
-from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.logs.audit_trail import AuditLine, find_unusual_audit_calls, split_identity_names
+from incident_commander.diagnosis.meaning.errors import infer_error_kind
 from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED
-from incident_commander.diagnosis.weights import says
-from incident_commander.diagnosis.words import multiple, quoted, sentence
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.diagnosis.words import describe_deviation, format_growth_factor, quote_log_message
 
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import GROWN, growth_factor, traffic_factor
+from ..resources import GROWN, compute_growth_factor, compute_traffic_factor
 
 _MIN_SUPPORT = 0.5
 """The total strength of clues that a lead needs. One strong clue reaches it, but one supporting clue does not."""
@@ -37,9 +37,9 @@ def stolen_credentials(reading: IncidentReading) -> Iterator[Lead | Transient]:
 
     The signs are discounted if announced work, such as a credential rotation or a data export, explains them.
     """
-    external_calls = strange_calls(reading.telemetry)
+    external_calls = find_unusual_audit_calls(reading.telemetry)
     for service in _services_to_check(external_calls, reading):
-        calls_as_service = [call for call in external_calls if service in bare_names(call.identity)]
+        calls_as_service = [call for call in external_calls if service in split_identity_names(call.identity)]
         if result := _check_credentials(service, calls_as_service, reading):
             yield result
     yield from _planned_exports(external_calls, reading)
@@ -50,7 +50,7 @@ def _services_to_check(external_calls: Sequence[AuditLine], reading: IncidentRea
     names: set[str] = {d.series.service for d in reading.harmful}
     names.update(pattern.service for pattern in reading.patterns)
     for call in external_calls:
-        names.update(bare_names(call.identity))
+        names.update(split_identity_names(call.identity))
     return sorted(reading.names & names)
 
 
@@ -67,11 +67,15 @@ def _check_credentials(
     if not external_calls:
         changes = reading.telemetry.changes
         all_internal = f"no call by {service} came from an external address."
-        if rotation := announcement(changes, "rotation", service, onset):
-            what = f"Credentials were rotated shortly before ({quoted(rotation.summary)}), and {all_internal}"
+        if rotation := find_work_announcement(changes, "rotation", service, onset):
+            what = (
+                f"Credentials were rotated shortly before ({quote_log_message(rotation.summary)}), and {all_internal}"
+            )
             return Transient(service, Clue("changes", what, ANNOUNCED))
         if work := _planned_scan_or_export(changes, onset):
-            clues.append(Clue("changes", f"Work was planned ({quoted(work.summary)}), and {all_internal}", -DECISIVE))
+            clues.append(
+                Clue("changes", f"Work was planned ({quote_log_message(work.summary)}), and {all_internal}", -DECISIVE)
+            )
 
     support = sum(clue.strength for clue in clues)
     if support < _MIN_SUPPORT:
@@ -87,7 +91,9 @@ def _is_more_than_extra_calls(service: ServiceName, clues: list[Clue], reading: 
 
 
 def _planned_scan_or_export(changes: tuple[Change, ...], onset: float) -> Change | None:
-    return announcement(changes, "probing", None, onset) or announcement(changes, "bulk_read", None, onset)
+    return find_work_announcement(changes, "probing", None, onset) or find_work_announcement(
+        changes, "bulk_read", None, onset
+    )
 
 
 def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Transient]:
@@ -95,9 +101,9 @@ def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReadi
     egress_by_store = {d.series.service: d for d in reading.harmful if d.meaning.kind == "egress"}
     read_externally = {call.where for call in external_calls}
     for store, egress in sorted(egress_by_store.items()):
-        export = announcement(reading.telemetry.changes, "bulk_read", store, egress.onset)
+        export = find_work_announcement(reading.telemetry.changes, "bulk_read", store, egress.onset)
         if export and store not in read_externally:
-            summary = quoted(export.summary)
+            summary = quote_log_message(export.summary)
             what = f"Work on {store} was planned ({summary}), and no external address is reading from it."
             yield Transient(store, Clue("changes", what, ANNOUNCED))
 
@@ -116,7 +122,7 @@ def _signs_of_misuse(
     ]
     for deviation in credential_use:
         if deviation.meaning.kind == "denials":
-            yield Clue("metrics", sentence(deviation), SUPPORTING * deviation.score, deviation.onset)
+            yield Clue("metrics", describe_deviation(deviation), SUPPORTING * deviation.score, deviation.onset)
         else:
             yield from _unexplained_activity(deviation, STRONG, reading)
     if credential_use or external_calls:
@@ -128,7 +134,7 @@ def _external_calls_clue(calls: Sequence[AuditLine]) -> Clue:
     first = calls[0]
     operations = ", ".join(sorted({line.call for line in calls})[:_MAX_LISTED_OPERATIONS])
     what = (
-        f"{first.where} logged {counted(len(calls), 'call')} by {first.identity} from external addresses "
+        f"{first.where} logged {format_count(len(calls), 'call')} by {first.identity} from external addresses "
         f"({operations}). The first came from {first.source}."
     )
     return Clue("logs", what, DECISIVE if len(calls) > 1 else STRONG, first.at)
@@ -146,9 +152,9 @@ def _signs_in_logs(service: ServiceName, reading: IncidentReading) -> Iterator[C
     for pattern in reading.patterns:
         if pattern.service != service:
             continue
-        if says("intruder", pattern.example):
+        if has_topic_phrase("intruder", pattern.example):
             yield Clue("logs", pattern.sentence, DECISIVE, pattern.first_seen.timestamp())
-        elif not pattern.before and kind_of_error(pattern.example) in ACCESS_DENIED:
+        elif not pattern.before and infer_error_kind(pattern.example) in ACCESS_DENIED:
             denials.append(pattern)
     if denials:
         # An expired password is also denied in many wordings, so several of them are no stronger than one.
@@ -157,9 +163,9 @@ def _signs_in_logs(service: ServiceName, reading: IncidentReading) -> Iterator[C
 
 def _unexplained_activity(deviation: Deviation, strength: float, reading: IncidentReading) -> Iterator[Clue]:
     """Yield a clue if a metric grew clearly more than the requests to its service did."""
-    traffic_growth = max(1.0, traffic_factor(deviation.series.service, reading.deviations))
-    unexplained_factor = growth_factor(deviation) / traffic_growth
+    traffic_growth = max(1.0, compute_traffic_factor(deviation.series.service, reading.deviations))
+    unexplained_factor = compute_growth_factor(deviation) / traffic_growth
     if unexplained_factor > GROWN:
         weight = min(1.0, (unexplained_factor - 1.0) / _FULL_UNEXPLAINED_SHARE)
-        what = f"{sentence(deviation)} That is {multiple(unexplained_factor)} times as much as its requests explain."
+        what = f"{describe_deviation(deviation)} That is {format_growth_factor(unexplained_factor)} times as much as its requests explain."
         yield Clue("metrics", what, strength * deviation.score * weight, deviation.onset)

@@ -12,11 +12,11 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray, MetricSeries, Observations
-from incident_commander.core.texts.wording import metric_of
-from incident_commander.diagnosis.anomalies.deviations import clean
+from incident_commander.core.texts.wording import format_service_metric
+from incident_commander.diagnosis.anomalies.deviations import clean_series
 from incident_commander.diagnosis.clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.words import amount
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.words import format_rounded_amount
 
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
@@ -90,15 +90,15 @@ def is_restarting_for_release(service: ServiceName, stopped_at: float, telemetry
     return any(abs(release.at.timestamp() - stopped_at) <= _MAX_RELEASE_GAP_SECONDS for release in releases)
 
 
-def stop_of(series: MetricSeries, until: float) -> Stop | None:
+def find_service_stop(series: MetricSeries, until: float) -> Stop | None:
     """Return when an instance count fell to zero.
 
     The result is None if the series is not an instance count, or if instances remain at `until`.
     """
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     if meaning.kind != "availability" or meaning.share or series.unit not in ("count", ""):
         return None
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if values.size < _MIN_SAMPLES or values[-1] != 0 or not _is_reporting(times, until):
         return None
     running = np.flatnonzero(values)
@@ -123,7 +123,7 @@ def _stopped_lead(service: ServiceName, reading: IncidentReading) -> Lead | None
     caller_errors = _errors_of_callers(service, stop.at, reading)
     worst = max(caller_errors, key=lambda errors: errors.increase, default=None)
     if worst is not None and worst.increase > _MIN_ERROR_RATIO_INCREASE:
-        peak = amount(worst.peak, worst.series.unit)
+        peak = format_rounded_amount(worst.peak, worst.series.unit)
         impact = Clue("metrics", f"Errors in {worst.series.service}, which calls {service}, rose to {peak}.", STRONG)
         return Lead(service, "service_down", stop.at, (stop, impact), concern=1.0)
 
@@ -139,11 +139,9 @@ def _no_instances_clue(service: ServiceName, reading: IncidentReading, until: fl
     One sample is strong evidence, because instance counts are not noisy.
     """
     for series in reading.series[service]:
-        if stop := stop_of(series, until):
-            usual = amount(stop.usual, series.unit)
-            what = (
-                f"{metric_of(series.metric, series.service)} fell from {usual} to 0, so {_meaning(service, reading)}."
-            )
+        if stop := find_service_stop(series, until):
+            usual = format_rounded_amount(stop.usual, series.unit)
+            what = f"{format_service_metric(series.metric, series.service)} fell from {usual} to 0, so {_meaning(service, reading)}."
             return Clue("metrics", what, DECISIVE if stop.samples > 1 else STRONG, stop.at)
     return None
 
@@ -161,7 +159,7 @@ def _silence_clue(service: ServiceName, metrics: list[MetricSeries], until: floa
     """Return a clue if all series of a service have ended."""
     end_times: list[float] = []
     for series in metrics:
-        times, _ = clean(series.timestamps, series.values)
+        times, _ = clean_series(series.timestamps, series.values)
         if times.size < _MIN_SAMPLES:
             continue
         if _is_reporting(times, until):
@@ -189,10 +187,10 @@ def _errors_of_callers(service: ServiceName, stopped_at: float, reading: Inciden
 
 
 def _error_ratio_since(series: MetricSeries, stopped_at: float) -> _CallerErrors | None:
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     if meaning.kind != "errors" or not meaning.share:
         return None
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     is_after = times >= stopped_at - _step_seconds(times)
     before, after = values[~is_after], values[is_after]
     if not before.size or not after.size:

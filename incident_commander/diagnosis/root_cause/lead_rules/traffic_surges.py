@@ -17,16 +17,16 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import MetricSeries
 from incident_commander.diagnosis.anomalies.deviations import Deviation
 from incident_commander.diagnosis.clues import Clue, Transient
-from incident_commander.diagnosis.meaning.lexicon import words_in
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.words import multiple
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.words import format_growth_factor
 
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import GROWN, is_symptom, traffic_factor
+from ..resources import GROWN, compute_traffic_factor, is_symptom
 from .attacks import hostile_traffic
-from .entry_points import edge_services, services_behind
-from .rises import Rise, growth_z_score, rise_of
+from .entry_points import find_edge_services, find_services_behind_edge
+from .rises import Rise, compute_growth_z_score, measure_rise
 
 _NEUTRAL_RISE_SECONDS = 300.0
 """The rise time at which a surge is equally likely to end by itself or to persist."""
@@ -62,7 +62,7 @@ def passing_crowd(reading: IncidentReading) -> Iterator[Transient]:
     """Predict that a surge will end by itself if traffic rose suddenly for only one service behind an edge service."""
     if any(hostile_traffic(reading)):
         return
-    for edge in edge_services(reading.telemetry, reading.graph):
+    for edge in find_edge_services(reading.telemetry, reading.graph):
         yield from _crowds_behind(edge, reading)
 
 
@@ -78,7 +78,7 @@ def passing_job(reading: IncidentReading) -> Iterator[Transient]:
         service = pool.series.service
         if _load_explains_connections(service, reading) or not _callers_are_ruled_out(service, reading):
             continue
-        rise = rise_of(pool.series)
+        rise = measure_rise(pool.series)
         if rise is None:
             continue
         log_odds = min(_MAX_LOG_ODDS, suddenness(rise.seconds))
@@ -100,7 +100,7 @@ def suddenness(rise_seconds: float) -> float:
 
 
 def _crowds_behind(edge: ServiceName, reading: IncidentReading) -> Iterator[Transient]:
-    backends = services_behind(edge, reading.telemetry, reading.graph)
+    backends = find_services_behind_edge(edge, reading.telemetry, reading.graph)
     edge_rise = _traffic_rise(edge, reading)
     added_at_edge = edge_rise.added if edge_rise is not None else 0.0
     for service in backends:
@@ -111,7 +111,7 @@ def _crowds_behind(edge: ServiceName, reading: IncidentReading) -> Iterator[Tran
         log_odds = min(_MAX_LOG_ODDS, suddenness(rise.seconds)) - penalty
         if log_odds >= _MIN_LOG_ODDS:
             what = (
-                f"Requests to {service} rose to {multiple(rise.factor)} times the usual rate within "
+                f"Requests to {service} rose to {format_growth_factor(rise.factor)} times the usual rate within "
                 f"{rise.seconds / 60:.1f} min. They come from the usual sources, and such surges tend to end on "
                 "their own."
             )
@@ -154,7 +154,7 @@ def _unrelated_traffic(
 
 def _general_growth_penalty(other_traffic: list[MetricSeries], since: float) -> float:
     """Return the natural log-odds against a flash crowd that follow from growth in the traffic of other services."""
-    z_score = growth_z_score(other_traffic, since)
+    z_score = compute_growth_z_score(other_traffic, since)
     if z_score is None:
         return 0.0
     return max(0.0, _LOG_ODDS_PER_Z_SCORE * (z_score - _MAX_NORMAL_Z_SCORE))
@@ -162,12 +162,12 @@ def _general_growth_penalty(other_traffic: list[MetricSeries], since: float) -> 
 
 def _traffic_rise(service: ServiceName, reading: IncidentReading) -> Rise | None:
     series = _traffic_series(service, reading)
-    return rise_of(series) if series is not None else None
+    return measure_rise(series) if series is not None else None
 
 
 def _traffic_series(service: ServiceName, reading: IncidentReading) -> MetricSeries | None:
     for series in reading.series.get(service, ()):
-        if meaning_of(series.metric, series.unit).kind == "traffic":
+        if infer_metric_meaning(series.metric, series.unit).kind == "traffic":
             return series
     return None
 
@@ -180,7 +180,7 @@ def _load_explains_connections(service: ServiceName, reading: IncidentReading) -
     """Return whether more requests or slower requests explain why more connections to a service are in use."""
     slow_services = {d.series.service for d in reading.harmful if d.meaning.kind in ("latency", "io")}
     is_slower = not slow_services.isdisjoint((service, *reading.graph.dependencies(service)))
-    return is_slower or traffic_factor(service, reading.deviations) > GROWN
+    return is_slower or compute_traffic_factor(service, reading.deviations) > GROWN
 
 
 def _callers_are_ruled_out(service: ServiceName, reading: IncidentReading) -> bool:
@@ -193,4 +193,6 @@ def _callers_are_ruled_out(service: ServiceName, reading: IncidentReading) -> bo
 
 
 def _has_connection_metrics(service: ServiceName, reading: IncidentReading) -> bool:
-    return any(_CONNECTION_WORDS.intersection(words_in(series.metric)) for series in reading.series.get(service, ()))
+    return any(
+        _CONNECTION_WORDS.intersection(split_metric_name(series.metric)) for series in reading.series.get(service, ())
+    )

@@ -7,19 +7,19 @@ from typing import Literal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.core.texts.wording import metric_of
-from incident_commander.diagnosis.anomalies.deviations import Deviation, clean
-from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, announcement
+from incident_commander.core.texts.wording import format_service_metric
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean_series
+from incident_commander.diagnosis.changes.planned_work import ANNOUNCED, find_work_announcement
 from incident_commander.diagnosis.clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
-from incident_commander.diagnosis.forecast.limits import time_to_limit
-from incident_commander.diagnosis.meaning.errors import kind_of_error
+from incident_commander.diagnosis.forecast.limits import forecast_time_to_limit
+from incident_commander.diagnosis.meaning.errors import infer_error_kind
 from incident_commander.diagnosis.meaning.observation_kinds import DISK_FILLS
-from incident_commander.diagnosis.weights import says
-from incident_commander.diagnosis.words import multiple, quoted, sentence
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.diagnosis.words import describe_deviation, format_growth_factor, quote_log_message
 
 from ..incident_reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import GROWN, jumped, own_strength, traffic_factor
+from ..resources import GROWN, compute_traffic_factor, is_sudden_rise, measure_own_exhaustion
 
 Filler = Literal["logs", "temporary", "data"]
 """The kind of files that fill a volume."""
@@ -60,20 +60,22 @@ def slow_volume(reading: IncidentReading) -> Iterator[Lead | Transient]:
         if slowdown.meaning.kind != "io":
             continue
         service = slowdown.series.service
-        if work := announcement(reading.telemetry.changes, "volume_work", service, slowdown.onset):
-            what = f"Planned work on {service} ({quoted(work.summary)}) slows its volume until the work ends."
+        if work := find_work_announcement(reading.telemetry.changes, "volume_work", service, slowdown.onset):
+            what = (
+                f"Planned work on {service} ({quote_log_message(work.summary)}) slows its volume until the work ends."
+            )
             yield Transient(service, Clue("changes", what, ANNOUNCED))
         elif not _is_running_out_of_space(service, reading):
             yield _slow_volume_lead(slowdown, reading)
 
 
-def what_fills(logs: tuple[LogRecord, ...], service: ServiceName, since: float) -> Filler:
+def identify_volume_filler(logs: tuple[LogRecord, ...], service: ServiceName, since: float) -> Filler:
     """Return what is filling a volume according to the service's recent logs, or `data` if the logs do not say."""
     messages = [record.message for record in logs if record.service == service and record.at.timestamp() >= since]
     fillers: tuple[Filler, ...] = ("temporary", "logs")
     mentions: Counter[Filler] = Counter()
     for message in messages:
-        mentions.update(filler for filler in fillers if says(f"{filler}_on_disk", message))
+        mentions.update(filler for filler in fillers if has_topic_phrase(f"{filler}_on_disk", message))
     return max(mentions, key=lambda filler: mentions[filler], default="data")
 
 
@@ -86,13 +88,13 @@ def _full_disk_lead(usage: Deviation, reading: IncidentReading) -> Lead:
     service = usage.series.service
     seconds_left = _seconds_until_full(usage)
     write_errors = _write_errors(service, reading)
-    is_jump = jumped(usage)
+    is_jump = is_sudden_rise(usage)
 
-    clues = _log_clues(service, reading, lambda line: kind_of_error(line) in DISK_FILLS, STRONG)
+    clues = _log_clues(service, reading, lambda line: infer_error_kind(line) in DISK_FILLS, STRONG)
     if write_errors is not None:
-        clues.append(Clue("metrics", sentence(write_errors), STRONG * write_errors.score, write_errors.onset))
+        clues.append(Clue("metrics", describe_deviation(write_errors), STRONG * write_errors.score, write_errors.onset))
     elif is_jump:
-        what = f"{metric_of(usage.series.metric, service)} jumped suddenly, but all writes succeed."
+        what = f"{format_service_metric(usage.series.metric, service)} jumped suddenly, but all writes succeed."
         clues.append(Clue("metrics", what, REFUTING))
     if seconds_left and not is_jump:
         what = f"The volume is filling steadily and will be full in {seconds_left / 60:.0f} min."
@@ -108,9 +110,9 @@ def _seconds_until_full(usage: Deviation) -> float | None:
     """Return the seconds until a volume is full at its current trend, or None if it is not expected to fill."""
     if usage.capacity is None:
         return None
-    times, values = clean(usage.series.timestamps, usage.series.values)
+    times, values = clean_series(usage.series.timestamps, usage.series.values)
     recent = times >= max(usage.onset, times[-1] - _TREND_SECONDS)
-    forecast = time_to_limit(times[recent], values[recent], usage.capacity, "above", _FORECAST_HORIZON_SECONDS)
+    forecast = forecast_time_to_limit(times[recent], values[recent], usage.capacity, "above", _FORECAST_HORIZON_SECONDS)
     return forecast.seconds if forecast is not None else None
 
 
@@ -134,19 +136,19 @@ def _shows_full_disk(deviation: Deviation, reading: IncidentReading) -> bool:
     if _is_disk_usage(deviation) and _full_disk_lead(deviation, reading).support > 0:
         return True
     is_free_space = deviation.meaning.remaining and deviation.meaning.resource == "disk"
-    return is_free_space and own_strength(deviation) > _MIN_EXHAUSTION_STRENGTH
+    return is_free_space and measure_own_exhaustion(deviation) > _MIN_EXHAUSTION_STRENGTH
 
 
 def _slow_volume_lead(slowdown: Deviation, reading: IncidentReading) -> Lead:
     """Suggest an overload if the slow volume's service has far more traffic, and a failing machine otherwise."""
     service = slowdown.series.service
-    growth = traffic_factor(service, reading.deviations)
+    growth = compute_traffic_factor(service, reading.deviations)
     is_overloaded = growth > _MIN_OVERLOAD_GROWTH_FACTOR
 
-    clues = [Clue("metrics", sentence(slowdown), DECISIVE * slowdown.score, slowdown.onset)]
-    clues += _log_clues(service, reading, lambda line: says("slow_disk", line), SUPPORTING)
+    clues = [Clue("metrics", describe_deviation(slowdown), DECISIVE * slowdown.score, slowdown.onset)]
+    clues += _log_clues(service, reading, lambda line: has_topic_phrase("slow_disk", line), SUPPORTING)
     if growth > GROWN:
-        what = f"Requests to {service} grew to {multiple(growth)} times the usual rate."
+        what = f"Requests to {service} grew to {format_growth_factor(growth)} times the usual rate."
         clues.append(Clue("metrics", what, SLIGHT if is_overloaded else -SUPPORTING))
 
     fault: FaultKind = "overload" if is_overloaded else "node_failure"

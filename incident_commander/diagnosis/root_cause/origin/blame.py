@@ -20,7 +20,7 @@ from collections.abc import Container, Iterable, Mapping
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.call_graph import find_reachable_services
 
 from .excess_errors import Excess
 
@@ -51,13 +51,13 @@ _XRAY_RESOURCE = re.compile(r"^(?P<name>.+)_AWS::\w+::\w+$")
 _XRAY_CLIENT_SUFFIX = "_client"
 
 
-def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) -> dict[str, float]:
+def compute_blame_shares(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) -> dict[str, float]:
     """Return the probability that the walk from the target ends at each node. The probabilities sum to 1.
 
     Nodes that represent the same resource are merged. The walk passes through nodes without metrics to their callees.
     """
     columns = {node: column for column, node in enumerate(nodes)}
-    reachable = (target, *reached_from(target, calls))
+    reachable = (target, *find_reachable_services(target, calls))
     transitions = _transition_matrix(calls, reachable, columns, excess)
     resources = resources_of({*calls, *nodes})
     blame: dict[str, float] = defaultdict(float)
@@ -66,7 +66,7 @@ def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) 
     return dict(blame)
 
 
-def measured_callees(calls: Calls, node: str, measured: Container[str]) -> frozenset[str]:
+def find_measured_callees(calls: Calls, node: str, measured: Container[str]) -> frozenset[str]:
     """Return the callees that have metrics. A callee without metrics is replaced by its own callees."""
     callees: set[str] = set()
     visited = {node}
@@ -112,7 +112,7 @@ def _transition_matrix(
     positions = {node: position for position, node in enumerate(reachable)}
     transitions = np.zeros((len(reachable), len(reachable)))
     for node in reachable:
-        callees = [callee for callee in sorted(measured_callees(calls, node, amounts)) if amounts[callee] > 0.0]
+        callees = [callee for callee in sorted(find_measured_callees(calls, node, amounts)) if amounts[callee] > 0.0]
         for callee, probability in _move_probabilities(node, callees, amounts, columns, excess).items():
             transitions[positions[node], positions[callee]] = probability
     return transitions
@@ -165,7 +165,7 @@ def _excess_amounts(
     deepest_first = [node for node in reversed(reachable) if node in columns]
     for _ in range(_PROPAGATION_PASSES):
         for node in deepest_first:
-            largest = max((significant[callee] for callee in measured_callees(calls, node, columns)), default=0.0)
+            largest = max((significant[callee] for callee in find_measured_callees(calls, node, columns)), default=0.0)
             inherited = min(largest, float(excess.upper_bound[columns[node]]))
             significant[node] = max(significant[node], inherited)
             amounts[node] = max(amounts[node], inherited)

@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.anomalies.medians import median
+from incident_commander.diagnosis.anomalies.medians import compute_median
 
 Harm = Literal["latency", "errors"]
 """A symptom that passes from a callee to its callers."""
@@ -118,7 +118,7 @@ class _Slope:
     standard_error: float
 
 
-def severity_of(window: FloatArray, healthy_value: float) -> FloatArray:
+def compute_sample_severity(window: FloatArray, healthy_value: float) -> FloatArray:
     """Return how severely a service is affected at each sample of a window, in [0, 1], or 0 for a missing sample.
 
     An improvement between two bad samples is treated as noise.
@@ -133,11 +133,11 @@ def severity_of(window: FloatArray, healthy_value: float) -> FloatArray:
     return np.asarray(np.where(is_known, np.minimum(worst_so_far, worst_to_come), 0.0))
 
 
-def excess_of(metrics: CallMetrics, severity: FloatArray, drift: float) -> Excess:
+def estimate_excess(metrics: CallMetrics, severity: FloatArray, drift: float) -> Excess:
     """Estimate each node's excess by a ridge regression of its samples on the alerting service's severity.
 
     Args:
-        severity: The result of `severity_of` for the alerting service.
+        severity: The result of `compute_sample_severity` for the alerting service.
         drift: How far a level may have drifted since the reference period, in standard deviations of a sample.
     """
     count = len(metrics.nodes)
@@ -174,7 +174,7 @@ def _samples_of(metrics: CallMetrics, node: int, severity: FloatArray) -> _NodeS
     usual_calls = _usual_calls(metrics.reference_calls[:, node])
     reference_calls = _fill_unknown_calls(metrics.reference_calls[in_reference, node], usual_calls)
     if reference.size:
-        usual_calls = median(reference_calls)
+        usual_calls = compute_median(reference_calls)
     baseline = _baseline(reference, window, severity)
     return _NodeSamples(
         reference=reference,
@@ -190,7 +190,7 @@ def _samples_of(metrics: CallMetrics, node: int, severity: FloatArray) -> _NodeS
 def _usual_calls(calls: FloatArray) -> float:
     """Return the median of the known call counts, but at least 1."""
     known = calls[np.isfinite(calls)]
-    return max(1.0, median(known)) if known.size else 1.0
+    return max(1.0, compute_median(known)) if known.size else 1.0
 
 
 def _fill_unknown_calls(calls: FloatArray, usual: float) -> FloatArray:
@@ -200,7 +200,7 @@ def _fill_unknown_calls(calls: FloatArray, usual: float) -> FloatArray:
 def _baseline(reference: FloatArray, window: FloatArray, severity: FloatArray) -> float | None:
     """Return a node's value before the problem, or None if it appeared with the problem."""
     if reference.size:
-        return median(reference)
+        return compute_median(reference)
     healthy_samples = float(np.sum(1.0 - severity))
     if healthy_samples > _MIN_HEALTHY_SAMPLES:
         return float(window[severity <= severity.min()].mean())
@@ -211,10 +211,10 @@ def _sample_spreads(samples: _NodeSamples, symptom: Harm) -> FloatArray:
     """Return a robust standard deviation for each sample in the window. It is larger for a sample with fewer calls."""
     if samples.reference.size:
         spread = _robust_spread(np.abs(samples.reference - samples.baseline))
-        usual_calls = median(samples.reference_calls)
+        usual_calls = compute_median(samples.reference_calls)
     else:
         spread = float(np.std(samples.window))
-        usual_calls = median(samples.window_calls)
+        usual_calls = compute_median(samples.window_calls)
     spreads = spread * np.sqrt(usual_calls / samples.window_calls)
 
     if symptom == "latency":
@@ -225,7 +225,7 @@ def _sample_spreads(samples: _NodeSamples, symptom: Harm) -> FloatArray:
 
 def _robust_spread(distances: FloatArray) -> float:
     """Estimate a standard deviation from the samples' distances to their median."""
-    from_median = _MAD_TO_STANDARD_DEVIATION * median(distances)
+    from_median = _MAD_TO_STANDARD_DEVIATION * compute_median(distances)
     from_tail = float(np.quantile(distances, _TAIL_QUANTILE)) / _TAIL_STANDARD_DEVIATIONS
     return max(from_median, from_tail)
 
@@ -246,7 +246,7 @@ def _fit_slope(samples: _NodeSamples, spreads: FloatArray, drift: float) -> _Slo
     """
     x, y = samples.severity, samples.window
     weights = 1.0 / spreads**2
-    baseline_weight = (drift * median(spreads)) ** -2
+    baseline_weight = (drift * compute_median(spreads)) ** -2
 
     sum_weights = float(weights.sum()) + baseline_weight
     sum_x = float(weights @ x)
@@ -265,7 +265,7 @@ def _fit_slope(samples: _NodeSamples, spreads: FloatArray, drift: float) -> _Slo
 def _record_excess(excess: Excess, node: int, samples: _NodeSamples, slope: _Slope) -> None:
     """Fill in a node's entries of `excess`."""
     healthy_values = samples.window[samples.severity <= _MAX_HEALTHY_SEVERITY]
-    excess.usual[node] = median(healthy_values) if healthy_values.size else samples.baseline
+    excess.usual[node] = compute_median(healthy_values) if healthy_values.size else samples.baseline
     excess.level[node] = float(samples.severity @ samples.window) / float(samples.severity.sum())
 
     affected_calls = float(samples.window_calls @ samples.severity)

@@ -12,12 +12,12 @@ from dataclasses import dataclass
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.core.texts.wording import number
-from incident_commander.diagnosis.anomalies.departure import QUIET, Departure, departure_of
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.core.texts.wording import format_number
+from incident_commander.diagnosis.anomalies.departure import QUIET, Departure, measure_departure
+from incident_commander.diagnosis.call_graph import find_reachable_services
 
-from .blame import Calls, blame_of, measured_callees
-from .excess_errors import CallMetrics, Excess, Harm, excess_of, severity_of
+from .blame import Calls, compute_blame_shares, find_measured_callees
+from .excess_errors import CallMetrics, Excess, Harm, compute_sample_severity, estimate_excess
 
 SIGNIFICANCE_LEVEL = 0.01
 """The accepted probability of reporting a cause when nothing is wrong."""
@@ -71,7 +71,7 @@ class Localisation:
     suspects: tuple[BlamedNode, ...]
 
 
-def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
+def localise_origin(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
     """Rank the services that may have caused the latency or errors of `target`.
 
     Args:
@@ -86,7 +86,7 @@ def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
     if target not in alerted.nodes:
         raise ValueError(f"the alerting service {target!r} is not among the {len(alerted.nodes)} with metrics")
     column = alerted.nodes.index(target)
-    departure = departure_of(alerted.reference[:, column], alerted.window[:, column])
+    departure = measure_departure(alerted.reference[:, column], alerted.window[:, column])
     excess = _excess_during_problem(alerted, column, departure)
     chance = min(1.0, _TEST_COUNT * departure.probability)
     if chance > SIGNIFICANCE_LEVEL:
@@ -94,7 +94,7 @@ def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
     if chance > SIGNIFICANCE_LEVEL:
         return Localisation(chance, ())
 
-    probabilities = _cause_probabilities(blame_of(calls, target, alerted.nodes, excess))
+    probabilities = _cause_probabilities(compute_blame_shares(calls, target, alerted.nodes, excess))
     suspects = (
         BlamedNode(node, probability, _evidence(node, calls, target, alerted, excess))
         for node, probability in probabilities.items()
@@ -112,11 +112,11 @@ def _excess_during_problem(metrics: CallMetrics, target_column: int, departure: 
     rose_within_window = departure.rise <= departure.level and departure.rise < 1.0
     if rose_within_window:
         healthy_value = float(np.quantile(window[np.isfinite(window)], QUIET))
-        return excess_of(metrics, severity_of(window, healthy_value), _LARGE_DRIFT)
+        return estimate_excess(metrics, compute_sample_severity(window, healthy_value), _LARGE_DRIFT)
     reference = metrics.reference[:, target_column]
     reference = reference[np.isfinite(reference)]
     healthy_value = float(np.median(reference)) if reference.size else 0.0
-    return excess_of(metrics, severity_of(window, healthy_value), _SMALL_DRIFT)
+    return estimate_excess(metrics, compute_sample_severity(window, healthy_value), _SMALL_DRIFT)
 
 
 def _p_value_with_dependencies(
@@ -128,13 +128,13 @@ def _p_value_with_dependencies(
     if target_p_value > _MAX_TARGET_P_VALUE:
         return 1.0
     target_reference = metrics.reference[:, metrics.nodes.index(target)]
-    dependencies = set(reached_from(target, calls))
+    dependencies = set(find_reachable_services(target, calls))
     columns = [column for column, node in enumerate(metrics.nodes) if node in dependencies]
     lowest = 1.0
     for column in columns:
         if excess.total[column] > 0.0:
             reference = metrics.reference[:, column]
-            p_value = departure_of(reference, metrics.window[:, column]).probability
+            p_value = measure_departure(reference, metrics.window[:, column]).probability
             corrected = min(1.0, len(columns) * p_value)
             correlation = _correlation(target_reference, reference)
             lowest = min(lowest, _combine_p_values(target_p_value, corrected, correlation))
@@ -189,7 +189,7 @@ def _evidence(node: str, calls: Calls, target: str, metrics: CallMetrics, excess
     sentences = [_describe_rise(node, target, metrics, excess)]
     if node != target and totals[target] > 0.0:
         sentences.append(_describe_contribution(added, target, totals[target], metrics.symptom))
-    if callees := measured_callees(calls, node, totals):
+    if callees := find_measured_callees(calls, node, totals):
         sentences.append(_describe_inherited_share(sum(totals[callee] for callee in callees) / added))
     return tuple(sentences)
 
@@ -208,8 +208,8 @@ def _describe_contribution(added: float, target: str, added_at_target: float, sy
     unit = "s of waiting" if symptom == "latency" else "failed requests"
     share = added / added_at_target
     if share <= 1.0:
-        return f"In total, that added {number(added)} {unit}, or {share:.0%} of the increase at {target}."
-    return f"In total, that added {number(added)} {unit}, which is enough to explain all of the increase at {target}."
+        return f"In total, that added {format_number(added)} {unit}, or {share:.0%} of the increase at {target}."
+    return f"In total, that added {format_number(added)} {unit}, which is enough to explain all of the increase at {target}."
 
 
 def _describe_inherited_share(share: float) -> str:
@@ -219,4 +219,4 @@ def _describe_inherited_share(share: float) -> str:
 
 
 def _format_value(value: float, symptom: Harm) -> str:
-    return f"{number(1000 * value)} ms" if symptom == "latency" else f"{value * 100:.3g}%"
+    return f"{format_number(1000 * value)} ms" if symptom == "latency" else f"{value * 100:.3g}%"

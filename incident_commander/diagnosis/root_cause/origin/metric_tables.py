@@ -6,9 +6,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from incident_commander.core.telemetry import FloatArray, MetricSeries
-from incident_commander.diagnosis.anomalies.deviations import clean
-from incident_commander.diagnosis.meaning.lexicon import MetricKind, words_in
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of, milliseconds
+from incident_commander.diagnosis.anomalies.deviations import clean_series
+from incident_commander.diagnosis.meaning.lexicon import MetricKind, split_metric_name
+from incident_commander.diagnosis.meaning.metric_kinds import convert_to_milliseconds, infer_metric_meaning
 
 from .excess_errors import CallMetrics, Harm
 
@@ -55,7 +55,7 @@ class TimeGrid:
 
     def resample(self, series: MetricSeries) -> FloatArray:
         """Return the mean of a series in each row, float64[rows], or NaN for a row without samples."""
-        times, values = clean(series.timestamps, series.values)
+        times, values = clean_series(series.timestamps, series.values)
         row = np.floor((times - self.start) / self.step_seconds).astype(np.int64)
         is_inside = (row >= 0) & (row < self.rows)
         counts = np.bincount(row[is_inside], minlength=self.rows)
@@ -72,11 +72,11 @@ class _Column:
     calls: FloatArray
 
 
-def time_grid(metrics: Iterable[MetricSeries], onset: float, until: float) -> TimeGrid | None:
+def build_time_grid(metrics: Iterable[MetricSeries], onset: float, until: float) -> TimeGrid | None:
     """Return a grid that fits the samples of some series, or None if too few of them precede the onset."""
     sample_times = []
     for series in metrics:
-        times, _ = clean(series.timestamps, series.values)
+        times, _ = clean_series(series.timestamps, series.values)
         times = times[times < until]
         if times.size > 1:
             sample_times.append(times)
@@ -95,7 +95,7 @@ def time_grid(metrics: Iterable[MetricSeries], onset: float, until: float) -> Ti
     return TimeGrid(start=start, step_seconds=step, rows=rows, reference_rows=reference_rows)
 
 
-def latency_table(metrics: Sequence[MetricSeries], grid: TimeGrid) -> CallMetrics | None:
+def build_latency_table(metrics: Sequence[MetricSeries], grid: TimeGrid) -> CallMetrics | None:
     """Return the latency of every service that has a latency metric, or None if no service has one."""
     default_unit = _guess_latency_unit(metrics)
     columns = []
@@ -106,7 +106,7 @@ def latency_table(metrics: Sequence[MetricSeries], grid: TimeGrid) -> CallMetric
     return _table("latency", columns, grid)
 
 
-def error_table(metrics: Sequence[MetricSeries], grid: TimeGrid) -> CallMetrics | None:
+def build_error_table(metrics: Sequence[MetricSeries], grid: TimeGrid) -> CallMetrics | None:
     """Return the error ratio of every service for which it is known, or None if it is known for none."""
     peaks = _peak_values(metrics)
     columns = []
@@ -144,7 +144,7 @@ def _by_service(metrics: Iterable[MetricSeries]) -> list[tuple[str, list[MetricS
 
 
 def _of_kind(metrics: Iterable[MetricSeries], *kinds: MetricKind) -> list[MetricSeries]:
-    return [series for series in metrics if meaning_of(series.metric, series.unit).kind in kinds]
+    return [series for series in metrics if infer_metric_meaning(series.metric, series.unit).kind in kinds]
 
 
 def _call_counts(metrics: Iterable[MetricSeries], grid: TimeGrid) -> FloatArray:
@@ -165,7 +165,7 @@ def _is_per_second(series: MetricSeries) -> bool:
 
 def _statistic_rank(series: MetricSeries) -> int:
     """Return the position in `_STATISTICS` of the statistic that a metric's name includes."""
-    words = set(words_in(series.metric))
+    words = set(split_metric_name(series.metric))
     for rank, names in enumerate(_STATISTICS):
         if words.intersection(names):
             return rank
@@ -176,7 +176,7 @@ def _guess_latency_unit(metrics: Iterable[MetricSeries]) -> str:
     """Guess the unit of the latency metrics that do not declare one."""
     medians = []
     for series in _of_kind((series for series in metrics if not series.unit), "latency"):
-        _, values = clean(series.timestamps, series.values)
+        _, values = clean_series(series.timestamps, series.values)
         if values.size:
             medians.append(float(np.median(values)))
     return "seconds" if medians and np.median(medians) < _MAX_TYPICAL_LATENCY_SECONDS else "ms"
@@ -186,11 +186,11 @@ def _latency_seconds(metrics: Iterable[MetricSeries], grid: TimeGrid, default_un
     """Return a service's latency in each row, or None if it has no latency metric with a known unit."""
 
     def preference(series: MetricSeries) -> tuple[bool, int, str]:
-        measures_outgoing_calls = "client" in words_in(series.metric)
+        measures_outgoing_calls = "client" in split_metric_name(series.metric)
         return measures_outgoing_calls, _statistic_rank(series), series.metric
 
     for series in sorted(_of_kind(metrics, "latency"), key=preference):
-        unit_milliseconds = milliseconds(1.0, series.unit or default_unit)
+        unit_milliseconds = convert_to_milliseconds(1.0, series.unit or default_unit)
         if unit_milliseconds is not None:
             return grid.resample(series) * (unit_milliseconds / 1000)
     return None
@@ -247,8 +247,8 @@ def _ratio_scale(series: MetricSeries, peak: float) -> float | None:
     """
     if series.unit:
         return _SCALE_OF_UNIT.get(series.unit.lower())
-    words = set(words_in(series.metric))
-    meaning = meaning_of(series.metric)
+    words = set(split_metric_name(series.metric))
+    meaning = infer_metric_meaning(series.metric)
     if meaning.share:
         return _PERCENT if words & {"percent", "percentage"} else meaning.capacity("", peak)
     is_error_rate = meaning.kind == "errors" and "rate" in words

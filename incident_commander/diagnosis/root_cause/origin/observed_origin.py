@@ -10,8 +10,8 @@ from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.clues import Clue
 
 from .excess_errors import CallMetrics, Harm
-from .localisation import BlamedNode, Localisation, localise
-from .metric_tables import error_table, latency_table, time_grid
+from .localisation import BlamedNode, Localisation, localise_origin
+from .metric_tables import build_error_table, build_latency_table, build_time_grid
 
 _RULED_OUT_BLAME_SHARE = 0.08
 """A service is ruled out if its blame is at most this fraction of the average blame per service."""
@@ -33,7 +33,7 @@ class ObservedOrigin:
     clues: Mapping[ServiceName, Clue]
 
 
-def observed_origin(
+def find_observed_origin(
     metrics: Sequence[MetricSeries],
     graph: CallGraph,
     alerting: ServiceName,
@@ -56,15 +56,15 @@ def observed_origin(
     Returns:
         The origin, or None if the alerting service has no latency or error metric, or too few samples around the onset.
     """
-    grid = time_grid([series for series in metrics if series.service == alerting], onset, until)
+    grid = build_time_grid([series for series in metrics if series.service == alerting], onset, until)
     if grid is None:
         return None
     calls = {str(caller): callees for caller, callees in graph.callees.items()}
     origins = []
-    for table in (latency_table(metrics, grid), error_table(metrics, grid)):
+    for table in (build_latency_table(metrics, grid), build_error_table(metrics, grid)):
         if table is None or alerting not in table.nodes:
             continue
-        localisation = localise(calls, alerting, table)
+        localisation = localise_origin(calls, alerting, table)
         origin = ObservedOrigin(table.symptom, localisation, _clues(localisation, table, graph, alerting))
         if table.symptom == harm:
             return origin

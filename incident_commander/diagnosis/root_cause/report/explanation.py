@@ -5,18 +5,18 @@ from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import ChangedMetric, Defect, Diagnosis, Location
-from incident_commander.core.texts.titles import MIN_LEAD_PROBABILITY, diagnosis_title
-from incident_commander.diagnosis.logs.database_findings import with_database_findings
-from incident_commander.diagnosis.weights import says
-from incident_commander.platforms.aws.defects.late_records import late_records_of
+from incident_commander.core.texts.titles import MIN_LEAD_PROBABILITY, format_diagnosis_title
+from incident_commander.diagnosis.logs.database_findings import add_database_findings
+from incident_commander.diagnosis.weights import has_topic_phrase
+from incident_commander.platforms.aws.defects.late_records import find_awaited_records
 
 from ..confidence import Confidence
 from ..context import CauseContext
-from ..host_defects import with_host_defect
+from ..host_defects import add_host_defect
 from ..incident_reading import IncidentReading
 from ..ranking import Ranking
-from .headline import Statement, alert_quotations, statement_of, title_with_release
-from .next_step import next_steps
+from .headline import DiagnosisStatement, add_release_to_title, build_hypothesis_statement, quote_first_alert
+from .next_step import describe_next_steps
 
 _MAX_HYPOTHESES = 5
 _MAX_SIDE_NOTES = 20
@@ -26,38 +26,38 @@ _MAX_CHANGED_METRICS_OF_SUSPECT = 6
 _MAX_CHANGED_METRICS_OF_OTHERS = 4
 
 
-def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> Diagnosis:
+def build_diagnosis(ranking: Ranking, confidence: Confidence, context: CauseContext) -> Diagnosis:
     """Return the diagnosis."""
     reading = context.reading
     leading = _leading_statement(ranking, context)
     statement = confidence.false_alarm.statement if confidence.false_alarm else leading
     first = [each.updated({"title": leading.title}) for each in ranking.hypotheses[:1]]
-    hypotheses = tuple(with_host_defect(each, context) for each in (*first, *ranking.hypotheses[1:_MAX_HYPOTHESES]))
+    hypotheses = tuple(add_host_defect(each, context) for each in (*first, *ranking.hypotheses[1:_MAX_HYPOTHESES]))
     diagnosis = Diagnosis(
         verdict=confidence.verdict,
         title=statement.title if confidence.false_alarm else "",
-        quotations=statement.quotations or alert_quotations(context),
+        quotations=statement.quotations or quote_first_alert(context),
         headline=statement.headline,
-        hypotheses=with_database_findings(hypotheses, reading.telemetry, reading.alerting),
+        hypotheses=add_database_findings(hypotheses, reading.telemetry, reading.alerting),
         location=_location(ranking, confidence),
         has_path=ranking.link == "known" and not _rests_on_mention(ranking, reading),
         first_failing=None if confidence.false_alarm else ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=confidence.gaps,
-        next_question=next_steps(ranking, confidence, context),
+        next_question=describe_next_steps(ranking, confidence, context),
         also_changed=_changed_metrics(reading, ranking.first_failing),
         side_notes=_unsuspected_defects(reading, ranking),
     )
-    late_records = late_records_of(diagnosis, reading.telemetry, reading.alerting.values())
+    late_records = find_awaited_records(diagnosis, reading.telemetry, reading.alerting.values())
     # Unless the alert is misleading, the title follows from the verdict and from the first hypothesis.
-    return diagnosis.updated({"title": diagnosis_title(diagnosis), "late_records": late_records})
+    return diagnosis.updated({"title": format_diagnosis_title(diagnosis), "late_records": late_records})
 
 
-def _leading_statement(ranking: Ranking, context: CauseContext) -> Statement:
+def _leading_statement(ranking: Ranking, context: CauseContext) -> DiagnosisStatement:
     if ranking.top is None or ranking.service_probability < MIN_LEAD_PROBABILITY:
-        return Statement()
-    statement = statement_of(ranking.top, context)
-    return replace(statement, title=title_with_release(statement.title, ranking.top, context))
+        return DiagnosisStatement()
+    statement = build_hypothesis_statement(ranking.top, context)
+    return replace(statement, title=add_release_to_title(statement.title, ranking.top, context))
 
 
 def _location(ranking: Ranking, confidence: Confidence) -> Location | None:
@@ -81,7 +81,7 @@ def _changed_metrics(reading: IncidentReading, suspect: ServiceName | None) -> t
     for shift in sorted(reading.shifts, key=lambda each: each.series.service != suspect):
         service, name = shift.series.service, shift.series.metric.partition("{")[0]
         limit = _MAX_CHANGED_METRICS_OF_SUSPECT if service == suspect else _MAX_CHANGED_METRICS_OF_OTHERS
-        if not says("housekeeping", name) and len(by_service[service]) < limit:
+        if not has_topic_phrase("housekeeping", name) and len(by_service[service]) < limit:
             by_service[service].setdefault(name, shift.changed_metric())
     return tuple(each for metrics in by_service.values() for each in metrics.values())[:_MAX_CHANGED_METRICS]
 

@@ -6,18 +6,18 @@ from dataclasses import dataclass
 
 from incident_commander.core.diagnosis.findings import Evidence, Hypothesis
 from incident_commander.core.telemetry import Signal
-from incident_commander.core.texts.fault_texts import fault_title
-from incident_commander.core.texts.title_limit import fits_title, with_short_name
-from incident_commander.core.texts.titles import UNCONFIRMED, hypothesis_title
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.fault_texts import format_fault_title
+from incident_commander.core.texts.title_limit import fits_title, shorten_name_in_title
+from incident_commander.core.texts.titles import UNCONFIRMED, format_hypothesis_title
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.changes.reverting import COMMIT, SHORT_HASH_LENGTH
 from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES
 from incident_commander.diagnosis.observations import Observation
-from incident_commander.diagnosis.observations.observation import follows
+from incident_commander.diagnosis.observations.observation import follows_change
 
 from ..context import CauseContext
-from ..states import State
-from .main_observation import CAPACITY_KINDS, MIN_QUOTED_STRENGTH, state_behind
+from ..states import ComponentState
+from .main_observation import CAPACITY_KINDS, MIN_QUOTED_STRENGTH, find_suspect_state
 
 _MIN_UNRELATED_STRENGTH = 0.4
 """The strength that a second observation needs in order to be quoted, unless it repeats or triggered the first."""
@@ -37,7 +37,7 @@ _INDIRECT_RULES = frozenset(("fails_by_itself", "origin_of_excess"))
 
 
 @dataclass(frozen=True, slots=True)
-class Statement:
+class DiagnosisStatement:
     """What a diagnosis says, in the forms that `Diagnosis` describes. The headline joins the other two."""
 
     title: str = ""
@@ -45,22 +45,22 @@ class Statement:
     headline: str = ""
 
 
-def statement_of(hypothesis: Hypothesis, context: CauseContext) -> Statement:
+def build_hypothesis_statement(hypothesis: Hypothesis, context: CauseContext) -> DiagnosisStatement:
     """Return what a hypothesis states. If it rests on nothing but an alert, the statement has only a title."""
-    title = hypothesis_title(hypothesis)
+    title = format_hypothesis_title(hypothesis)
     if hypothesis.defect is not None:
         description = hypothesis.defect.what.removesuffix(".")
-        return Statement(title, (description,), description)
-    if state := state_behind(hypothesis, context):
+        return DiagnosisStatement(title, (description,), description)
+    if state := find_suspect_state(hypothesis, context):
         return _from_state(hypothesis, state, context)
     evidence = _best_evidence(hypothesis)
     if evidence is None:
-        return Statement(title)
+        return DiagnosisStatement(title)
     quotation = _as_clause(evidence.what, hypothesis.service)
-    return Statement(title, (quotation,), f"{title}: {quotation}")
+    return DiagnosisStatement(title, (quotation,), f"{title}: {quotation}")
 
 
-def title_with_release(title: str, hypothesis: Hypothesis, context: CauseContext) -> str:
+def add_release_to_title(title: str, hypothesis: Hypothesis, context: CauseContext) -> str:
     """Name the release that a hypothesis blames, because that is what a person is asked to roll back.
 
     If the title has no room for it, the shorter statement of the kind of fault is used. A defect keeps its own title.
@@ -70,7 +70,7 @@ def title_with_release(title: str, hypothesis: Hypothesis, context: CauseContext
         return title
     release = _release_words(hypothesis.change, hypothesis.service)
     statement = title.removesuffix(_TRIGGER_PHRASES["changed"])
-    of_fault = fault_title(hypothesis.fault, hypothesis.service)
+    of_fault = format_fault_title(hypothesis.fault, hypothesis.service)
     titles = [] if statement == of_fault else [f"{statement} after {release}"]
     if hypothesis.fault == "bad_deploy":
         titles.append(f"{release} broke {hypothesis.service}")
@@ -87,25 +87,25 @@ def _release_words(reference: str, service: str) -> str:
     return f"release {name}" if len(name) <= _MAX_RELEASE_CHARACTERS and " " not in name else "a release"
 
 
-def alert_quotations(context: CauseContext) -> tuple[str, ...]:
+def quote_first_alert(context: CauseContext) -> tuple[str, ...]:
     """Quote the first alert that has a name or a text, for a diagnosis that has nothing else to quote."""
     sentences = [each.sentence for each in context.reading.alerts if each.alert.name or each.alert.text]
     return tuple(sentence[0].lower() + sentence[1:].removesuffix(".") for sentence in sentences[:1])
 
 
-def _from_state(hypothesis: Hypothesis, state: State, context: CauseContext) -> Statement:
+def _from_state(hypothesis: Hypothesis, state: ComponentState, context: CauseContext) -> DiagnosisStatement:
     if state.main.kind in HOST_CHANGES:
         return _from_change(state, context)
     main, second = state.main, _second_observation(state)
     claim = main.claim + (_TRIGGER_PHRASES.get(second.kind, "") if second else "")
     has_room_for_trigger = fits_title(f"{UNCONFIRMED} {claim}")
-    title = with_short_name(claim if has_room_for_trigger else main.claim, main.about)
+    title = shorten_name_in_title(claim if has_room_for_trigger else main.claim, main.about)
     if main.is_effect and hypothesis.fault == "unknown" and not context.walk.ends_at(main.about):
         claim += f", so the problem is at or behind {main.about}"
     return _statement(title, claim, (main, second, _seen_on_host(state)), context)
 
 
-def _from_change(state: State, context: CauseContext) -> Statement:
+def _from_change(state: ComponentState, context: CauseContext) -> DiagnosisStatement:
     """State a change on a host together with what it led to, which says what is wrong with it."""
     change, walk = state.main, context.walk
     waiting = (each for each in walk.states.values() if each.waits_for == change.about)
@@ -117,30 +117,32 @@ def _from_change(state: State, context: CauseContext) -> Statement:
     claims = [f"{reason.claim} after a {kind}" for kind in ("configuration change", "change")] if reason else []
     claim = next((each for each in claims if fits_title(f"{UNCONFIRMED} {each}")), change.claim)
     quoted = (change, reason, *later[:1])
-    return _statement(with_short_name(claim, change.about), claim, quoted, context)
+    return _statement(shorten_name_in_title(claim, change.about), claim, quoted, context)
 
 
 def _is_consequence(observation: Observation, change: Observation) -> bool:
     is_change = observation.kind in (*HOST_CHANGES, "changed", "demand")
-    return not is_change and observation.strength >= MIN_QUOTED_STRENGTH and follows(observation, change)
+    return not is_change and observation.strength >= MIN_QUOTED_STRENGTH and follows_change(observation, change)
 
 
-def _seen_on_host(state: State) -> Observation | None:
+def _seen_on_host(state: ComponentState) -> Observation | None:
     """Return the change on the component's host, or else the strongest other observation there."""
     on_host = (each for each in state.observations if each.signal == "host" and each.strength >= MIN_QUOTED_STRENGTH)
     return max(on_host, key=lambda each: (each.kind in HOST_CHANGES, each.strength), default=None)
 
 
-def _statement(title: str, claim: str, quoted: Sequence[Observation | None], context: CauseContext) -> Statement:
+def _statement(
+    title: str, claim: str, quoted: Sequence[Observation | None], context: CauseContext
+) -> DiagnosisStatement:
     observations = [each for each in quoted if each is not None]
     component = observations[0].about
     quotations = tuple(dict.fromkeys(each.what for each in observations))
     affected = sorted(context.reading.alerted - {component}) if context.walk.reaches(component) else []
-    impact = f"; this affects {listed(affected[:_MAX_AFFECTED_SERVICES])}" if affected else ""
-    return Statement(title, quotations, f"{claim}: {', and '.join(quotations)}{impact}")
+    impact = f"; this affects {join_with_and(affected[:_MAX_AFFECTED_SERVICES])}" if affected else ""
+    return DiagnosisStatement(title, quotations, f"{claim}: {', and '.join(quotations)}{impact}")
 
 
-def _second_observation(state: State) -> Observation | None:
+def _second_observation(state: ComponentState) -> Observation | None:
     """Return the observation that adds most to the main one: a surge, a second sign of the same, or a trigger."""
     main, *others = state.observations
     useful = [each for each in others if _adds_to(each, main)]

@@ -1,10 +1,10 @@
 """Finds the observation that a hypothesis rests on."""
 
 from incident_commander.core.diagnosis.findings import Hypothesis
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from ..context import CauseContext
-from ..states import State
+from ..states import ComponentState
 
 MIN_QUOTED_STRENGTH = 0.2
 """The strength at which an observation is worth quoting. Weaker ones are late, brief or routine."""
@@ -14,12 +14,12 @@ CAPACITY_KINDS = frozenset(
 """The kinds of observation that a surge of traffic can bring about."""
 
 
-def state_behind(hypothesis: Hypothesis, context: CauseContext) -> State | None:
+def find_suspect_state(hypothesis: Hypothesis, context: CauseContext) -> ComponentState | None:
     """Return the state of the suspected component, if its main observation is what the hypothesis states."""
     state = context.walk.states.get(hypothesis.service)
     if state is None or state.main.strength < MIN_QUOTED_STRENGTH or hypothesis.defect is not None:
         return None
-    if hypothesis.fault == "unknown" or hypothesis.fault in observation_kind(state.main.kind).faults:
+    if hypothesis.fault == "unknown" or hypothesis.fault in get_observation_kind(state.main.kind).faults:
         return state
     is_surge = hypothesis.fault == "overload" and any(each.kind == "demand" for each in state.observations)
     return state if is_surge and state.main.kind in CAPACITY_KINDS else None

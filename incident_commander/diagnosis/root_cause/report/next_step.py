@@ -2,19 +2,19 @@
 
 from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
-from incident_commander.core.texts.fault_texts import fault_text, hypothesis_phrase
-from incident_commander.core.texts.wording import listed
-from incident_commander.diagnosis.changes.reverting import revert_step
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.core.texts.fault_texts import format_hypothesis_phrase, get_fault_text
+from incident_commander.core.texts.wording import join_with_and
+from incident_commander.diagnosis.changes.reverting import describe_revert_step
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from ..confidence import LIKELY, Confidence
 from ..context import CauseContext
-from ..host_defects import advising_observation
+from ..host_defects import find_advising_observation
 from ..incident_reading import IncidentReading
 from ..proof import WAITING_FAULTS
 from ..ranking import Ranking
 from ..states import CLEAR_STRENGTH
-from .main_observation import state_behind
+from .main_observation import find_suspect_state
 
 _MIN_RIVAL_PROBABILITY = 0.05
 """The probability at which a cause in another service is worth ruling out."""
@@ -25,7 +25,7 @@ _SHORT_REFERENCE_LENGTH = 12
 """The number of characters of a commit's hash that are shown."""
 
 
-def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
+def describe_next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
     """Return the advice as one or more sentences."""
     top, telemetry = ranking.top, context.reading.telemetry
     is_cause_known = confidence.verdict != "inconclusive"
@@ -33,23 +33,23 @@ def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) 
         _main_step(ranking, confidence, context),
         next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
         _missing_proof(top, confidence, context) if top and ranking.link != "none" else "",
-        revert_step(top, telemetry) if top and is_cause_known else "",
+        describe_revert_step(top, telemetry) if top and is_cause_known else "",
         _second_fault(top, context) if top else "",
     )
     return " ".join(filter(None, sentences))
 
 
-def step_for_observation(hypothesis: Hypothesis, context: CauseContext) -> str:
+def describe_observation_step(hypothesis: Hypothesis, context: CauseContext) -> str:
     """Return what to do about the observation behind a hypothesis, or "" if its kind of fault has the advice."""
-    if (on_host := advising_observation(hypothesis, context)) and on_host.advice:
+    if (on_host := find_advising_observation(hypothesis, context)) and on_host.advice:
         return on_host.advice.fix
-    state = state_behind(hypothesis, context)
+    state = find_suspect_state(hypothesis, context)
     if state is None:
         return ""
     if hypothesis.fault == "unknown" and state.main.is_effect and state.unobserved:
-        names = listed(state.unobserved[:_MAX_LISTED_DEPENDENCIES])
+        names = join_with_and(state.unobserved[:_MAX_LISTED_DEPENDENCIES])
         return f"Check {names}, which {hypothesis.service} depends on. No metrics or logs are connected there."
-    return observation_kind(state.main.kind).step.replace("SERVICE", hypothesis.service)
+    return get_observation_kind(state.main.kind).step.replace("SERVICE", hypothesis.service)
 
 
 def _missing_proof(top: Hypothesis, confidence: Confidence, context: CauseContext) -> str:
@@ -76,7 +76,7 @@ def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) 
         doubt = f"Check whether this explains the alert: {top.defect.what} "
         return (doubt if confidence.verdict == "inconclusive" else "") + top.defect.fix
     return (
-        step_for_observation(top, context)
+        describe_observation_step(top, context)
         or _step_for_missing_telemetry(top, confidence)
         or _step_for_open_question(top, ranking, confidence, context.reading)
         or _step_for_cause(top, ranking)
@@ -113,13 +113,13 @@ def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confi
 def _step_for_cause(top: Hypothesis, ranking: Ranking) -> str:
     for rival in ranking.hypotheses:
         if rival.service != top.service and rival.probability >= _MIN_RIVAL_PROBABILITY:
-            return f"Rule out {hypothesis_phrase(rival)}, which is also a possible cause."
+            return f"Rule out {format_hypothesis_phrase(rival)}, which is also a possible cause."
     if top.change is not None:
         return (
             f"Check that {top.service} recovers once {top.change[:_SHORT_REFERENCE_LENGTH]} is rolled back, and find "
             "out which test would have caught the problem."
         )
-    step = fault_text(top.fault).next_step.replace("SERVICE", top.service)
+    step = get_fault_text(top.fault).next_step.replace("SERVICE", top.service)
     # A database's own report of its locks identifies the session to end.
     lock_reports = [each.what for each in top.evidence if each.rule == "stated_fault"]
     return f"{step} {lock_reports[0]}" if top.fault == "lock_contention" and lock_reports else step

@@ -68,7 +68,7 @@ _DATA_DELETION = re.compile(
 """Matches an added line of SQL that deletes data. The same words also occur in comments, labels and style sheets."""
 
 
-def remedy_for(
+def choose_remediation(
     cause: Hypothesis, change: Change | None = None, kind: ServiceKind = "unknown", *, behind_flag: bool = False
 ) -> Remediation | None:
     """Return the remediation for a cause, or None if the cause is unknown or no remediation class applies.
@@ -87,7 +87,7 @@ def remedy_for(
     return _REMEDY_BY_FAULT.get(cause.fault)
 
 
-def settings_only(change: Change) -> bool:
+def changes_only_settings(change: Change) -> bool:
     """Return whether a change affects only configuration and no code."""
     if not change.files:
         return change.kind == "config"
@@ -111,7 +111,7 @@ def _remedy_for_change(change: Change, *, behind_flag: bool) -> Remediation:
         return "feature-flag-disable"
     if _DATA_DELETION.search(change.detail):
         return "roll-forward"
-    return "config-revert" if settings_only(change) else "rollback"
+    return "config-revert" if changes_only_settings(change) else "rollback"
 
 
 def _needs_failover(cause: Hypothesis, kind: ServiceKind) -> bool:

@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 
-from incident_commander.core.telemetry import from_epoch
-from incident_commander.core.texts.wording import clock_time, date_time, listed
+from incident_commander.core.telemetry import convert_epoch_to_utc
+from incident_commander.core.texts.wording import format_utc_date_time, format_utc_time, join_with_and
 from incident_commander.diagnosis.clues import SUPPORTING, Clue
 
 from ..context import Candidate, CauseContext
-from ..links import affected_by
+from ..links import find_services_in_blast_radius
 from ..registry import rule
-from .topology import MAX_LISTED_SERVICES, certainty_of_no_path
+from .topology import MAX_LISTED_SERVICES, estimate_no_path_certainty
 
 
 @rule
@@ -21,8 +21,12 @@ def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterato
     if service in reading.symptom_alerts:
         yield Clue("alerts", reading.symptom_alerts[service].sentence)
     elif service in reading.alerting:
-        onset = from_epoch(candidate.onset)
-        since = clock_time(onset) if onset.date() == reading.telemetry.window.end.date() else date_time(onset)
+        onset = convert_epoch_to_utc(candidate.onset)
+        since = (
+            format_utc_time(onset)
+            if onset.date() == reading.telemetry.window.end.date()
+            else format_utc_date_time(onset)
+        )
         yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")
 
 
@@ -37,7 +41,7 @@ def only_alerting_service(candidate: Candidate, context: CauseContext) -> Iterat
 def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a cause that no alerting service is known to depend on."""
     reading, graph = context.reading, context.reading.graph
-    if not affected_by(candidate, context).isdisjoint(reading.alerting):
+    if not find_services_in_blast_radius(candidate, context).isdisjoint(reading.alerting):
         return
     # If no service is slow or failing, a busy resource in one service cannot explain an alert for another.
     is_harmless = not (reading.symptomatic or candidate.lead_strength or candidate.service in context.walk.states)
@@ -46,9 +50,9 @@ def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     )
     if not alerting:
         return
-    strength = 1.0 if is_harmless and candidate.deviation else certainty_of_no_path(alerting, reading)
+    strength = 1.0 if is_harmless and candidate.deviation else estimate_no_path_certainty(alerting, reading)
     if context.defect_lead(candidate):
         strength *= SUPPORTING  # the lead to a defect has already been discounted for this
-    names = listed(alerting[:MAX_LISTED_SERVICES])
+    names = join_with_and(alerting[:MAX_LISTED_SERVICES])
     what = f"The alert is for {names}, and no alerting service is known to depend on {candidate.service}."
     yield Clue("topology", what, strength)

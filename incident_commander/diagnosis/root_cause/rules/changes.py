@@ -5,14 +5,14 @@ from collections.abc import Iterator, Mapping
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.changes.releases.judging import RIVAL, JudgedRelease
-from incident_commander.diagnosis.changes.review import Review
+from incident_commander.diagnosis.changes.review import ChangeReview
 from incident_commander.diagnosis.clues import SUPPORTING, Clue
-from incident_commander.diagnosis.words import sentence
+from incident_commander.diagnosis.words import describe_deviation
 
 from ..context import Candidate, CauseContext
-from ..lead_rules.releases import suspected_releases
+from ..lead_rules.releases import find_suspected_releases
 from ..registry import rule
-from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, compute_traffic_factor
 
 _FULL_RELEASE_SUPPORT = 0.5
 """The support at which a release fully explains symptoms in other services."""
@@ -39,7 +39,7 @@ def harmless_change(candidate: Candidate, context: CauseContext) -> Iterator[Clu
 def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Cite the symptoms that the blamed change can cause."""
     if review := _blamed_review(candidate, context):
-        already_cited = sentence(candidate.deviation) if candidate.deviation is not None else ""
+        already_cited = describe_deviation(candidate.deviation) if candidate.deviation is not None else ""
         for symptom in review.chain:
             if symptom.sentence != already_cited:
                 yield Clue(symptom.signal, symptom.sentence, at=symptom.since)
@@ -53,7 +53,7 @@ def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[C
     onsets = [
         each.onset for each in reading.abnormal if each.series.service == service and each.meaning.kind == "errors"
     ]
-    if not onsets or review is None or traffic_factor(service, reading.deviations) > GROWN:
+    if not onsets or review is None or compute_traffic_factor(service, reading.deviations) > GROWN:
         return
     delay_seconds = min(onsets) - review.change.at.timestamp()
     follows_change = -SIMULTANEOUS_SECONDS <= delay_seconds <= _MAX_ERROR_DELAY_SECONDS
@@ -65,7 +65,7 @@ def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[C
 @rule
 def follows_bad_release(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt the other causes if the metrics show a release to be bad."""
-    suspected = {each.service: each for each in suspected_releases(context.reading)}
+    suspected = {each.service: each for each in find_suspected_releases(context.reading)}
     blamed = next((each for each in suspected.values() if each.is_blamed), None)
     if blamed is None or context.defect_lead(candidate):
         return
@@ -74,18 +74,18 @@ def follows_bad_release(candidate: Candidate, context: CauseContext) -> Iterator
         yield Clue("changes", what, _share_explained_by(blamed, candidate, suspected))
 
 
-def _reviews(candidate: Candidate, context: CauseContext) -> list[Review]:
+def _reviews(candidate: Candidate, context: CauseContext) -> list[ChangeReview]:
     """Return the reviews of the changes to a candidate's service. A defect's check identifies its change itself."""
     if context.defect_lead(candidate):
         return []
     return [review for review in context.reviews if review.service == candidate.service]
 
 
-def _blamed_review(candidate: Candidate, context: CauseContext) -> Review | None:
+def _blamed_review(candidate: Candidate, context: CauseContext) -> ChangeReview | None:
     return next((review for review in _reviews(candidate, context) if review.blamed), None)
 
 
-def _clue_of(review: Review) -> Clue:
+def _clue_of(review: ChangeReview) -> Clue:
     change = review.change
     author = f" by {change.author}" if change.author else ""
     name = change.reference if change.kind == "flag" else change.reference[:_SHORT_REFERENCE_LENGTH]

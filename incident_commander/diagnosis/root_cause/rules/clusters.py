@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.kubernetes import Workload, quantity, quantity_text
-from incident_commander.core.texts.fault_texts import hypothesis_phrase
+from incident_commander.core.kubernetes import Workload, format_kubernetes_quantity, parse_kubernetes_quantity
+from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
 from incident_commander.diagnosis.clues import Clue
 
 from ..context import Candidate, CauseContext
@@ -39,7 +39,7 @@ def victim_of_defect(candidate: Candidate, context: CauseContext) -> Iterator[Cl
         if lead.defect and lead.service != candidate.service and candidate.service in lead.defect.affected
     ]
     if best := max(affecting, key=lambda lead: lead.support, default=None):
-        what = f"The problem in {candidate.service} is caused by {hypothesis_phrase(best)}."
+        what = f"The problem in {candidate.service} is caused by {format_hypothesis_phrase(best)}."
         yield Clue("account" if best.defect and best.defect.account else "cluster", what, best.strength)
 
 
@@ -48,14 +48,14 @@ def _cpu_at_limit(service: ServiceName, reading: IncidentReading) -> Iterator[Cl
     if limit and any(
         _THROTTLED_SHARE <= peak / limit <= 1.0 / _THROTTLED_SHARE for peak in _peaks(service, "cpu", reading)
     ):
-        what = f"{service} has reached its CPU limit of {quantity_text('cpu', limit)}, so it is throttled."
+        what = f"{service} has reached its CPU limit of {format_kubernetes_quantity('cpu', limit)}, so it is throttled."
         yield Clue("cluster", what)
 
 
 def _memory_far_from_limit(service: ServiceName, reading: IncidentReading) -> Iterator[Clue]:
     limit, peak = _limit(service, "memory", reading), max(_peaks(service, "memory", reading), default=0.0)
     if _MIN_BYTES < peak < _MAX_HARMLESS_MEMORY_SHARE * limit:
-        what = f"{service} uses only {peak / limit:.0%} of its memory limit of {quantity_text('memory', limit)}."
+        what = f"{service} uses only {peak / limit:.0%} of its memory limit of {format_kubernetes_quantity('memory', limit)}."
         yield Clue("cluster", what, -1.0)
 
 
@@ -75,4 +75,7 @@ def _limit(service: ServiceName, resource: str, reading: IncidentReading) -> flo
     """Return the resource limit of a service's main container, or 0 if it has none."""
     clusters = reading.telemetry.clusters
     workloads = (each for cluster in clusters for each in cluster.of(Workload) if cluster.service(each) == service)
-    return max((quantity(each.template.main.resources.limits.get(resource, "")) for each in workloads), default=0.0)
+    return max(
+        (parse_kubernetes_quantity(each.template.main.resources.limits.get(resource, "")) for each in workloads),
+        default=0.0,
+    )

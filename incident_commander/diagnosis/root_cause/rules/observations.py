@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import LAST_WORDS
-from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.diagnosis.clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from incident_commander.diagnosis.defects.detected import PROBABLE
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kind
+from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 from incident_commander.diagnosis.observations import Observation
-from incident_commander.diagnosis.observations.liveness import probe_succeeds
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.observations.liveness import is_passing_probes
+from incident_commander.diagnosis.words import quote_log_message
 
 from ..context import Candidate, CauseContext
 from ..incident_reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
@@ -70,7 +70,7 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
     if strength < SLIGHT or context.defect_lead(candidate):
         return
     main, *others = context.walk.states[service].observations
-    new_share = uncounted_share(service, context)
+    new_share = compute_uncounted_share(service, context)
     if all(map(_is_symptom, (main, *others))):
         new_share *= 1.0 - context.explained[candidate].share
     if any(lead.rule == "stated_fault" for lead in context.leads.all_for(service, candidate.fault)):
@@ -93,7 +93,9 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
     # The rule `explained_by_dependency` has counted a part of this.
     remaining_share = max(0.0, share - context.explained[candidate].share)
     strongest = max(each.strength for each in context.walk.states[dependency].observations)
-    strength = remaining_share * min(1.0, strongest / _CONVINCING_STRENGTH) * uncounted_share(dependency, context)
+    strength = (
+        remaining_share * min(1.0, strongest / _CONVINCING_STRENGTH) * compute_uncounted_share(dependency, context)
+    )
     yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {dependency}.", strength)
 
 
@@ -125,7 +127,7 @@ def still_answers(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
         return
     # If one instance is down, a probe may reach the others. Any other `down` beside a probe has been corrected already.
     has_lost_instance = any(each.about == service and each.kind == "down" for each in reading.observations)
-    if not has_lost_instance and probe_succeeds(service, reading.telemetry, since=candidate.onset):
+    if not has_lost_instance and is_passing_probes(service, reading.telemetry, since=candidate.onset):
         yield Clue("metrics", f"The probe of {service} still succeeds, so it is not down.")
 
 
@@ -138,7 +140,7 @@ def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
         if process is None:
             continue
         if (telemetry.onset_hint - record.at).total_seconds() <= MAX_ALERT_DELAY_SECONDS:
-            what = f"The last output of {process} was {quoted(record.message, _MAX_LAST_WORDS_LENGTH)}."
+            what = f"The last output of {process} was {quote_log_message(record.message, _MAX_LAST_WORDS_LENGTH)}."
             yield Clue("logs", what, at=record.at.timestamp())
         return
 
@@ -149,7 +151,7 @@ def _fault_stated_by(observation: Observation, reading: IncidentReading) -> Faul
     The result is `unknown` if it gives a reason that fits no kind of fault, such as a read-only database. The title of
     the diagnosis then states the reason. Elsewhere, `unknown` also stands for a service that only has symptoms.
     """
-    kind = observation_kind(observation.kind)
+    kind = get_observation_kind(observation.kind)
     if observation.is_vague or observation.strength < _MIN_LEAD_STRENGTH or kind.weight < _MIN_STATED_FAULT_WEIGHT:
         return None
     for fault in kind.faults:
@@ -174,11 +176,11 @@ def _own_changes(context: CauseContext) -> dict[ServiceName, str]:
         is_timely = abs(candidate.onset - context.reading.period.onset) <= _MAX_ONSET_DIFFERENCE_SECONDS
         is_large = candidate.resource_strength >= _MIN_LARGE_RESOURCE_STRENGTH and candidate.resource not in WAITING
         if is_large and is_timely and not context.routine_on(candidate):
-            changes.setdefault(candidate.service, cause_phrase(candidate.fault, candidate.service))
+            changes.setdefault(candidate.service, format_fault_phrase(candidate.fault, candidate.service))
     return changes
 
 
-def uncounted_share(service: ServiceName, context: CauseContext) -> float:
+def compute_uncounted_share(service: ServiceName, context: CauseContext) -> float:
     """Return how much a service's observations add to what more exact methods show, in [0, 1].
 
     The state of a cluster or an AWS account can prove a defect, and the search for the origin of latency and errors
@@ -215,7 +217,7 @@ def _status_pages(observation: Observation, reading: IncidentReading) -> Iterato
         if any(name.lower() in observation.what.lower() for name in names):
             what = (
                 f"The status page of {outage.provider} has reported a problem since {outage.started_at:%H:%M} UTC: "
-                f"{quoted(outage.summary, _MAX_STATUS_LENGTH)}."
+                f"{quote_log_message(outage.summary, _MAX_STATUS_LENGTH)}."
             )
             yield Clue("changes", what, STRONG, outage.started_at.timestamp())
 

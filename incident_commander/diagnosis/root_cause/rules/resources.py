@@ -4,13 +4,13 @@ import math
 from collections.abc import Iterator
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.diagnosis.clues import Clue, Lead
-from incident_commander.diagnosis.words import multiple, sentence
+from incident_commander.diagnosis.words import describe_deviation, format_growth_factor
 
 from ..context import Candidate, CauseContext
 from ..registry import rule
-from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor
+from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, compute_traffic_factor, is_sudden_rise, is_symptom
 
 _DESCRIPTIVE_FAULTS: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
 """The kinds of fault that describe how a service fails rather than why. They cannot explain its other faults."""
@@ -26,14 +26,18 @@ _CLEAR_LEAK_STRENGTH = 0.5
 def exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Support a cause whose resource is being used up."""
     if candidate.deviation is not None and candidate.resource_strength > 0:
-        yield Clue("metrics", sentence(candidate.deviation), candidate.resource_strength, candidate.deviation.onset)
+        yield Clue(
+            "metrics", describe_deviation(candidate.deviation), candidate.resource_strength, candidate.deviation.onset
+        )
 
 
 @rule
 def own_symptom(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Support a cause in a service whose latency or errors rose."""
     if candidate.deviation is not None and candidate.resource_strength == 0:
-        yield Clue("metrics", sentence(candidate.deviation), candidate.deviation.score, candidate.deviation.onset)
+        yield Clue(
+            "metrics", describe_deviation(candidate.deviation), candidate.deviation.score, candidate.deviation.onset
+        )
 
 
 @rule
@@ -44,7 +48,7 @@ def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterato
     ]
     if symptoms and candidate.resource_strength > 0 and candidate.deviation not in symptoms:
         worst = symptoms[0]
-        what = f"Requests to this service are also affected. {sentence(worst)}"
+        what = f"Requests to this service are also affected. {describe_deviation(worst)}"
         yield Clue("metrics", what, candidate.resource_strength * worst.score, worst.onset)
 
 
@@ -64,7 +68,12 @@ def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterat
 def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a leak or a full disk if its gauge jumped and no request suffers. Such resources fill up gradually."""
     fills_up = candidate.fault in ("memory_leak", "disk_full") and candidate.resource_strength > 0
-    if fills_up and candidate.deviation is not None and not context.reading.symptomatic and jumped(candidate.deviation):
+    if (
+        fills_up
+        and candidate.deviation is not None
+        and not context.reading.symptomatic
+        and is_sudden_rise(candidate.deviation)
+    ):
         what = "The metric jumped suddenly, but no service shows more latency or errors."
         yield Clue("metrics", what)
 
@@ -79,16 +88,18 @@ def outlying_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clu
 @rule
 def more_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Support an overload if the service's traffic grew."""
-    growth = traffic_factor(candidate.service, context.reading.deviations)
+    growth = compute_traffic_factor(candidate.service, context.reading.deviations)
     if candidate.fault == "overload" and growth > GROWN:
-        yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(growth)} times the usual rate.")
+        yield Clue(
+            "metrics", f"Requests to {candidate.service} grew to {format_growth_factor(growth)} times the usual rate."
+        )
 
 
 @rule
 def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt an overload without a surge of traffic if the service's memory grew first."""
     service = candidate.service
-    if candidate.fault != "overload" or traffic_factor(service, context.reading.deviations) >= SURGE:
+    if candidate.fault != "overload" or compute_traffic_factor(service, context.reading.deviations) >= SURGE:
         return
     for leak in context.observed_at(service):
         if (
@@ -118,7 +129,7 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if best is None or best.strength <= _CLEAR_LEAD_STRENGTH or (best.fault == candidate.fault and not best.defect):
         return
     if own_lead is None or _overrules(best, own_lead):
-        what = f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}."
+        what = f"These symptoms are better explained by {format_fault_phrase(best.fault, best.service)}."
         yield Clue("metrics", what, best.strength)
 
 

@@ -4,15 +4,15 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.clues import SUPPORTING, Clue, Lead
 
 from ..context import LOAD_FAULTS, Candidate, CauseContext
-from ..dependencies import stores_behind
+from ..dependencies import find_stores_behind_cache
 from ..incident_reading import IncidentReading
-from ..links import affected_by
+from ..links import find_services_in_blast_radius
 from ..registry import rule
-from .observations import uncounted_share
+from .observations import compute_uncounted_share
 
 MAX_LISTED_SERVICES = 4
 """The number of services that a sentence lists."""
@@ -27,14 +27,14 @@ _BEHIND_CACHE_STRENGTH = 1.5
 def covers_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Support a cause that can explain the symptoms of other services."""
     others = _other_symptomatic(candidate, context)
-    reachable = affected_by(candidate, context)
+    reachable = find_services_in_blast_radius(candidate, context)
     if not (explained := [name for name in others if name in reachable]):
         return
     listed_names = explained[:MAX_LISTED_SERVICES]
     relation = "can be affected by a fault in"
     if set(listed_names) <= set(context.reading.graph.dependents(candidate.service)):
         relation = "depends on" if len(explained) == 1 else "depend on"
-    what = f"The problem also affects {listed(listed_names)}, which {relation} {candidate.service}."
+    what = f"The problem also affects {join_with_and(listed_names)}, which {relation} {candidate.service}."
     yield Clue("topology", what, _share_of_symptoms(explained, others))
 
 
@@ -42,10 +42,10 @@ def covers_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clu
 def misses_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a cause that cannot explain the symptoms of other services."""
     others = _other_symptomatic(candidate, context)
-    reachable = affected_by(candidate, context)
+    reachable = find_services_in_blast_radius(candidate, context)
     if unexplained := [name for name in others if name not in reachable]:
-        names = listed(unexplained[:MAX_LISTED_SERVICES])
-        strength = _share_of_symptoms(unexplained, others) * certainty_of_no_path(unexplained, context.reading)
+        names = join_with_and(unexplained[:MAX_LISTED_SERVICES])
+        strength = _share_of_symptoms(unexplained, others) * estimate_no_path_certainty(unexplained, context.reading)
         yield Clue("topology", f"A fault in {candidate.service} does not explain the problems in {names}.", strength)
 
 
@@ -91,10 +91,10 @@ def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     unmeasured = context.reading.graph.callees.get(candidate.service, frozenset()) - context.origin.keys()
     if any(map(context.observed_at, unmeasured)):
         return
-    strength = clue.strength * share_not_queued([candidate.service], context)
+    strength = clue.strength * compute_unqueued_share([candidate.service], context)
     share, dependency = context.walk.waits_for(candidate.service)
     if dependency is not None:  # an observation can show that the problem lies deeper than the metrics reach
-        strength *= 1.0 - share * uncounted_share(dependency, context)
+        strength *= 1.0 - share * compute_uncounted_share(dependency, context)
     yield replace(clue, strength=strength)
 
 
@@ -107,10 +107,10 @@ def not_the_origin(candidate: Candidate, context: CauseContext) -> Iterator[Clue
     # Load and bad releases can cause errors in other services, while the service itself looks healthy.
     if candidate.fault not in LOAD_FAULTS and not context.release_of(candidate):
         callers = context.reading.graph.callers.get(service, ())
-        yield replace(clue, strength=-clue.strength * share_not_queued(callers, context))
+        yield replace(clue, strength=-clue.strength * compute_unqueued_share(callers, context))
 
 
-def share_not_queued(services: Iterable[ServiceName], context: CauseContext) -> float:
+def compute_unqueued_share(services: Iterable[ServiceName], context: CauseContext) -> float:
     """Return the share of the time lost in some services that is not spent waiting for a full connection pool.
 
     By Little's law, a slow dependency fills the pool of its caller. Requests then queue in the caller, although the
@@ -127,7 +127,7 @@ def share_not_queued(services: Iterable[ServiceName], context: CauseContext) -> 
     return 1.0 - queued_share
 
 
-def certainty_of_no_path(callers: Iterable[ServiceName], reading: IncidentReading) -> float:
+def estimate_no_path_certainty(callers: Iterable[ServiceName], reading: IncidentReading) -> float:
     """Return how certain it is that some services depend on nothing but their known dependencies."""
     on_the_way = {name for caller in callers for name in (caller, *reading.graph.dependencies(caller))}
     return 1.0 if reading.components.are_calls_known(*on_the_way) else SUPPORTING
@@ -161,7 +161,7 @@ def _load_caused_by(lead: Lead, service: ServiceName, context: CauseContext) -> 
         case "credential_compromise" if service in graph.dependencies(lead.service):
             what = f"{subject} may come from calls made with the stolen credentials of {lead.service}."
             return Clue("topology", what)
-        case "cache_failure" if service in stores_behind(lead.service, context.reading):
+        case "cache_failure" if service in find_stores_behind_cache(lead.service, context.reading):
             what = f"{subject} comes from cache misses in {lead.service}."
             return None if context.walk.ends_at(service) else Clue("topology", what, _BEHIND_CACHE_STRENGTH)
         case _:

@@ -7,7 +7,7 @@ from incident_commander.diagnosis.clues import SLIGHT, Clue
 
 from ..context import Candidate, CauseContext
 from ..registry import rule
-from .topology import share_not_queued
+from .topology import compute_unqueued_share
 
 _MIN_SUSPECT_LATENCY_SHARE = 0.3
 """The share of the added latency at which a service is suspected. A slow link splits its delay between two services."""
@@ -25,7 +25,7 @@ def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
     if share < _MIN_SUSPECT_LATENCY_SHARE or not requests.slower:
         return
     slowdown = requests.slower + _STALL_BONUS * requests.stalled
-    strength = share * slowdown * _uncounted_share(service, context) * share_not_queued([service], context)
+    strength = share * slowdown * _uncounted_share(service, context) * compute_unqueued_share([service], context)
     yield Clue("traces", f"{share:.0%} of the added latency comes from {service} or the network path to it.", strength)
 
 

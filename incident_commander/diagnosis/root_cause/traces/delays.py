@@ -15,9 +15,9 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.anomalies.frequency import increase
+from incident_commander.diagnosis.anomalies.frequency import find_frequency_increase
 
-from .span_groups import Execution, Operation
+from .span_groups import OperationSpan, TracedOperation
 
 MIN_BASELINE_SPANS = 8
 """The minimum number of an operation's spans needed to establish a baseline."""
@@ -57,7 +57,7 @@ class Delay:
         stalled: The strength of the evidence that it takes many times as long as before, in [0, 1].
     """
 
-    operation: Operation
+    operation: TracedOperation
     callees: frozenset[ServiceName]
     added_ms: float
     stalled: float
@@ -75,7 +75,9 @@ class _Stall(NamedTuple):
     strength: float = 0.0
 
 
-def delays_since(executions: Mapping[Operation, list[Execution]], since: float, request_ms: float) -> list[Delay]:
+def measure_operation_delays(
+    executions: Mapping[TracedOperation, list[OperationSpan]], since: float, request_ms: float
+) -> list[Delay]:
     """Return the delay of each operation that has enough executions before a time, and any after it.
 
     Args:
@@ -90,7 +92,7 @@ def delays_since(executions: Mapping[Operation, list[Execution]], since: float, 
     return delays
 
 
-def added_time_by_service(delays: Sequence[Delay]) -> dict[ServiceName, AddedTime]:
+def sum_added_time_by_service(delays: Sequence[Delay]) -> dict[ServiceName, AddedTime]:
     """Return the added time that each service explains."""
     in_service: defaultdict[ServiceName, list[Delay]] = defaultdict(list)
     in_callers: defaultdict[ServiceName, list[Delay]] = defaultdict(list)
@@ -102,11 +104,11 @@ def added_time_by_service(delays: Sequence[Delay]) -> dict[ServiceName, AddedTim
     return {service: _added_time(in_service[service], in_callers[service]) for service in services}
 
 
-def _by_callee(operation: Operation, executions: list[Execution]) -> list[list[Execution]]:
+def _by_callee(operation: TracedOperation, executions: list[OperationSpan]) -> list[list[OperationSpan]]:
     """Group calls by callee, because calls to different services often share a span name such as `HTTP GET`."""
     if operation.is_entry:
         return [executions]
-    groups: defaultdict[frozenset[ServiceName], list[Execution]] = defaultdict(list)
+    groups: defaultdict[frozenset[ServiceName], list[OperationSpan]] = defaultdict(list)
     for execution in executions:
         callees = frozenset(child.service for child in execution.child_operations if child.is_entry)
         groups[callees].append(execution)
@@ -115,7 +117,9 @@ def _by_callee(operation: Operation, executions: list[Execution]) -> list[list[E
     return [*groups.values(), unanswered] if len(groups) > 1 else [executions]
 
 
-def _delay(operation: Operation, executions: Sequence[Execution], baseline_size: int, request_ms: float) -> Delay:
+def _delay(
+    operation: TracedOperation, executions: Sequence[OperationSpan], baseline_size: int, request_ms: float
+) -> Delay:
     """Return the time that an operation has added to requests since its first `baseline_size` executions.
 
     The time is estimated in two ways: from the mean duration, and from the unusually slow executions. The second method
@@ -140,7 +144,7 @@ def _added_by_higher_mean(before: FloatArray, after: FloatArray) -> float:
 def _stall(durations: FloatArray, baseline_size: int, request_ms: float) -> _Stall:
     high_ms = float(np.sort(durations[:baseline_size])[int(_HIGH_QUANTILE * baseline_size)])
     is_stalled = durations > _STALL_FACTOR * max(high_ms, MIN_DURATION_MS)
-    rise = increase(is_stalled, baseline_size)
+    rise = find_frequency_increase(is_stalled, baseline_size)
     if rise.evidence <= _MIN_EVIDENCE:
         return _Stall()
     recent = durations[rise.start :]

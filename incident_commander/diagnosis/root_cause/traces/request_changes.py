@@ -17,11 +17,11 @@ from .delays import (
     NOISE_STANDARD_ERRORS,
     AddedTime,
     Delay,
-    added_time_by_service,
-    delays_since,
+    measure_operation_delays,
+    sum_added_time_by_service,
 )
-from .request_paths import Diversion, diversions
-from .span_groups import Execution, Operation, executions_of
+from .request_paths import Diversion, find_request_diversions
+from .span_groups import OperationSpan, TracedOperation, group_spans_by_operation
 
 _MIN_SHIFT_STANDARD_ERRORS = 5.0
 """The shift in request durations that counts as a change point. It is high, because every possible time is tested."""
@@ -80,24 +80,24 @@ class RequestChanges:
         return tuple(sorted({*self.diverted, *slow, *failing}))
 
 
-def request_changes(spans: Iterable[Span], onset: float, logs: tuple[LogRecord, ...] = ()) -> RequestChanges:
+def find_request_changes(spans: Iterable[Span], onset: float, logs: tuple[LogRecord, ...] = ()) -> RequestChanges:
     """Compare requests before and after the clearest change point, or before and after `onset` if there is none."""
-    executions = executions_of(spans)
+    executions = group_spans_by_operation(spans)
     roots = [execution.span for group in executions.values() for execution in group if execution.is_root]
     changed_at = _change_point(roots, onset)
     earlier_durations = [root.duration_ms for root in roots if root.start.timestamp() < changed_at]
     later_requests = len(roots) - len(earlier_durations)
     request_ms = max(float(np.mean(earlier_durations)), MIN_DURATION_MS) if earlier_durations else MIN_DURATION_MS
 
-    delays = delays_since(executions, changed_at, request_ms)
+    delays = measure_operation_delays(executions, changed_at, request_ms)
     total_ms = sum(delay.added_ms for delay in delays)
-    added = added_time_by_service(delays) if total_ms else {}
+    added = sum_added_time_by_service(delays) if total_ms else {}
     return RequestChanges(
         growth=total_ms / max(1, later_requests) / request_ms,
         added={service: (time.internal_ms + time.network_ms) / total_ms for service, time in added.items()},
         on_the_way=frozenset(service for service, time in added.items() if _is_network_delay(time, total_ms)),
         stalled=_strongest_stall(delays, total_ms),
-        diverted=diversions(executions, logs, onset),
+        diverted=find_request_diversions(executions, logs, onset),
         failing=_failure_shares(executions, min(changed_at, onset)),
     )
 
@@ -143,7 +143,9 @@ def _strongest_stall(delays: Sequence[Delay], total_ms: float) -> float:
     return max(strengths, default=0.0)
 
 
-def _failure_shares(executions: Mapping[Operation, Sequence[Execution]], since: float) -> dict[ServiceName, float]:
+def _failure_shares(
+    executions: Mapping[TracedOperation, Sequence[OperationSpan]], since: float
+) -> dict[ServiceName, float]:
     """Return the share of additional failures that begin in each service."""
     failures: defaultdict[ServiceName, float] = defaultdict(float)
     for operation, group in executions.items():
@@ -153,7 +155,7 @@ def _failure_shares(executions: Mapping[Operation, Sequence[Execution]], since: 
     return {service: count / total for service, count in sorted(failures.items())}
 
 
-def _additional_failures(executions: Sequence[Execution], since: float) -> float:
+def _additional_failures(executions: Sequence[OperationSpan], since: float) -> float:
     """Return how many more failures than usual began in an operation, or 0 if the increase may be noise."""
     failures = [execution for execution in executions if execution.span.error and not execution.has_failed_child]
     recent_failures = sum(failure.at >= since for failure in failures)
@@ -167,7 +169,7 @@ def _additional_failures(executions: Sequence[Execution], since: float) -> float
     return 0.0
 
 
-def _responsible_service(operation: Operation, executions: Sequence[Execution]) -> ServiceName:
+def _responsible_service(operation: TracedOperation, executions: Sequence[OperationSpan]) -> ServiceName:
     """Return the service that an operation's failures count against. For an unanswered call, that is its callee."""
     callees = {child.service for execution in executions for child in execution.child_operations}
     if len(callees) == 1 and not operation.is_entry:

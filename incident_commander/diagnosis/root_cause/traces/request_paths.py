@@ -19,12 +19,12 @@ import numpy as np
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord, Signal
-from incident_commander.diagnosis.anomalies.frequency import increase
-from incident_commander.diagnosis.call_graph import mentioned
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.anomalies.frequency import find_frequency_increase
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
+from incident_commander.diagnosis.words import quote_log_message
 
-from .request_steps import Request, RequestKind, Step, logged_requests, traced_requests
-from .span_groups import Execution, Operation
+from .request_steps import RequestKind, RequestStep, TracedRequest, extract_logged_requests, extract_traced_requests
+from .span_groups import OperationSpan, TracedOperation
 
 _MIN_BASELINE_REQUESTS = 3
 """The number of requests required before the onset to establish that one step usually follows another."""
@@ -70,30 +70,30 @@ class _BrokenHabit:
         evidence: The log-likelihood ratio of the change.
     """
 
-    step: Step
-    missing: Step
-    before: Sequence[Request]
-    since: Sequence[Request]
-    skipping: Sequence[Request]
+    step: RequestStep
+    missing: RequestStep
+    before: Sequence[TracedRequest]
+    since: Sequence[TracedRequest]
+    skipping: Sequence[TracedRequest]
     evidence: float
 
 
-def diversions(
-    executions: Mapping[Operation, Sequence[Execution]], logs: tuple[LogRecord, ...], onset: float
+def find_request_diversions(
+    executions: Mapping[TracedOperation, Sequence[OperationSpan]], logs: tuple[LogRecord, ...], onset: float
 ) -> dict[ServiceName, Diversion]:
     """Return each service's clearest diversion of requests from their usual path, starting at about `onset`."""
-    in_logs = list(_diversions_of(logged_requests(logs), onset))
+    in_logs = list(_diversions_of(extract_logged_requests(logs), onset))
     # Log lines show finer steps than spans do. If they show where it begins, spans show the consequences.
     unexplained = 1.0 - max((diversion.strength for _, diversion in in_logs), default=0.0)
     in_spans = [
         (service, replace(diversion, strength=diversion.strength * unexplained))
-        for service, diversion in _diversions_of(traced_requests(executions), onset)
+        for service, diversion in _diversions_of(extract_traced_requests(executions), onset)
     ]
     weakest_first = sorted((*in_logs, *in_spans), key=lambda entry: entry[1].strength)
     return {service: diversion for service, diversion in weakest_first if diversion.strength >= _MIN_STRENGTH}
 
 
-def _diversions_of(requests: Sequence[Request], onset: float) -> Iterator[tuple[ServiceName, Diversion]]:
+def _diversions_of(requests: Sequence[TracedRequest], onset: float) -> Iterator[tuple[ServiceName, Diversion]]:
     pairs = _usual_pairs(requests, onset)
     habits = list(_broken_habits(requests, pairs, onset))
     strongest_evidence = max((habit.evidence for habit in habits), default=0.0)
@@ -109,7 +109,7 @@ def _diversions_of(requests: Sequence[Request], onset: float) -> Iterator[tuple[
             yield service, Diversion(signal, strength * share, _describe(habit, replacement))
 
 
-def _usual_pairs(requests: Sequence[Request], onset: float) -> list[tuple[Step, Step]]:
+def _usual_pairs(requests: Sequence[TracedRequest], onset: float) -> list[tuple[RequestStep, RequestStep]]:
     """Return the pairs of consecutive steps that were common before the onset. These are the possible habits."""
     pair_counts = Counter(pair for request in requests if request.at < onset for pair in pairwise(request.positions))
     step_counts = Counter(step for step, _ in pair_counts.elements())
@@ -120,7 +120,9 @@ def _usual_pairs(requests: Sequence[Request], onset: float) -> list[tuple[Step, 
     ]
 
 
-def _broken_habits(requests: Sequence[Request], pairs: list[tuple[Step, Step]], onset: float) -> Iterator[_BrokenHabit]:
+def _broken_habits(
+    requests: Sequence[TracedRequest], pairs: list[tuple[RequestStep, RequestStep]], onset: float
+) -> Iterator[_BrokenHabit]:
     requests_by_step = _requests_by_step(requests)
     kinds_by_pair = _kinds_by_pair(requests)
     for step, successor in pairs:
@@ -132,17 +134,17 @@ def _broken_habits(requests: Sequence[Request], pairs: list[tuple[Step, Step]], 
             yield habit
 
 
-def _requests_by_step(requests: Sequence[Request]) -> dict[Step, list[Request]]:
-    requests_by_step: defaultdict[Step, list[Request]] = defaultdict(list)
+def _requests_by_step(requests: Sequence[TracedRequest]) -> dict[RequestStep, list[TracedRequest]]:
+    requests_by_step: defaultdict[RequestStep, list[TracedRequest]] = defaultdict(list)
     for request in requests:
         for step in request.positions:
             requests_by_step[step].append(request)
     return requests_by_step
 
 
-def _kinds_by_pair(requests: Sequence[Request]) -> dict[tuple[Step, Step], set[RequestKind]]:
+def _kinds_by_pair(requests: Sequence[TracedRequest]) -> dict[tuple[RequestStep, RequestStep], set[RequestKind]]:
     """Return the kinds of request that take each pair of consecutive steps."""
-    kinds_by_pair: defaultdict[tuple[Step, Step], set[RequestKind]] = defaultdict(set)
+    kinds_by_pair: defaultdict[tuple[RequestStep, RequestStep], set[RequestKind]] = defaultdict(set)
     for request in requests:
         # A request that never leaves its first service may have been of any kind.
         kinds = {request.kind, RequestKind(request.kind.first_step, onward_step=None)}
@@ -151,14 +153,16 @@ def _kinds_by_pair(requests: Sequence[Request]) -> dict[tuple[Step, Step], set[R
     return kinds_by_pair
 
 
-def _test_habit(step: Step, successor: Step, requests: list[Request], onset: float) -> _BrokenHabit | None:
+def _test_habit(
+    step: RequestStep, successor: RequestStep, requests: list[TracedRequest], onset: float
+) -> _BrokenHabit | None:
     """Return a broken habit if the requests, which all reach `step`, have clearly begun to skip its successor."""
     skips = np.array([successor not in request.positions for request in requests])
     earlier_requests = bisect_left(requests, onset - _MAX_EARLY_SECONDS, key=lambda request: request.at)
     baseline_size = max(_MIN_BASELINE_REQUESTS, earlier_requests)
     if not skips[baseline_size:].any() or skips[:baseline_size].mean() > _MAX_EXCEPTION_SHARE:
         return None
-    rise = increase(skips, baseline_size)
+    rise = find_frequency_increase(skips, baseline_size)
     if rise.evidence <= _MIN_EVIDENCE:
         return None
     since = requests[rise.start :]
@@ -177,15 +181,15 @@ def _is_recovery(habit: _BrokenHabit) -> bool:
     return _typical_steps_left(habit.step, habit.skipping) > _typical_steps_left(habit.step, habit.before) + 1
 
 
-def _typical_steps_left(step: Step, requests: Sequence[Request]) -> float:
+def _typical_steps_left(step: RequestStep, requests: Sequence[TracedRequest]) -> float:
     """Return the median number of steps, other than errors, that the requests take from a step onwards."""
     remaining_paths = (list(request.positions)[request.positions[step] :] for request in requests)
     return median(sum(not later.is_error for later in path) for path in remaining_paths)
 
 
-def _first_breaks(habits: list[_BrokenHabit]) -> dict[Request, int]:
+def _first_breaks(habits: list[_BrokenHabit]) -> dict[TracedRequest, int]:
     """Return the position at which each request first breaks a habit."""
-    first_breaks: dict[Request, int] = {}
+    first_breaks: dict[TracedRequest, int] = {}
     for habit in habits:
         for request in habit.skipping:
             position = request.positions[habit.step]
@@ -198,16 +202,16 @@ def _probability(evidence: float, *, tests: int) -> float:
     return 1.0 / (1.0 + math.exp((_EVEN_ODDS_EVIDENCE + math.log(tests) - evidence) / _EVIDENCE_SCALE))
 
 
-def _step_taken_instead(habit: _BrokenHabit) -> Step | None:
+def _step_taken_instead(habit: _BrokenHabit) -> RequestStep | None:
     """Return the step that most often replaces the missing one, or None if the requests most often end there."""
-    next_steps: Counter[Step | None] = Counter()
+    next_steps: Counter[RequestStep | None] = Counter()
     for request in habit.skipping:
         path = [*request.positions, None]
         next_steps[path[request.positions[habit.step] + 1]] += 1
     return max(next_steps, key=lambda step: next_steps[step])
 
 
-def _blame_shares(habit: _BrokenHabit, replacement: Step | None) -> list[tuple[ServiceName, float]]:
+def _blame_shares(habit: _BrokenHabit, replacement: RequestStep | None) -> list[tuple[ServiceName, float]]:
     """Return each service that may be responsible for a skipped step, with its share of the blame.
 
     A service is suspected if it skipped its step or logged an error in place of that step.
@@ -227,29 +231,29 @@ def _blame_shares(habit: _BrokenHabit, replacement: Step | None) -> list[tuple[S
     return [(missing.service, _AMBIGUOUS_SHARE if may_be_reworded else 1.0)]
 
 
-def _is_first_step_in_service(step: Step, request: Request) -> bool:
+def _is_first_step_in_service(step: RequestStep, request: TracedRequest) -> bool:
     earlier_steps = list(request.positions)[: request.positions[step]]
     return all(earlier.service != step.service for earlier in earlier_steps)
 
 
 def _blame_between_services(
-    caller: ServiceName, callee: ServiceName, error: Step | None
+    caller: ServiceName, callee: ServiceName, error: RequestStep | None
 ) -> list[tuple[ServiceName, float]]:
     """Share the blame for requests that end between two services. An error usually names a callee that is at fault."""
-    if error is None or mentioned(error.text, {callee}):
+    if error is None or find_service_names_in_text(error.text, {callee}):
         return [(caller, _AMBIGUOUS_SHARE), (callee, _AMBIGUOUS_SHARE)]
     return [(caller, _AMBIGUOUS_SHARE)]
 
 
-def _describe(habit: _BrokenHabit, replacement: Step | None) -> str:
+def _describe(habit: _BrokenHabit, replacement: RequestStep | None) -> str:
     missing = habit.missing
     skipped_before = sum(missing not in request.positions for request in habit.before)
     noun = "a log line like" if missing.is_logged else "the operation"
     sentence = (
         f"{len(habit.skipping)} of {len(habit.since)} comparable requests skipped {noun} "
-        f"{quoted(missing.text, _MAX_QUOTED_LENGTH)} in {missing.service} "
+        f"{quote_log_message(missing.text, _MAX_QUOTED_LENGTH)} in {missing.service} "
         f"({skipped_before} of {len(habit.before)} before the problem)"
     )
     if replacement is not None and replacement.is_error:
-        return f"{sentence}; {replacement.service} logged {quoted(replacement.text, _MAX_QUOTED_LENGTH)} instead."
+        return f"{sentence}; {replacement.service} logged {quote_log_message(replacement.text, _MAX_QUOTED_LENGTH)} instead."
     return f"{sentence}."

@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.diagnosis.logs.patterns import templates_of
+from incident_commander.diagnosis.logs.patterns import mine_record_templates
 
-from .span_groups import Execution, Operation
+from .span_groups import OperationSpan, TracedOperation
 
 _TRACE_FIELD = re.compile(r"trace[._-]?id$", re.IGNORECASE)
 _STATEMENT = re.compile(r"(?<![^:={<])(?:[^\w.:={<]*+[\w.]++){4}[^:={<]*")
@@ -22,7 +22,7 @@ _EXPORT_INTERVAL_SECONDS = 5.0
 
 
 @dataclass(slots=True, eq=False)
-class Step:
+class RequestStep:
     """An operation or a log statement.
 
     Attributes:
@@ -42,26 +42,26 @@ class RequestKind(NamedTuple):
     A gateway often gives all its spans one name, so the first step in another service also counts, if there is one.
     """
 
-    first_step: Step
-    onward_step: Step | None
+    first_step: RequestStep
+    onward_step: RequestStep | None
 
 
 @dataclass(slots=True, eq=False)
-class Request:
+class TracedRequest:
     """One traced request. `positions` maps each distinct step to its position, in order."""
 
     at: float
     kind: RequestKind
-    positions: dict[Step, int]
+    positions: dict[RequestStep, int]
 
 
-_Event = tuple[str, float, Step]
+_Event = tuple[str, float, RequestStep]
 """A trace ID, a time in seconds since the epoch, and the step that the request took then."""
 _Statement = tuple[ServiceName, str, bool]
 """A service, the fixed beginning of a log line, and whether the line is a warning or an error."""
 
 
-def traced_requests(executions: Mapping[Operation, Sequence[Execution]]) -> list[Request]:
+def extract_traced_requests(executions: Mapping[TracedOperation, Sequence[OperationSpan]]) -> list[TracedRequest]:
     """Return the finished requests that spans show, in order of time.
 
     Failed requests are skipped, because their errors already show where they ended.
@@ -69,15 +69,15 @@ def traced_requests(executions: Mapping[Operation, Sequence[Execution]]) -> list
     return _finished_requests(_span_events(executions))
 
 
-def logged_requests(logs: tuple[LogRecord, ...]) -> list[Request]:
+def extract_logged_requests(logs: tuple[LogRecord, ...]) -> list[TracedRequest]:
     """Return the finished requests that log lines with a trace ID show, in order of time."""
     return _finished_requests(_log_events(logs))
 
 
-def _span_events(executions: Mapping[Operation, Sequence[Execution]]) -> Iterator[_Event]:
+def _span_events(executions: Mapping[TracedOperation, Sequence[OperationSpan]]) -> Iterator[_Event]:
     failed = {execution.span.trace_id for group in executions.values() for execution in group if execution.span.error}
     for operation, group in executions.items():
-        step = Step(operation.service, operation.name)
+        step = RequestStep(operation.service, operation.name)
         for execution in group:
             if execution.span.trace_id not in failed:
                 yield execution.span.trace_id, execution.at, step
@@ -85,9 +85,9 @@ def _span_events(executions: Mapping[Operation, Sequence[Execution]]) -> Iterato
 
 def _log_events(logs: tuple[LogRecord, ...]) -> Iterator[_Event]:
     fixed_beginning = cache(_fixed_beginning)
-    steps: dict[tuple[_Statement, bool], Step] = {}
+    steps: dict[tuple[_Statement, bool], RequestStep] = {}
     latest_in_trace: dict[str, tuple[_Statement, LogRecord]] = {}
-    for record, template in zip(logs, templates_of(logs), strict=True):
+    for record, template in zip(logs, mine_record_templates(logs), strict=True):
         trace_id = _trace_id(record)
         if not trace_id:
             continue
@@ -97,7 +97,9 @@ def _log_events(logs: tuple[LogRecord, ...]) -> Iterator[_Event]:
         previous_statement, previous_record = latest_in_trace.get(trace_id, (None, None))
         is_repetition = statement == previous_statement and record != previous_record
         latest_in_trace[trace_id] = statement, record
-        step = steps.setdefault((statement, is_repetition), Step(record.service, "", is_logged=True, is_error=is_error))
+        step = steps.setdefault(
+            (statement, is_repetition), RequestStep(record.service, "", is_logged=True, is_error=is_error)
+        )
         step.text = record.message
         yield trace_id, record.at.timestamp(), step
 
@@ -115,8 +117,8 @@ def _trace_id(record: LogRecord) -> str:
     return ""
 
 
-def _finished_requests(events: Iterable[_Event]) -> list[Request]:
-    paths: defaultdict[str, list[Step]] = defaultdict(list)
+def _finished_requests(events: Iterable[_Event]) -> list[TracedRequest]:
+    paths: defaultdict[str, list[RequestStep]] = defaultdict(list)
     started: dict[str, float] = {}
     ended: dict[str, float] = {}
     for trace_id, at, step in sorted(events, key=lambda event: event[1]):
@@ -127,10 +129,10 @@ def _finished_requests(events: Iterable[_Event]) -> list[Request]:
     return [_request(started[trace_id], path) for trace_id, path in paths.items() if ended[trace_id] < complete_until]
 
 
-def _request(at: float, path: list[Step]) -> Request:
+def _request(at: float, path: list[RequestStep]) -> TracedRequest:
     positions = {step: position for position, step in enumerate(dict.fromkeys(path))}
     first_step = path[0]
     onward_step = None
     if not first_step.is_logged:
         onward_step = next((step for step in positions if step.service != first_step.service), None)
-    return Request(at, RequestKind(first_step, onward_step), positions)
+    return TracedRequest(at, RequestKind(first_step, onward_step), positions)

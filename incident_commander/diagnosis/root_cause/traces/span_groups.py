@@ -22,7 +22,7 @@ _SpanKey = tuple[str, str]
 """A trace ID and a span ID."""
 
 
-class Operation(NamedTuple):
+class TracedOperation(NamedTuple):
     """A group of a service's spans that have the same name, ignoring any identifiers in the name.
 
     Attributes:
@@ -35,7 +35,7 @@ class Operation(NamedTuple):
 
 
 @dataclass(slots=True)
-class Execution:
+class OperationSpan:
     """One span of an operation.
 
     Attributes:
@@ -49,18 +49,20 @@ class Execution:
     at: float
     is_root: bool
     self_ms: float
-    child_operations: frozenset[Operation] = frozenset()
+    child_operations: frozenset[TracedOperation] = frozenset()
     has_failed_child: bool = False
 
 
-def executions_of(spans: Iterable[Span]) -> dict[Operation, list[Execution]]:
+def group_spans_by_operation(spans: Iterable[Span]) -> dict[TracedOperation, list[OperationSpan]]:
     """Return the executions of each operation in order of time. Duplicate spans are counted once."""
     executions = {
-        (span.trace_id, span.span_id): Execution(span, span.start.timestamp(), is_root=True, self_ms=span.duration_ms)
+        (span.trace_id, span.span_id): OperationSpan(
+            span, span.start.timestamp(), is_root=True, self_ms=span.duration_ms
+        )
         for span in sorted(spans, key=lambda span: span.start)
     }
-    by_operation: defaultdict[Operation, list[Execution]] = defaultdict(list)
-    children: defaultdict[_SpanKey, list[Execution]] = defaultdict(list)
+    by_operation: defaultdict[TracedOperation, list[OperationSpan]] = defaultdict(list)
+    children: defaultdict[_SpanKey, list[OperationSpan]] = defaultdict(list)
     for execution in executions.values():
         span = execution.span
         parent_key = span.trace_id, span.parent_id or ""
@@ -81,11 +83,11 @@ def executions_of(spans: Iterable[Span]) -> dict[Operation, list[Execution]]:
 
 
 @lru_cache(maxsize=4096)
-def _operation(service: ServiceName, name: str, is_entry: bool) -> Operation:
-    return Operation(service, _IDENTIFIER.sub("*", name), is_entry)
+def _operation(service: ServiceName, name: str, is_entry: bool) -> TracedOperation:
+    return TracedOperation(service, _IDENTIFIER.sub("*", name), is_entry)
 
 
-def _subtract_children(parent: Execution, children: list[Execution]) -> None:
+def _subtract_children(parent: OperationSpan, children: list[OperationSpan]) -> None:
     """Reduce a span's self time by the time during which at least one child was running."""
     busy_until_ms = -math.inf
     for child in children:
@@ -98,7 +100,7 @@ def _subtract_children(parent: Execution, children: list[Execution]) -> None:
         busy_until_ms = max(end_ms, busy_until_ms)
 
 
-def _subtract_wrapped_siblings(siblings: list[Execution]) -> None:
+def _subtract_wrapped_siblings(siblings: list[OperationSpan]) -> None:
     """Reduce the self time of each leaf span that only waits for its next sibling.
 
     Asynchronous frameworks report a handler and the call that it waits for as children of the same span.

@@ -8,14 +8,14 @@ import numpy as np
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.texts.wording import metric_of
+from incident_commander.core.texts.wording import format_service_metric
 from incident_commander.diagnosis.root_cause.resources import GROWN
 from incident_commander.fixes.catalogue import ActionSpec
 
 from ..leads import PROCESS_FAULTS, RESTART_SUCCESS_PROBABILITY
 from ..preference import Rating
 from .findings import PredictionFindings
-from .loads import EXHAUSTED_UTILISATION, Load
+from .loads import EXHAUSTED_UTILISATION, ResourceLoad
 
 _UNEXPLAINED_SYMPTOM_BENEFIT = 0.7
 """The expected benefit of rolling back or restarting the service in which the symptoms start.
@@ -50,7 +50,7 @@ _DEFAULT_ADMITTED_SHARE = 0.7
 """The share of requests that a rate limit is assumed to admit if its arguments do not say."""
 
 
-def benefit_of(action: Action, spec: ActionSpec, findings: PredictionFindings) -> Rating:
+def estimate_action_benefit(action: Action, spec: ActionSpec, findings: PredictionFindings) -> Rating:
     """Return the share of the target's excess load or failures that the action would remove, and the reason."""
     if direct := _direct_benefit(action, findings):
         return direct
@@ -64,7 +64,7 @@ def benefit_of(action: Action, spec: ActionSpec, findings: PredictionFindings) -
     return rating
 
 
-def benefit_of_new_processes(target: ServiceName, fault: FaultKind | None, findings: PredictionFindings) -> Rating:
+def estimate_restart_benefit(target: ServiceName, fault: FaultKind | None, findings: PredictionFindings) -> Rating:
     """Return how much lasting impact a restart would remove, if the evidence suggests a hang or a leak."""
     score = findings.stuck.get(target, 0.0)
     if fault == "connection_pool_exhaustion":
@@ -129,7 +129,7 @@ def _reachable_from(service: ServiceName, calls: tuple[tuple[ServiceName, Servic
 class _Bottleneck(NamedTuple):
     """An abnormal resource, and how much it contributes to its service's problem relative to the others."""
 
-    load: Load
+    load: ResourceLoad
     weight: float
 
 
@@ -157,18 +157,18 @@ def _load_relief(
         relief = _share_of_excess_removed(load, after) * (1.0 - load.waiting_share) * weight / total_weight
         total_relief += relief
         if relief > largest.score:
-            metric = metric_of(f"{load.resource}_usage", action.target)
+            metric = format_service_metric(f"{load.resource}_usage", action.target)
             largest = Rating(relief, f"{metric} would fall from {load.now:.0%} to about {after:.0%}.")
     worst_exhaustion = max((each.load.exhaustion for each in bottlenecks), default=0.0)
     return Rating(total_relief * worst_exhaustion, largest.reason)
 
 
-def _share_of_excess_removed(load: Load, utilisation_after: float) -> float:
+def _share_of_excess_removed(load: ResourceLoad, utilisation_after: float) -> float:
     excess = max(load.now - min(load.usual, _MAX_HEALTHY_UTILISATION), _MIN_EXCESS_UTILISATION)
     return float(np.clip((load.now - utilisation_after) / excess, 0.0, 1.0))
 
 
-def _utilisation_after(action: Action, load: Load, findings: PredictionFindings) -> float:
+def _utilisation_after(action: Action, load: ResourceLoad, findings: PredictionFindings) -> float:
     """Return the expected utilisation of a resource after the action."""
     match action.name:
         case "scale_out" if action.target in findings.in_retry_storm:

@@ -7,26 +7,38 @@ from pydantic import Field
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Evidence, Prediction
 from incident_commander.core.telemetry import Observations
-from incident_commander.diagnosis.anomalies.deviations import Deviation, deviations_seen
-from incident_commander.diagnosis.call_graph import call_graph
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
+from incident_commander.diagnosis.anomalies.deviations import Deviation, find_significant_deviations
+from incident_commander.diagnosis.call_graph import build_call_graph
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.diagnosis.root_cause.lead_rules.load_surges import are_repeated
-from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
 from incident_commander.diagnosis.root_cause.leads import Leads
-from incident_commander.diagnosis.root_cause.resources import GROWN, harm_now, is_symptom, onset_of, traffic_factor
-from incident_commander.platforms.aws.actions.opinions import would_help
-from incident_commander.platforms.hosts.actions.opinions import would_work_again
-from incident_commander.platforms.kubernetes.actions.opinions import would_recover
+from incident_commander.diagnosis.root_cause.resources import (
+    GROWN,
+    compute_traffic_factor,
+    find_deviation_onset,
+    is_symptom,
+    measure_current_impact,
+)
+from incident_commander.platforms.aws.actions.opinions import score_aws_recovery
+from incident_commander.platforms.hosts.actions.opinions import score_host_recovery
+from incident_commander.platforms.kubernetes.actions.opinions import score_pod_recovery
 
 from ..case import Case
-from ..coverage import coverage
-from ..leads import PROCESS_FAULTS, leads_to_act_on, stopped_since, strength_by_service, support_for
-from ..metric_evidence import metric_evidence
-from ..objections import Objection, adds_load, objections
-from ..opinions import Opinions, opinions
+from ..coverage import measure_metric_coverage
+from ..leads import (
+    PROCESS_FAULTS,
+    compute_strength_by_service,
+    compute_support_by_service,
+    find_actionable_leads,
+    find_service_stop_times,
+)
+from ..metric_evidence import build_metric_evidence
+from ..objections import Objection, collect_objections, object_to_added_load
+from ..opinions import Opinions, score_defect_fixes
 from ..signs import is_problem
-from .forecasts import predict
-from .loads import Load, measure_loads
+from .forecasts import build_predictions
+from .loads import ResourceLoad, measure_loads
 
 _MAX_PREDICTIONS = 6
 """How many of the most probable predictions are reported. A responder does not read a longer list."""
@@ -69,7 +81,7 @@ class PredictionFindings(Value):
     """
 
     predictions: tuple[Prediction, ...]
-    loads: tuple[Load, ...]
+    loads: tuple[ResourceLoad, ...]
     changes: tuple[TimedChange, ...]
     symptoms: dict[ServiceName, float]
     calls: tuple[tuple[ServiceName, ServiceName], ...]
@@ -92,36 +104,38 @@ class PredictionFindings(Value):
 def examine(case: Case) -> PredictionFindings:
     """Forecast every persistent symptom and every resource that has a limited capacity."""
     telemetry = case.observations
-    deviations = deviations_seen(telemetry)
+    deviations = find_significant_deviations(telemetry)
     symptoms = [each for each in deviations if each.harmful_now and is_symptom(each)]
     symptom_scores = _worst_scores(symptoms)
     onsets = _problem_onsets(deviations)
     loads, trends = measure_loads(telemetry)
-    predictions = predict(case, trends, symptoms)
-    leads = leads_to_act_on(telemetry)
-    graph = call_graph(telemetry)
-    release = blamed_release(telemetry)
-    defect_opinions = opinions(case, would_recover, would_help, would_work_again)
-    metrics = [metric_evidence(each, telemetry) for each in deviations[:_MAX_EVIDENCE]]
-    metric_confidence = max((each.score for each in deviations), default=coverage(telemetry))
+    predictions = build_predictions(case, trends, symptoms)
+    leads = find_actionable_leads(telemetry)
+    graph = build_call_graph(telemetry)
+    release = find_blamed_release(telemetry)
+    defect_opinions = score_defect_fixes(case, score_pod_recovery, score_aws_recovery, score_host_recovery)
+    metrics = [build_metric_evidence(each, telemetry) for each in deviations[:_MAX_EVIDENCE]]
+    metric_confidence = max((each.score for each in deviations), default=measure_metric_coverage(telemetry))
     return PredictionFindings(
         predictions=tuple(predictions[:_MAX_PREDICTIONS]),
         loads=tuple(sorted(loads, key=lambda load: (-load.exhaustion, load.service, load.resource))),
-        changes=_timed_changes(telemetry, stopped_since(leads) | onsets),
+        changes=_timed_changes(telemetry, find_service_stop_times(leads) | onsets),
         symptoms=symptom_scores,
         calls=telemetry.topology.calls,
         persists=max(_persistence(case, leads), _full_disk_probability(predictions, loads)),
-        traffic_growth={name: traffic_factor(name, deviations) for name in symptom_scores.keys() | onsets.keys()},
+        traffic_growth={
+            name: compute_traffic_factor(name, deviations) for name in symptom_scores.keys() | onsets.keys()
+        },
         in_retry_storm=tuple(sorted(name for name in symptom_scores if are_repeated(name, deviations, graph))),
-        attacked=strength_by_service(leads, "attack_traffic"),
-        stalled=_stalled(leads),
-        compromised=_compromised(leads),
-        stopped=_stopped(leads),
+        attacked=compute_strength_by_service(leads, "attack_traffic"),
+        stalled=_score_stalled_services(leads),
+        compromised=_score_compromised_services(leads),
+        stopped=_score_stopped_services(leads),
         stuck=_stuck(leads, deviations),
         bad_releases={f"{release.service} {release.change.reference}": release.certainty} if release else {},
         series_read=len(telemetry.metrics),
         defect_opinions=defect_opinions,
-        objections=objections(telemetry, adds_load),
+        objections=collect_objections(telemetry, object_to_added_load),
         evidence=(*defect_opinions.evidence, *metrics),
         confidence=max(defect_opinions.confidence, metric_confidence),
     )
@@ -141,7 +155,7 @@ def _problem_onsets(deviations: Sequence[Deviation]) -> dict[ServiceName, float]
     for deviation in deviations:
         if is_problem(deviation):
             by_service.setdefault(deviation.series.service, []).append(deviation)
-    return {service: onset_of(tuple(problems)) for service, problems in by_service.items()}
+    return {service: find_deviation_onset(tuple(problems)) for service, problems in by_service.items()}
 
 
 def _timed_changes(telemetry: Observations, onsets: dict[ServiceName, float]) -> tuple[TimedChange, ...]:
@@ -157,37 +171,39 @@ def _timed_changes(telemetry: Observations, onsets: dict[ServiceName, float]) ->
 
 def _persistence(case: Case, leads: Leads) -> float:
     """Return the probability that the current impact continues, or that a fault exists which does not end by itself."""
-    impact = harm_now(deviations_seen(case.observations), case.impact)
-    release = blamed_release(case.observations)
+    impact = measure_current_impact(find_significant_deviations(case.observations), case.impact)
+    release = find_blamed_release(case.observations)
     return max(
         impact * (1.0 - (1.0 - _TRANSIENT_PERSISTENCE) * leads.transient_probability),
         release.certainty if release else 0.0,
-        *_compromised(leads).values(),
-        *_stopped(leads).values(),
-        *(_STALL_PERSISTENCE * strength for strength in _stalled(leads).values()),
+        *_score_compromised_services(leads).values(),
+        *_score_stopped_services(leads).values(),
+        *(_STALL_PERSISTENCE * strength for strength in _score_stalled_services(leads).values()),
     )
 
 
-def _full_disk_probability(predictions: Sequence[Prediction], loads: Sequence[Load]) -> float:
+def _full_disk_probability(predictions: Sequence[Prediction], loads: Sequence[ResourceLoad]) -> float:
     """Return the probability that a disk is full now or will be soon. A disk does not empty by itself."""
-    predicted = [each.probability for each in predictions if meaning_of(each.metric, each.unit).resource == "disk"]
+    predicted = [
+        each.probability for each in predictions if infer_metric_meaning(each.metric, each.unit).resource == "disk"
+    ]
     measured = [load.exhaustion for load in loads if load.resource == "disk" and load.onset is not None]
     return max([*predicted, *measured], default=0.0)
 
 
-def _stalled(leads: Leads) -> dict[ServiceName, float]:
-    return strength_by_service(leads, "node_failure", "cache_failure")
+def _score_stalled_services(leads: Leads) -> dict[ServiceName, float]:
+    return compute_strength_by_service(leads, "node_failure", "cache_failure")
 
 
-def _compromised(leads: Leads) -> dict[ServiceName, float]:
-    return strength_by_service(leads, "credential_compromise")
+def _score_compromised_services(leads: Leads) -> dict[ServiceName, float]:
+    return compute_strength_by_service(leads, "credential_compromise")
 
 
-def _stopped(leads: Leads) -> dict[ServiceName, float]:
+def _score_stopped_services(leads: Leads) -> dict[ServiceName, float]:
     return {lead.service: lead.strength * lead.concern for lead in leads.leads if lead.fault == "service_down"}
 
 
 def _stuck(leads: Leads, deviations: tuple[Deviation, ...]) -> dict[ServiceName, float]:
     """Return the evidence for a hang or a leak in each service whose traffic has not grown."""
-    support = support_for(leads, *PROCESS_FAULTS)
-    return {name: strength for name, strength in support.items() if traffic_factor(name, deviations) < GROWN}
+    support = compute_support_by_service(leads, *PROCESS_FAULTS)
+    return {name: strength for name, strength in support.items() if compute_traffic_factor(name, deviations) < GROWN}

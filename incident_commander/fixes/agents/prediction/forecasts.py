@@ -6,12 +6,12 @@ from decimal import Decimal
 
 from incident_commander.core.diagnosis.findings import NOT_RECOVERED, Prediction
 from incident_commander.diagnosis.anomalies.deviations import Deviation
-from incident_commander.diagnosis.words import amount, sentence
+from incident_commander.diagnosis.words import describe_deviation, format_rounded_amount
 
 from ..case import Case
-from ..error_budget import budget_outlook
+from ..error_budget import describe_budget_outlook
 from ..preference import EVEN_ODDS
-from .loads import EXHAUSTED_UTILISATION, HORIZON, Trend
+from .loads import EXHAUSTED_UTILISATION, HORIZON, ResourceTrend
 
 SYMPTOM_HORIZON = timedelta(minutes=10)
 """How far ahead symptoms are predicted. It is short, because a symptom has no trend that could be extended."""
@@ -27,14 +27,14 @@ _MAX_TIME_TO_LIMIT = timedelta(days=365)
 """A trend that would take longer than this to cross its threshold is treated as flat."""
 
 
-def predict(case: Case, trends: Sequence[Trend], symptoms: Sequence[Deviation]) -> list[Prediction]:
+def build_predictions(case: Case, trends: Sequence[ResourceTrend], symptoms: Sequence[Deviation]) -> list[Prediction]:
     """Return the predictions for the resources' trends and the ongoing symptoms, with the most probable first."""
     predictions = [prediction for trend in trends if (prediction := _predict_exhaustion(case, trend)) is not None]
     predictions += [_predict_persistence(case, symptom) for symptom in symptoms[:_MAX_SYMPTOM_PREDICTIONS]]
     return sorted(predictions, key=lambda each: (-each.probability, each.by, each.service, each.metric))
 
 
-def _predict_exhaustion(case: Case, trend: Trend) -> Prediction | None:
+def _predict_exhaustion(case: Case, trend: ResourceTrend) -> Prediction | None:
     """Predict when a resource will be exhausted.
 
     Return None if the resource is already exhausted or is not expected to run out.
@@ -56,8 +56,8 @@ def _predict_exhaustion(case: Case, trend: Trend) -> Prediction | None:
         probability=round(min(forecast.probability, _MAX_EXHAUSTION_PROBABILITY), 3),
         usd_per_minute=_cost_per_minute(case),
         basis=(
-            f"{sentence(deviation)} It is now at {amount(forecast.level, series.unit)} and grows by "
-            f"{amount(forecast.slope * 60, series.unit)} per minute."
+            f"{describe_deviation(deviation)} It is now at {format_rounded_amount(forecast.level, series.unit)} and grows by "
+            f"{format_rounded_amount(forecast.slope * 60, series.unit)} per minute."
         ),
         earliest=_time_after(case.now, forecast.earliest),
         latest=_time_after(case.now, forecast.latest),
@@ -77,7 +77,7 @@ def _predict_persistence(case: Case, symptom: Deviation) -> Prediction:
         by=case.now + SYMPTOM_HORIZON,
         probability=round(min(_MAX_SYMPTOM_PROBABILITY, probability), 3),
         usd_per_minute=_cost_per_minute(case),
-        basis=f"{sentence(symptom)} {NOT_RECOVERED} {budget_outlook(symptom.series, case.now)}".rstrip(),
+        basis=f"{describe_deviation(symptom)} {NOT_RECOVERED} {describe_budget_outlook(symptom.series, case.now)}".rstrip(),
     )
 
 

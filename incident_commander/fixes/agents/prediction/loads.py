@@ -8,11 +8,11 @@ import numpy as np
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.telemetry import MetricSeries, Observations, Topology
-from incident_commander.diagnosis.anomalies.deviations import Deviation, clean, deviations_seen
-from incident_commander.diagnosis.forecast.limits import Forecast, time_to_limit
+from incident_commander.diagnosis.anomalies.deviations import Deviation, clean_series, find_significant_deviations
+from incident_commander.diagnosis.forecast.limits import Forecast, forecast_time_to_limit
 from incident_commander.diagnosis.meaning.lexicon import Resource
-from incident_commander.diagnosis.meaning.metric_kinds import meaning_of
-from incident_commander.diagnosis.root_cause.resources import fault_shown, waits_for_callee
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
+from incident_commander.diagnosis.root_cause.resources import infer_service_fault, measure_wait_for_callee
 
 HORIZON = timedelta(minutes=30)
 """How far ahead the agent forecasts."""
@@ -26,7 +26,7 @@ _ASSUMED_USUAL_UTILISATION = 0.1
 """The usual utilisation of a resource of unknown capacity. A value far above the usual one then counts as used up."""
 
 
-class Load(Value):
+class ResourceLoad(Value):
     """The current and usual utilisation of one resource of a service, and its trend.
 
     Attributes:
@@ -45,7 +45,7 @@ class Load(Value):
     waiting_share: float
 
 
-class Trend(NamedTuple):
+class ResourceTrend(NamedTuple):
     """An abnormal resource metric, and the forecast of when the resource will be exhausted."""
 
     deviation: Deviation
@@ -53,20 +53,20 @@ class Trend(NamedTuple):
 
 
 class _Usage(NamedTuple):
-    """The part of a `Load` that depends on the capacity. Only an abnormal resource of known capacity has a trend."""
+    """The part of a `ResourceLoad` that depends on the capacity. Only an abnormal resource of known capacity has a trend."""
 
     usual: float
     now: float
     exhaustion: float
-    trend: Trend | None = None
+    trend: ResourceTrend | None = None
 
 
-def measure_loads(telemetry: Observations) -> tuple[list[Load], list[Trend]]:
+def measure_loads(telemetry: Observations) -> tuple[list[ResourceLoad], list[ResourceTrend]]:
     """Return the load of each resource, and the trends of the abnormal ones."""
-    deviations = deviations_seen(telemetry)
+    deviations = find_significant_deviations(telemetry)
     by_name = {(each.series.service, each.series.metric): each for each in deviations}
-    loads: list[Load] = []
-    trends: list[Trend] = []
+    loads: list[ResourceLoad] = []
+    trends: list[ResourceTrend] = []
     for series in telemetry.metrics:
         deviation = by_name.get((series.service, series.metric))
         usage = _usage(series, deviation)
@@ -80,10 +80,10 @@ def measure_loads(telemetry: Observations) -> tuple[list[Load], list[Trend]]:
 
 def _usage(series: MetricSeries, deviation: Deviation | None) -> _Usage | None:
     """Return the usage of a resource, or None if the series measures none or says nothing about how full it is."""
-    meaning = meaning_of(series.metric, series.unit)
+    meaning = infer_metric_meaning(series.metric, series.unit)
     if meaning.kind != "saturation":
         return None
-    times, values = clean(series.timestamps, series.values)
+    times, values = clean_series(series.timestamps, series.values)
     if values.size < _CURRENT_SAMPLES:
         return None
     capacity = meaning.capacity(series.unit, float(values.max()))
@@ -96,10 +96,12 @@ def _usage(series: MetricSeries, deviation: Deviation | None) -> _Usage | None:
         return usage
     recent = times >= deviation.onset
     limit = EXHAUSTED_UTILISATION * capacity
-    forecast = time_to_limit(times[recent], values[recent], limit, "above", HORIZON.total_seconds())
+    forecast = forecast_time_to_limit(times[recent], values[recent], limit, "above", HORIZON.total_seconds())
     if forecast is None:
         return usage
-    return usage._replace(exhaustion=max(usage.exhaustion, forecast.probability), trend=Trend(deviation, forecast))
+    return usage._replace(
+        exhaustion=max(usage.exhaustion, forecast.probability), trend=ResourceTrend(deviation, forecast)
+    )
 
 
 def _usage_without_capacity(deviation: Deviation | None) -> _Usage | None:
@@ -124,17 +126,17 @@ def _load(
     *,
     deviations: tuple[Deviation, ...],
     topology: Topology,
-) -> Load:
+) -> ResourceLoad:
     fault: FaultKind = "unknown"
     waiting_share = 0.0
     onset = None
     if deviation is not None:
-        fault = fault_shown(deviation, topology.kind_of(series.service), deviations)
-        waiting_share = waits_for_callee(deviation, deviations, topology.callees(series.service))
+        fault = infer_service_fault(deviation, topology.kind_of(series.service), deviations)
+        waiting_share = measure_wait_for_callee(deviation, deviations, topology.callees(series.service))
         onset = deviation.onset if deviation.harmful_now else None
-    return Load(
+    return ResourceLoad(
         service=series.service,
-        resource=meaning_of(series.metric, series.unit).resource,
+        resource=infer_metric_meaning(series.metric, series.unit).resource,
         fault=fault,
         usual=usage.usual,
         now=usage.now,

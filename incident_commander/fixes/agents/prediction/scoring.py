@@ -5,12 +5,12 @@ from typing import NamedTuple
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.fixes.plan import Action, Plan
-from incident_commander.core.texts.wording import duration
+from incident_commander.core.texts.wording import format_duration
 from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
 
-from ..objections import with_objections
-from ..preference import EVEN_ODDS, Rating, abstain, best_of, choose
-from .benefit import benefit_of, benefit_of_new_processes
+from ..objections import apply_objections
+from ..preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan, select_best_rating
+from .benefit import estimate_action_benefit, estimate_restart_benefit
 from .findings import PredictionFindings
 from .forecasts import SYMPTOM_HORIZON
 
@@ -37,13 +37,13 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
     The score is reduced by the disruption and the overload that the plan may cause.
     """
     if findings.series_read == 0 and not findings.defect_opinions.read:
-        return abstain(plans, "No metrics are available, so nothing can be predicted.")
+        return build_abstention(plans, "No metrics are available, so nothing can be predicted.")
 
     def rate(plan: Plan, action: Action) -> Rating:
-        rating = with_objections(_rate_by_forecast(plan, action, findings), action, findings.objections)
+        rating = apply_objections(_rate_by_forecast(plan, action, findings), action, findings.objections)
         return findings.defect_opinions.rating_of(plan) or rating
 
-    return choose(
+    return rate_and_choose_plan(
         plans,
         rate=rate,
         reason_to_wait=_reason_to_wait(plans, findings),
@@ -54,12 +54,12 @@ def judge(plans: tuple[Plan, ...], findings: PredictionFindings) -> Judgement:
 
 def _rate_by_forecast(plan: Plan, action: Action, findings: PredictionFindings) -> Rating:
     spec = load_catalogue()[action.name]
-    rating = benefit_of(action, spec, findings)
+    rating = estimate_action_benefit(action, spec, findings)
     if action.name != "block_sources":
         rating = rating.scaled(1.0 - _UNBLOCKED_ATTACK_PENALTY * findings.attacked.get(action.target, 0.0))
     rating = rating.scaled(findings.persists)
     if action.name == "restart":
-        rating = best_of(rating, benefit_of_new_processes(action.target, plan.addresses, findings))
+        rating = select_best_rating(rating, estimate_restart_benefit(action.target, plan.addresses, findings))
     side_effect = _worst_side_effect(action, spec, findings)
     score = rating.score * (1.0 - _RISK_PENALTY * spec.risk) * (1.0 - min(1.0, side_effect.severity))
     if side_effect.severity >= EVEN_ODDS:
@@ -86,5 +86,5 @@ def _reason_to_wait(plans: tuple[Plan, ...], findings: PredictionFindings) -> st
     if objection := findings.defect_opinions.objection(plans):
         return objection
     if findings.persists < EVEN_ODDS and findings.series_read and not findings.defect_opinions.every:
-        return f"Even without action, customers should be unaffected in {duration(SYMPTOM_HORIZON.total_seconds())}."
+        return f"Even without action, customers should be unaffected in {format_duration(SYMPTOM_HORIZON.total_seconds())}."
     return "None of the plans is expected to help."

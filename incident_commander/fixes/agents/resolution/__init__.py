@@ -4,19 +4,19 @@
 """
 
 from .findings import ResolutionFindings, examine
-from .proposal import MAX_PLANS, Proposal, doable, propose, tell_a_person
+from .proposal import MAX_PLANS, RankedPlans, build_escalation_plan, propose_plans, select_runnable_plans
 from .scoring import judge
 
 __all__ = [
     "MAX_PLANS",
     "NAME",
-    "Proposal",
+    "RankedPlans",
     "ResolutionFindings",
-    "doable",
+    "build_escalation_plan",
     "examine",
     "judge",
-    "propose",
-    "tell_a_person",
+    "propose_plans",
+    "select_runnable_plans",
 ]
 
 NAME = "resolution"

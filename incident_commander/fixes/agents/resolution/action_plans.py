@@ -6,19 +6,25 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind, Hypothesis
 from incident_commander.core.fixes.plan import Action, ActionName, Argument, Plan
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.core.texts.titles import hypothesis_title
-from incident_commander.diagnosis.anomalies.deviations import deviations_seen
-from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
-from incident_commander.diagnosis.root_cause.lead_rules.releases import blamed_release
+from incident_commander.core.texts.titles import format_hypothesis_title
+from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
+from incident_commander.diagnosis.root_cause.lead_rules.releases import find_blamed_release
 from incident_commander.fixes.catalogue import ActionSpec, OutOfBounds
-from incident_commander.fixes.verification import checks_for
-from incident_commander.platforms.hosts.actions.fixes import failed_units, suspect_configuration
+from incident_commander.fixes.verification import build_action_checks
+from incident_commander.platforms.hosts.actions.fixes import describe_suspect_configuration, find_failed_units
 
-from ..cures import why_useless
-from ..plan_warnings import releases_after, with_warnings
+from ..cures import explain_useless_action
+from ..plan_warnings import add_plan_warnings, find_overwritten_releases
 from ..signs import Signs
 from .planning import PlanningContext, PlanOrReason
-from .suitability import MAX_NORMAL_TRAFFIC_GROWTH, WAITING_FAULTS, outgrows_scaling, suits_filler, unmet_precondition
+from .suitability import (
+    MAX_NORMAL_TRAFFIC_GROWTH,
+    WAITING_FAULTS,
+    describe_unmet_precondition,
+    outgrows_scaling,
+    suits_filler,
+)
 
 _LOAD_FAULTS: frozenset[FaultKind] = frozenset(("overload", "connection_pool_exhaustion", "queue_backlog"))
 """The kinds of fault that increased traffic can cause."""
@@ -28,7 +34,7 @@ _RESTART_IS_LAST_RESORT: frozenset[FaultKind] = _LOAD_FAULTS | {"node_failure", 
 """The kinds of fault whose cause usually lies outside the process, so that other actions are tried first."""
 
 
-def plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
+def build_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
     """Yield a plan for each action that could fix a cause, best first, or the reason why it was ruled out."""
     actions = sorted(_actions_for(cause, context), key=lambda name: _rank(name, cause, context))
     for name in actions:
@@ -39,11 +45,11 @@ def plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[Pla
             yield plan_action(name, target, cause, context)
 
 
-def host_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
+def build_host_plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
     """Yield the restore or the restart that the hosts allow for a cause, or the reason why it was ruled out."""
     for plan in context.on_hosts(cause.fault).for_cause(cause):
         is_restart = isinstance(plan, Plan) and plan.action is not None and plan.action.name == "restart"
-        may_be_useless = is_restart and not failed_units(cause.service, context.telemetry)
+        may_be_useless = is_restart and not find_failed_units(cause.service, context.telemetry)
         reason = _why_no_restart(cause, context) if may_be_useless else ""
         yield f"A restart of {cause.service} was ruled out. {reason}" if reason else plan
 
@@ -67,9 +73,11 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
         undo = catalogue.undo(action)
     except OutOfBounds as error:
         return str(error)
-    if name == "rollback" and (later := later_aws_release(action, telemetry)):
+    if name == "rollback" and (later := find_later_aws_release(action, telemetry)):
         return f"{spec.noun} was ruled out. It would undo the later deployment {later.reference} instead of the cause."
-    checks = checks_for(target, spec, deviations_seen(telemetry), telemetry, _services_relieved(action, cause, context))
+    checks = build_action_checks(
+        target, spec, find_significant_deviations(telemetry), telemetry, _services_relieved(action, cause, context)
+    )
     if not checks:
         return f"{spec.noun} was ruled out. No metric of {target} could show whether it worked."
     plan = Plan(
@@ -80,7 +88,7 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
         checks=checks,
         rationale=_rationale(spec, action, cause, signs),
     )
-    return with_warnings(plan, telemetry)
+    return add_plan_warnings(plan, telemetry)
 
 
 def _actions_for(cause: Hypothesis, context: PlanningContext) -> list[ActionName]:
@@ -130,7 +138,7 @@ def _why_no_restart(cause: Hypothesis, context: PlanningContext) -> str:
     """Explain why a restart would not help in this case, or return an empty string if it could."""
     likely_cause = context.diagnosis.cause
     if likely_cause is not None and likely_cause != cause:
-        return f"The likely cause is that {hypothesis_title(likely_cause)}."
+        return f"The likely cause is that {format_hypothesis_title(likely_cause)}."
     signs = context.signs.get(cause.service)
     if signs is None:
         return ""
@@ -177,15 +185,15 @@ def _why_not_applicable(name: ActionName, target: ServiceName, context: Planning
     spec = context.catalogue[name]
     unrelated = {note.object for note in context.diagnosis.side_notes}
     defects = [each for each in context.defects if each.service == target or each.object not in unrelated]
-    if reason := why_useless(name, target, defects, context.graph):
+    if reason := explain_useless_action(name, target, defects, context.graph):
         return f"{spec.noun} was ruled out for {target}. {reason}"
-    if name == "restart" and (reason := suspect_configuration(target, context.telemetry)):
+    if name == "restart" and (reason := describe_suspect_configuration(target, context.telemetry)):
         return f"A restart of {target} was ruled out. {reason}"
     if name == "failover" and context.telemetry.topology.established().kind_of(target) == "unknown":
         return f"{spec.noun} was ruled out. No standby of {target} is known."
     if target not in context.signs:
         return f"{spec.noun} was ruled out. There is no data about {target}."
-    if reason := unmet_precondition(context.signs[target], spec.preconditions):
+    if reason := describe_unmet_precondition(context.signs[target], spec.preconditions):
         return f"{spec.noun} was ruled out. {reason}"
     return ""
 
@@ -199,26 +207,26 @@ def _change_to_roll_back(signs: Signs, cause: Hypothesis, telemetry: Observation
     diagnosed = [change for change in signs.deploys if change.reference == cause.change]
     suspected = [review.change for review in signs.suspected_changes]
     releases = [change for change in signs.deploys if change.kind == "deploy"]
-    first_symptoms = reading_of(telemetry).alert_symptoms
+    first_symptoms = build_incident_reading(telemetry).alert_symptoms
     for change in (*diagnosed, *suspected, *releases):
         if not first_symptoms.precede(change):
             return change.reference
     return ""
 
 
-def later_aws_release(rollback: Action, telemetry: Observations) -> Change | None:
+def find_later_aws_release(rollback: Action, telemetry: Observations) -> Change | None:
     """Return a later deployment of an ECS service or a Lambda function, which go back by only one release."""
     resources = (each for account in telemetry.accounts for each in account.of("ecs_service", "lambda_function"))
     if not any(resource.service == rollback.target for resource in resources):
         return None
-    later = releases_after(rollback, telemetry)
+    later = find_overwritten_releases(rollback, telemetry)
     return later[-1] if later else None
 
 
 def _services_relieved(action: Action, cause: Hypothesis, context: PlanningContext) -> tuple[ServiceName, ...]:
     """Return the services whose metrics can show that the action worked."""
     services = (cause.service, *_queues_of(cause, context.telemetry))
-    release = blamed_release(context.telemetry) if action.name == "rollback" else None
+    release = find_blamed_release(context.telemetry) if action.name == "rollback" else None
     if release and release.service == action.target:
         # A bad release may affect only its callers.
         return (*services, *context.graph.dependents(action.target))

@@ -6,21 +6,21 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Evidence, FaultKind
 from incident_commander.core.diagnosis.memory import Experience
 from incident_commander.core.fixes.plan import ActionName
-from incident_commander.core.telemetry import Observations, from_epoch
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.diagnosis.root_cause.lead_rules.volumes import Filler
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.aws.actions.opinions import takes_effect
+from incident_commander.platforms.aws.actions.opinions import score_aws_fix_feasibility
 from incident_commander.platforms.hosts.actions.opinions import is_safe_on_host
 from incident_commander.platforms.kubernetes.actions.opinions import can_be_applied
 
 from ..case import Case
-from ..coverage import coverage
-from ..metric_evidence import metric_evidence
-from ..objections import Objection, cannot_cure, objections
-from ..opinions import Opinions, opinions
+from ..coverage import measure_metric_coverage
+from ..metric_evidence import build_metric_evidence
+from ..objections import Objection, collect_objections, object_to_useless_actions
+from ..opinions import Opinions, score_defect_fixes
 from ..signs import Signs, read_signs
-from .suitability import MAX_NORMAL_TRAFFIC_GROWTH, WAITING_FAULTS, outgrows_scaling, unmet_precondition
+from .suitability import MAX_NORMAL_TRAFFIC_GROWTH, WAITING_FAULTS, describe_unmet_precondition, outgrows_scaling
 
 _MAX_EVIDENCE = 12
 """How many pieces of evidence about services the vote cites. The weakest are dropped, to keep the ballot readable."""
@@ -57,7 +57,7 @@ _MENTIONED_DEPENDENCY_FACTOR = 1.2
 """How much more a dependency explains if the service's errors mention it, which is independent evidence."""
 
 
-class ServiceState(Value):
+class ServiceScoringData(Value):
     """The data about one service that is used to score actions on it.
 
     Attributes:
@@ -98,7 +98,7 @@ class ResolutionFindings(Value):
             raise it.
     """
 
-    states: dict[ServiceName, ServiceState]
+    states: dict[ServiceName, ServiceScoringData]
     service_count: int
     series_read: int
     evidence: tuple[Evidence, ...]
@@ -117,28 +117,30 @@ def examine(case: Case) -> ResolutionFindings:
         for each in signs.values()
         if each.deviations or each.deploys or each.leads
     }
-    defect_opinions = opinions(case, can_be_applied, takes_effect, is_safe_on_host)
+    defect_opinions = score_defect_fixes(case, can_be_applied, score_aws_fix_feasibility, is_safe_on_host)
     confirmed_faults = (max(state.faults.values(), default=0.0) * state.support for state in states.values())
     return ResolutionFindings(
         states=states,
         service_count=len(signs),
         series_read=len(telemetry.metrics),
         defect_opinions=defect_opinions,
-        objections=objections(telemetry, cannot_cure),
+        objections=collect_objections(telemetry, object_to_useless_actions),
         evidence=(
             *defect_opinions.evidence,
             *_strongest_evidence(signs.values(), telemetry),
             *(each.evidence for each in case.recalled.experience),
         ),
         experience=case.recalled.experience,
-        confidence=max(defect_opinions.confidence, max(confirmed_faults, default=coverage(telemetry))),
+        confidence=max(defect_opinions.confidence, max(confirmed_faults, default=measure_metric_coverage(telemetry))),
     )
 
 
-def _state_of(signs: Signs, *, has_logs: bool) -> ServiceState:
+def _state_of(signs: Signs, *, has_logs: bool) -> ServiceScoringData:
     recovery = signs.self_recovery
-    unmet = {name: unmet_precondition(signs, spec.preconditions) for name, spec in load_catalogue().proposed.items()}
-    return ServiceState(
+    unmet = {
+        name: describe_unmet_precondition(signs, spec.preconditions) for name, spec in load_catalogue().proposed.items()
+    }
+    return ServiceScoringData(
         service=signs.service,
         faults=_fault_strengths(signs),
         outgrows_scaling=outgrows_scaling(signs),
@@ -226,14 +228,14 @@ def _evidence_about(signs: Signs, telemetry: Observations) -> Iterator[Evidence]
         yield Evidence(
             signal=clue.signal,
             what=clue.what,
-            when=from_epoch(lead.onset),
+            when=convert_epoch_to_utc(lead.onset),
             service=service,
             weight=_LEAD_WEIGHT * clue.strength,
             provenance=telemetry.provenance_of(clue.signal, service),
         )
     if not signs.deviations:
         return
-    yield metric_evidence(max(signs.deviations, key=lambda each: each.score), telemetry)
+    yield build_metric_evidence(max(signs.deviations, key=lambda each: each.score), telemetry)
     if signs.local_errors:
         pattern = signs.local_errors[0]
         yield Evidence(
@@ -248,7 +250,7 @@ def _evidence_about(signs: Signs, telemetry: Observations) -> Iterator[Evidence]
         review = signs.suspected_changes[0]
         yield Evidence(
             signal="changes",
-            what=f"Deployment {review.change.reference} is suspected: {full_stop(review.reason)}",
+            what=f"Deployment {review.change.reference} is suspected: {add_full_stop(review.reason)}",
             when=review.change.at,
             service=service,
             weight=1.0,

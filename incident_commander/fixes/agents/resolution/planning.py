@@ -2,12 +2,12 @@
 
 from incident_commander.core.diagnosis.findings import Diagnosis, FaultKind
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.platforms.hosts.actions.plans import HostPlanner
 
 from ..case import Case
-from ..cures import defects_seen
+from ..cures import list_defects_with_impact
 from ..signs import read_signs
 
 PlanOrReason = Plan | str
@@ -23,8 +23,8 @@ class PlanningContext:
         self.diagnosis = diagnosis
         self.catalogue = catalogue
         self.signs = read_signs(self.telemetry)
-        self.defects = defects_seen(self.telemetry)
-        self.graph = call_graph(self.telemetry)
+        self.defects = list_defects_with_impact(self.telemetry)
+        self.graph = build_call_graph(self.telemetry)
 
     def on_hosts(self, fault: FaultKind) -> HostPlanner:
         """Return the builder of the plans that address a fault on hosts."""

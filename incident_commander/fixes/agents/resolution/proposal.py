@@ -10,8 +10,8 @@ from incident_commander.fixes.catalogue import Catalogue
 
 from ..case import Case
 from ..signs import Signs
-from .action_plans import host_plans_for_cause, plan_action, plans_for_cause
-from .defect_plans import plan_cluster_fix, plans_for_defect
+from .action_plans import build_host_plans_for_cause, build_plans_for_cause, plan_action
+from .defect_plans import build_plans_for_defect, plan_cluster_fix
 from .planning import PlanningContext, PlanOrReason
 
 MAX_PLANS = 6
@@ -26,7 +26,7 @@ _NEED_A_CAUSE: tuple[ActionName, ...] = ("restart", "raise_memory")
 """The actions that are never proposed without a cause. A restart cannot be undone and destroys evidence."""
 
 
-class Proposal(Value):
+class RankedPlans(Value):
     """The candidate plans, with the most promising first and the plan to do nothing last.
 
     There are at least two plans if any action is possible.
@@ -41,7 +41,7 @@ class Proposal(Value):
     confidence: float
 
 
-def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
+def propose_plans(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> RankedPlans:
     """Propose plans for the most likely causes, within the limits of the action catalogue.
 
     Every plan meets its preconditions, includes its rollback, and has a check that can verify it. If the cause is a
@@ -56,14 +56,14 @@ def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
     if not shortlist.plans and context.telemetry.metrics and not any(cause.defect for cause in causes):
         _add_fallbacks(shortlist, causes, context)
     plans = shortlist.plans[: MAX_PLANS - 1]
-    return Proposal(
-        plans=(*plans, tell_a_person()),
+    return RankedPlans(
+        plans=(*plans, build_escalation_plan()),
         ruled_out=tuple(dict.fromkeys(shortlist.ruled_out)),
         confidence=_probability_addressed(causes, plans, context.telemetry),
     )
 
 
-def tell_a_person() -> Plan:
+def build_escalation_plan() -> Plan:
     """Return the plan to do nothing and notify a person."""
     return Plan(
         action=None,
@@ -75,7 +75,7 @@ def tell_a_person() -> Plan:
     )
 
 
-def doable(plans: tuple[Plan, ...], offers: Callable[[Action], bool]) -> tuple[Plan, ...]:
+def select_runnable_plans(plans: tuple[Plan, ...], offers: Callable[[Action], bool]) -> tuple[Plan, ...]:
     """Return the plans that this installation can run.
 
     If the installation cannot run any of them, return all the plans, so that they can be suggested to a person.
@@ -110,11 +110,11 @@ def _causes_to_address(diagnosis: Diagnosis) -> list[Hypothesis]:
 
 def _candidates(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
     if cause.defect is not None and not cause.defect.only_advises:
-        yield from plans_for_defect(cause.defect, cause, context)
+        yield from build_plans_for_defect(cause.defect, cause, context)
         return
     if cause.rank == 1:  # A second fix on a host would only split the vote.
-        yield from host_plans_for_cause(cause, context)
-    yield from plans_for_cause(cause, context)
+        yield from build_host_plans_for_cause(cause, context)
+    yield from build_plans_for_cause(cause, context)
     if cause.fault == "memory_leak" and cause.change is None:
         # There is no release to roll back, but a higher memory limit delays the next OOM kill.
         for defect in context.defects:

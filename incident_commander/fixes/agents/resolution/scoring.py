@@ -7,9 +7,9 @@ from incident_commander.core.texts.wording import NO_ACTION_HELPS
 from incident_commander.fixes.catalogue import ActionSpec, load_catalogue
 
 from ..leads import RESTART_SUCCESS_PROBABILITY
-from ..objections import with_objections
-from ..preference import EVEN_ODDS, Rating, abstain, choose
-from .findings import ResolutionFindings, ServiceState
+from ..objections import apply_objections
+from ..preference import EVEN_ODDS, Rating, build_abstention, rate_and_choose_plan
+from .findings import ResolutionFindings, ServiceScoringData
 from .suitability import suits_filler
 
 _INSUFFICIENT_SCALING_FACTOR = 0.7
@@ -35,15 +35,15 @@ _IRREVERSIBLE_RISK_FACTOR = 1.2
 def judge(plans: tuple[Plan, ...], findings: ResolutionFindings) -> Judgement:
     """Score plans by their preconditions, the target's own data, and the cost of a mistake."""
     if findings.series_read == 0 and not findings.defect_opinions.read:
-        return abstain(plans, "No metrics are available, so no fix can be assessed.")
+        return build_abstention(plans, "No metrics are available, so no fix can be assessed.")
 
     def rate(plan: Plan, action: Action) -> Rating:
         rating = _rate_by_state(plan, action, findings)
-        rating = with_objections(rating, action, findings.objections)
+        rating = apply_objections(rating, action, findings.objections)
         rating = findings.defect_opinions.rating_of(plan) or rating
         return _with_experience(rating, action, findings.experience)
 
-    return choose(
+    return rate_and_choose_plan(
         plans,
         rate=rate,
         reason_to_wait=findings.defect_opinions.objection(plans) or NO_ACTION_HELPS,
@@ -67,7 +67,7 @@ def _rate_by_state(plan: Plan, action: Action, findings: ResolutionFindings) -> 
     return rating.scaled(1.0 - _MISTAKE_PENALTY * _cost_of_mistake(plan, spec, dependent_share))
 
 
-def _rate_as_fix(action: Action, spec: ActionSpec, state: ServiceState) -> Rating:
+def _rate_as_fix(action: Action, spec: ActionSpec, state: ServiceScoringData) -> Rating:
     """Rate how likely the action is to remove the cause of its target's problem."""
     target = action.target
     score = _fit(action, spec, state) * state.support * (1.0 - state.waiting_share)
@@ -83,7 +83,7 @@ def _rate_as_fix(action: Action, spec: ActionSpec, state: ServiceState) -> Ratin
     return Rating(score, f"The metrics and logs of {target} match a fault that {spec.noun.lower()} fixes.")
 
 
-def _fit(action: Action, spec: ActionSpec, state: ServiceState) -> float:
+def _fit(action: Action, spec: ActionSpec, state: ServiceScoringData) -> float:
     """Return how well an action matches the faults that its target shows, in [0, 1]."""
     addressed = {fault: strength for fault, strength in state.faults.items() if fault in spec.addresses}
     if action.name == "restart" and "overload" in addressed:
@@ -100,7 +100,7 @@ def _fit(action: Action, spec: ActionSpec, state: ServiceState) -> float:
     return fit
 
 
-def _undoes_suspected_change(action: Action, state: ServiceState) -> bool:
+def _undoes_suspected_change(action: Action, state: ServiceScoringData) -> bool:
     return action.name == "rollback" and action.arguments.get("reference") in state.suspected_changes
 
 

@@ -22,7 +22,7 @@ _MIN_SCORE_WITHOUT_CAPACITY = 0.5
 """How abnormal a resource of unknown capacity must be to count as used up, in [0, 1]."""
 
 
-def unmet_precondition(signs: Signs, preconditions: tuple[Precondition, ...]) -> str:
+def describe_unmet_precondition(signs: Signs, preconditions: tuple[Precondition, ...]) -> str:
     """Describe the first precondition that is not met, or return an empty string if all are met."""
     for precondition in preconditions:
         is_met, problem = _check(signs, precondition)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import Item, LogItem, MetricItem
-from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.investigation.telemetry_tools import interleave_groups
 
 from .weights import ERROR_WEIGHT, SLIGHT_WEIGHT
 
@@ -17,7 +17,7 @@ _MAX_ALIKE = 2
 """The number of services with the same finding that are listed before the services with other findings."""
 
 
-def ranked_clues(items: Sequence[Item], diagnosis: Diagnosis | None) -> list[Item]:
+def rank_clues(items: Sequence[Item], diagnosis: Diagnosis | None) -> list[Item]:
     """Return the clues, best first.
 
     An item's score is its own weight plus the probability that the diagnosis gives to its service. When the diagnosis
@@ -36,9 +36,9 @@ def ranked_clues(items: Sequence[Item], diagnosis: Diagnosis | None) -> list[Ite
     for item in ranked:
         if score(item) >= _MIN_SUSPECT_SCORE or _is_new_error(item):
             best.setdefault(subject_of(item), item)
-    varied = in_turns(ranked, lambda each: (subject_of(each), each.kind), 1)
+    varied = interleave_groups(ranked, lambda each: (subject_of(each), each.kind), 1)
     others = (each for each in varied if each is not best.get(subject_of(each)))
-    return [*in_turns(best.values(), _finding, _MAX_ALIKE), *others][:MAX_CLUES]
+    return [*interleave_groups(best.values(), _finding, _MAX_ALIKE), *others][:MAX_CLUES]
 
 
 def subject_of(item: Item) -> ServiceName | None:

@@ -5,17 +5,17 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.telemetry_summary import EventItem, EventKind, item_id
-from incident_commander.core.telemetry import Change, from_epoch
+from incident_commander.core.diagnosis.telemetry_summary import EventItem, EventKind, build_summary_item_id
+from incident_commander.core.telemetry import Change, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.llm.investigation.briefing.changed_metrics import started_at
+from incident_commander.llm.investigation.briefing.changed_metrics import find_last_start_time
 from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS
 from incident_commander.llm.investigation.briefing.overview import is_routine
 from incident_commander.llm.masking import Masks
-from incident_commander.platforms.hosts.tools.sections import notable_facts
+from incident_commander.platforms.hosts.tools.sections import select_notable_host_facts
 
-from .links import change_link
-from .texts import shown
+from .links import get_change_link
+from .texts import mask_summary_text
 from .weights import CHANGE_WEIGHT, RESTART_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT
 
 MAX_EVENTS = 60
@@ -29,7 +29,7 @@ _KINDS_ON_HOSTS: dict[str, EventKind] = {
 }
 
 
-def event_items(reading: IncidentReading, onset: datetime, masks: Masks) -> list[EventItem]:
+def build_event_items(reading: IncidentReading, onset: datetime, masks: Masks) -> list[EventItem]:
     """Return at most `MAX_EVENTS` events, those that are most likely to matter first."""
     changes = [_change_item(each, onset, masks) for each in reading.telemetry.changes]
     on_hosts = list(_on_hosts(reading, onset, masks))
@@ -40,29 +40,29 @@ def event_items(reading: IncidentReading, onset: datetime, masks: Masks) -> list
 
 def _change_item(change: Change, onset: datetime, masks: Masks) -> EventItem:
     """Describe a change. Its diff is left out, because some diffs are only for people who are signed in."""
-    weight = SLIGHT_WEIGHT if is_routine(change) else _faded(CHANGE_WEIGHT, change.at, onset)
+    weight = SLIGHT_WEIGHT if is_routine(change) else _fade_weight(CHANGE_WEIGHT, change.at, onset)
     return EventItem(
-        id=item_id("change", change.service, change.at.isoformat(), change.reference),
+        id=build_summary_item_id("change", change.service, change.at.isoformat(), change.reference),
         service=change.service,
         began=change.at,
         weight=weight,
         source=change.source,
-        link=change_link(change),
+        link=get_change_link(change),
         event=change.kind,
-        text=shown(change.summary or change.reference, masks),
-        reference=shown(change.reference, masks),
+        text=mask_summary_text(change.summary or change.reference, masks),
+        reference=mask_summary_text(change.reference, masks),
     )
 
 
 def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[EventItem]:
-    for fact in notable_facts(reading.telemetry, onset):
+    for fact in select_notable_host_facts(reading.telemetry, onset):
         if fact.at is not None:
-            text = shown(fact.undated or fact.text, masks)
+            text = mask_summary_text(fact.undated or fact.text, masks)
             yield EventItem(
-                id=item_id("host event", fact.component, fact.at.isoformat(), fact.topic, fact.service),
+                id=build_summary_item_id("host event", fact.component, fact.at.isoformat(), fact.topic, fact.service),
                 service=fact.component,
                 began=fact.at,
-                weight=SLIGHT_WEIGHT if fact.is_minor else _faded(CHANGE_WEIGHT, fact.at, onset),
+                weight=SLIGHT_WEIGHT if fact.is_minor else _fade_weight(CHANGE_WEIGHT, fact.at, onset),
                 event=_KINDS_ON_HOSTS.get(fact.topic, "host"),
                 text=text[:1].upper() + text[1:],
             )
@@ -72,21 +72,21 @@ def _restarts(reading: IncidentReading, onset: datetime) -> Iterator[EventItem]:
     """Yield a restart of each service whose log reports one, or whose start time, uptime or restart count shows one."""
     times: dict[ServiceName, datetime] = {}
     for each in (each for each in reading.observations if each.kind == "changed"):
-        seconds = each.since if each.series is None else started_at(each.series)
+        seconds = each.since if each.series is None else find_last_start_time(each.series)
         if seconds is not None and each.signal != "host":
-            times.setdefault(each.about, from_epoch(seconds))
+            times.setdefault(each.about, convert_epoch_to_utc(seconds))
     for service, at in times.items():
         yield EventItem(
-            id=item_id("restart", service, f"{at:%Y-%m-%d %H:%M}"),
+            id=build_summary_item_id("restart", service, f"{at:%Y-%m-%d %H:%M}"),
             service=service,
             began=at,
-            weight=_faded(RESTART_WEIGHT, at, onset),
+            weight=_fade_weight(RESTART_WEIGHT, at, onset),
             event="restart",
             text=f"{service} started, restarted or reloaded its configuration",
         )
 
 
-def _faded(weight: float, at: datetime, onset: datetime) -> float:
+def _fade_weight(weight: float, at: datetime, onset: datetime) -> float:
     """Lower the weight of an event that is long past. One that came well after the onset is probably a response."""
     lead = (onset - at).total_seconds()
     if lead < -LEAD_SECONDS:

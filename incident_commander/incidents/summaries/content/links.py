@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from urllib.parse import unquote, urlsplit
 
 from incident_commander.core.diagnosis.telemetry_summary import Item
-from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Span, Window, from_epoch
+from incident_commander.core.telemetry import Change, LogRecord, MetricSeries, Span, Window, convert_epoch_to_utc
 from incident_commander.llm.masking import Masks
 
 MAX_LINK_LENGTH = 8000
@@ -20,14 +20,16 @@ _JSURL_ESCAPE = re.compile(r"\*(?=[0-9a-f]{2})")
 _LINK_FIELD = re.compile(r"^link=(\S+)$", re.MULTILINE)
 
 
-def series_link(series: MetricSeries) -> str:
+def build_series_link(series: MetricSeries) -> str:
     """Return the URL of a series, or an empty string if it has none."""
     if series.link is None:
         return ""
-    return _checked(series.link.url(from_epoch(series.timestamps[0]), from_epoch(series.timestamps[-1])))
+    return _filter_safe_url(
+        series.link.url(convert_epoch_to_utc(series.timestamps[0]), convert_epoch_to_utc(series.timestamps[-1]))
+    )
 
 
-def lines_link(line: LogRecord, template: str, window: Window) -> str:
+def build_log_lines_link(line: LogRecord, template: str, window: Window) -> str:
     """Return the URL of the lines that are like one line.
 
     Args:
@@ -36,21 +38,21 @@ def lines_link(line: LogRecord, template: str, window: Window) -> str:
     if line.link is None:
         return ""
     phrases = (each for each in _PHRASE.findall(template) if len(each) >= _MIN_PHRASE_LENGTH and each in line.message)
-    return _checked(line.link.url(window.start, window.end, max(phrases, key=len, default="")))
+    return _filter_safe_url(line.link.url(window.start, window.end, max(phrases, key=len, default="")))
 
 
-def operation_link(span: Span, window: Window) -> str:
+def build_operation_link(span: Span, window: Window) -> str:
     """Return the URL of the traces that have a span's operation."""
-    return _checked(span.link.url(window.start, window.end, span.name)) if span.link else ""
+    return _filter_safe_url(span.link.url(window.start, window.end, span.name)) if span.link else ""
 
 
-def change_link(change: Change) -> str:
+def get_change_link(change: Change) -> str:
     """Return the URL that was reported with a change, such as that of a deployment or a commit."""
     reported = _LINK_FIELD.search(change.detail)
-    return _checked(reported[1] if reported else change.reference)
+    return _filter_safe_url(reported[1] if reported else change.reference)
 
 
-def with_limited_links(items: Iterable[Item]) -> Iterator[Item]:
+def remove_excess_links(items: Iterable[Item]) -> Iterator[Item]:
     """Yield the items, without the links that exceed `MAX_TOTAL_LENGTH` in total."""
     left = MAX_TOTAL_LENGTH
     for each in items:
@@ -58,7 +60,7 @@ def with_limited_links(items: Iterable[Item]) -> Iterator[Item]:
         yield each if left >= 0 else each.updated({"link": ""})
 
 
-def _checked(url: str) -> str:
+def _filter_safe_url(url: str) -> str:
     """Return a URL if it is a web address without credentials or anything else that would be masked."""
     try:
         parts = urlsplit(url)

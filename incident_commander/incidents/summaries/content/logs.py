@@ -9,17 +9,22 @@ from itertools import pairwise
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.diagnosis.telemetry_summary import LogItem, LogLine, LogTrend, item_id
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.diagnosis.telemetry_summary import LogItem, LogLine, LogTrend, build_summary_item_id
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.telemetry import LogRecord, LogSummary, MetricTrace, Observations, Window
 from incident_commander.diagnosis.observations import Observation
-from incident_commander.llm.investigation.briefing.log_groups import MIN_QUIET, LogGroup, log_groups, text_of
-from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.investigation.briefing.log_groups import (
+    MIN_QUIET,
+    SimilarLogLines,
+    format_log_record,
+    group_log_lines,
+)
+from incident_commander.llm.investigation.telemetry_tools import interleave_groups
 from incident_commander.llm.masking import Masks
 
-from .links import lines_link
-from .texts import shown
-from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SILENCE_WEIGHT, SLIGHT_WEIGHT, explained_by
+from .links import build_log_lines_link
+from .texts import mask_summary_text
+from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SILENCE_WEIGHT, SLIGHT_WEIGHT, build_explanation_fields
 
 MAX_PATTERNS = 150
 MAX_LINES, MAX_USUAL_LINES = 6, 3
@@ -43,7 +48,7 @@ class _Pattern:
         is_silence: Whether the pattern represents a service whose whole log has stopped.
     """
 
-    group: LogGroup
+    group: SimilarLogLines
     observed: Observation | None
     has_stopped: bool
     is_silence: bool = False
@@ -65,7 +70,7 @@ class _Pattern:
         return max(strength, ROUTINE_WEIGHT) if self.has_stopped else strength
 
 
-def log_items(
+def build_log_items(
     seen: Observations,
     onset: datetime,
     masks: Masks | None = None,
@@ -78,33 +83,33 @@ def log_items(
         observations: What the diagnosis has observed, strongest first. It gives a pattern its meaning.
     """
     masks = masks or Masks()
-    groups = log_groups(seen, onset, is_wanted)
+    groups = group_log_lines(seen, onset, is_wanted)
     quoting = [each for each in observations if each.message]
     patterns = [_Pattern(each, _observation_of(each, quoting), _has_stopped(each, seen.window.end)) for each in groups]
     patterns = sorted(_with_silences(patterns), key=lambda each: -each.weight)
-    chosen = in_turns(patterns, lambda each: each.group.service, _FAIR_SHARE)[:MAX_PATTERNS]
+    chosen = interleave_groups(patterns, lambda each: each.group.service, _FAIR_SHARE)[:MAX_PATTERNS]
     return [_item(each, seen.window, masks) for each in chosen]
 
 
-def counted_by_source(summaries: Sequence[LogSummary], masks: Masks) -> Iterator[LogItem]:
+def build_log_total_items(summaries: Sequence[LogSummary], masks: Masks) -> Iterator[LogItem]:
     """Yield the patterns for which a source reports only totals."""
     for each in sorted(summaries, key=lambda each: each.usual - each.count)[:MAX_PATTERNS]:
         has_risen = each.count > _MUCH_MORE * each.usual
         weight = ERROR_WEIGHT if each.bad else ROUTINE_WEIGHT
         rise: LogTrend = "rising" if each.usual else "new"
         yield LogItem(
-            id=item_id("log summary", each.service, redact(each.template)),
+            id=build_summary_item_id("log summary", each.service, redact_text(each.template)),
             service=each.service,
             weight=weight if has_risen else 0.0,
             level="ERROR" if each.bad else "INFO",
-            template=shown(each.template, masks),
+            template=mask_summary_text(each.template, masks),
             trend=rise if has_risen else "usual",
             before=each.usual,
             since=each.count,
         )
 
 
-def _observation_of(group: LogGroup, observations: Sequence[Observation]) -> Observation | None:
+def _observation_of(group: SimilarLogLines, observations: Sequence[Observation]) -> Observation | None:
     """Return the strongest observation that quotes one of a group's lines."""
     for observed in observations:
         if observed.source == group.service and any(_is_quoted(line, observed) for line in reversed(group.lines)):
@@ -117,7 +122,7 @@ def _is_quoted(line: LogRecord, observed: Observation) -> bool:
     return observed.message == line.message or observed.message.startswith(f"{line.message}: ")
 
 
-def _has_stopped(group: LogGroup, end: datetime) -> bool:
+def _has_stopped(group: SimilarLogLines, end: datetime) -> bool:
     """Return whether regular lines have stopped, at the onset or since. A pause in a sample proves nothing."""
     if group.has_stopped:
         return True
@@ -148,16 +153,16 @@ def _item(pattern: _Pattern, window: Window, masks: Masks) -> LogItem:
     group, trend, weight = pattern.group, pattern.trend, pattern.weight
     last = group.lines[-1]
     examples = _examples(group, MAX_LINES if weight else MAX_USUAL_LINES)
-    lines = tuple(LogLine(at=each.at, text=shown(text_of(each), masks)) for each in examples)
+    lines = tuple(LogLine(at=each.at, text=mask_summary_text(format_log_record(each), masks)) for each in examples)
     began = {"stopped": last.at, "rising": group.lines[min(group.before, len(group.lines) - 1)].at, "new": group.began}
-    template = shown(group.template, masks)
+    template = mask_summary_text(group.template, masks)
     item = LogItem(
-        id=item_id("log", group.service, last.level, redact(group.template), group.status),
+        id=build_summary_item_id("log", group.service, last.level, redact_text(group.template), group.status),
         service=group.service,
         began=began.get(trend),
         weight=weight,
         source=last.source,
-        link=lines_link(last, template, window),
+        link=build_log_lines_link(last, template, window),
         level=last.level,
         template=template,
         trend=trend,
@@ -168,18 +173,18 @@ def _item(pattern: _Pattern, window: Window, masks: Masks) -> LogItem:
         is_sampled=group.is_sampled,
     )
     if pattern.observed is not None:
-        return item.updated(explained_by(pattern.observed, masks))
+        return item.updated(build_explanation_fields(pattern.observed, masks))
     return item.updated({"meaning": f"{group.service} has stopped writing to its log"}) if pattern.is_silence else item
 
 
-def _examples(group: LogGroup, count: int) -> list[LogRecord]:
+def _examples(group: SimilarLogLines, count: int) -> list[LogRecord]:
     """Return lines that are spread evenly over the time since the onset, or over all time if there is none since."""
     lines = group.lines[group.before :] or group.lines
     places = np.unique(np.linspace(0, len(lines) - 1, count).round().astype(int))
     return [lines[place] for place in places]
 
 
-def _counts(group: LogGroup, window: Window) -> MetricTrace:
+def _counts(group: SimilarLogLines, window: Window) -> MetricTrace:
     """Count the lines in intervals of equal length. Each count is dated at the start of its interval."""
     start = window.start.timestamp()
     interval = max(1.0, (window.end.timestamp() - start) / BUCKETS)

@@ -7,27 +7,27 @@ from datetime import datetime, timedelta
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
-from incident_commander.core.telemetry import Observations, Window, from_epoch
+from incident_commander.core.telemetry import Observations, Window, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.llm.investigation.briefing.coverage import true_gaps
-from incident_commander.llm.investigation.briefing.onset import estimated_onset
-from incident_commander.llm.investigation.briefing.overview import collected_by_kind
+from incident_commander.llm.investigation.briefing.coverage import list_true_gaps
+from incident_commander.llm.investigation.briefing.onset import estimate_incident_onset
+from incident_commander.llm.investigation.briefing.overview import group_components_by_signal
 from incident_commander.llm.masking import Masks
 
-from .clues import ranked_clues
-from .events import event_items
-from .facts import fact_items
-from .links import with_limited_links
-from .logs import counted_by_source, log_items
-from .metrics import metric_items
-from .texts import shown
+from .clues import rank_clues
+from .events import build_event_items
+from .facts import build_fact_items
+from .links import remove_excess_links
+from .logs import build_log_items, build_log_total_items
+from .metrics import build_metric_items
+from .texts import mask_summary_text
 from .weights import ROUTINE_WEIGHT
 
 MAX_SERVICES, MAX_CALLS = 200, 400
 _MIN_BASELINE = timedelta(minutes=5)
 
 
-def summarise(
+def summarise_telemetry(
     observations: Observations, alerting: Mapping[ServiceName, datetime], diagnosis: Diagnosis | None
 ) -> TelemetrySummary:
     """Summarise all that was read. This takes about as long as a diagnosis, so the server runs it in a worker process.
@@ -37,27 +37,27 @@ def summarise(
         diagnosis: The diagnosis of the same incident. It affects only the order of the clues.
     """
     reading, masks = IncidentReading(observations, alerting), Masks()
-    onset = estimated_onset(reading)
+    onset = estimate_incident_onset(reading)
     seen = replace(reading.telemetry, window=_window_with_data(reading.telemetry, onset))
-    items = in_order(
-        *metric_items(reading, onset, masks),
-        *log_items(seen, onset, masks, observations=reading.observations),
-        *counted_by_source(seen.log_summaries, masks),
-        *event_items(reading, onset, masks),
-        *fact_items(reading, onset, masks),
+    items = sort_summary_items(
+        *build_metric_items(reading, onset, masks),
+        *build_log_items(seen, onset, masks, observations=reading.observations),
+        *build_log_total_items(seen.log_summaries, masks),
+        *build_event_items(reading, onset, masks),
+        *build_fact_items(reading, onset, masks),
     )
     services = sorted(_services(reading, items), key=_importance)[:MAX_SERVICES]
     calls = _calls(reading, services)
-    gaps = (each for each in true_gaps(seen) if each.signal != "impact")
+    gaps = (each for each in list_true_gaps(seen) if each.signal != "impact")
     return TelemetrySummary(
         window=seen.window,
         onset=onset,
-        items=tuple(with_limited_links(items)),
-        clues=tuple(each.id for each in ranked_clues(items, diagnosis)),
+        items=tuple(remove_excess_links(items)),
+        clues=tuple(each.id for each in rank_clues(items, diagnosis)),
         services=tuple(services),
         calls=calls,
-        assumed_calls=_assumed(reading, calls),
-        gaps=tuple(each.updated({"reason": shown(each.reason, masks)}) for each in gaps),
+        assumed_calls=_select_assumed_calls(reading, calls),
+        gaps=tuple(each.updated({"reason": mask_summary_text(each.reason, masks)}) for each in gaps),
         provenance=seen.provenance,
         series_read=sum(map(len, (seen.metrics, seen.discovered, seen.instances, seen.constant))),
         lines_read=len(seen.logs),
@@ -67,13 +67,13 @@ def summarise(
 def _window_with_data(seen: Observations, onset: datetime) -> Window:
     """Leave out the start of the window if nothing was recorded then, as in a system that was started recently."""
     series = (*seen.metrics, *seen.discovered, *(each.series for each in seen.alerts if each.series))
-    first_samples = (from_epoch(float(each.timestamps[0])) for each in series if each.timestamps.size)
+    first_samples = (convert_epoch_to_utc(float(each.timestamps[0])) for each in series if each.timestamps.size)
     first_entries = (min(each.at for each in entries) for entries in (seen.changes, seen.logs) if entries)
     first = min((onset - _MIN_BASELINE, *first_samples, *first_entries))
     return Window(start=max(seen.window.start, first), end=seen.window.end)
 
 
-def in_order(*items: Item) -> tuple[Item, ...]:
+def sort_summary_items(*items: Item) -> tuple[Item, ...]:
     """Put the alerts' metrics first and the others in order of weight. Of items with the same ID, keep the first."""
     distinct: dict[str, Item] = {}
     for item in sorted(items, key=lambda each: (not (each.kind == "metric" and each.alert), -each.weight)):
@@ -83,7 +83,7 @@ def in_order(*items: Item) -> tuple[Item, ...]:
 
 def _services(reading: IncidentReading, items: Sequence[Item]) -> Iterator[ServiceSummary]:
     """Yield the state of each service. An event alone does not make a service abnormal, nor does a slight change."""
-    collected = collected_by_kind(reading)
+    collected = group_components_by_signal(reading)
     telling = [each for each in items if each.weight >= ROUTINE_WEIGHT and each.kind != "event"]
     abnormal = {name for each in telling for name in (each.service, each.about)} | reading.alerted
     named = (name for each in items for name in (each.service, each.about))
@@ -110,7 +110,7 @@ def _calls(reading: IncidentReading, services: Sequence[ServiceSummary]) -> tupl
     return tuple(call for call in calls if call[1] in known)[:MAX_CALLS]
 
 
-def _assumed(
+def _select_assumed_calls(
     reading: IncidentReading, calls: Sequence[tuple[ServiceName, ServiceName]]
 ) -> tuple[tuple[ServiceName, ServiceName], ...]:
     inferred = reading.telemetry.topology.inferred

@@ -6,7 +6,7 @@ MAX_TEXT_LENGTH = 600
 """The length at which a text is cut, so that one payload in a log line cannot fill the summary."""
 
 
-def shown(text: str, masks: Masks) -> str:
+def mask_summary_text(text: str, masks: Masks) -> str:
     """Return a text on one line, with its secrets and personal data masked.
 
     It is masked before it is cut, because a part of a secret would not be recognised.

@@ -7,7 +7,7 @@ disk, and follow the weights of the similar kinds in `diagnosis/meaning/observat
 from incident_commander.diagnosis.observations import Observation
 from incident_commander.llm.masking import Masks
 
-from .texts import shown
+from .texts import mask_summary_text
 
 DEFECT_WEIGHT = 0.6
 CHANGE_WEIGHT = 0.5
@@ -25,7 +25,7 @@ ROUTINE_WEIGHT = 0.12
 SLIGHT_WEIGHT = 0.02
 
 
-def explained_by(observed: Observation, masks: Masks) -> dict[str, object]:
+def build_explanation_fields(observed: Observation, masks: Masks) -> dict[str, object]:
     """Return the fields of an item that say what the diagnosis made of it."""
     about = observed.about if observed.about != observed.source else None
-    return {"about": about, "meaning": shown(observed.claim, masks)}
+    return {"about": about, "meaning": mask_summary_text(observed.claim, masks)}

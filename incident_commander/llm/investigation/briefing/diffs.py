@@ -4,18 +4,18 @@ from collections.abc import Sequence
 
 SHORT_DIFF_LINES, _CONTEXT_LINES = 25, 3
 """A longer diff is cut, or is reduced to this many lines around those that match a search."""
-_LONGEST_DIFF = 30_000
+_MAX_DIFF_LENGTH = 30_000
 
 
-def diff_lines(diff: str, max_lines: int, words: Sequence[str] = ()) -> list[str]:
+def shorten_diff(diff: str, max_lines: int, words: Sequence[str] = ()) -> list[str]:
     """Return the lines of a diff, and then a note on how many were left out.
 
     A long diff is reduced to the lines around `words`, if there are any, and otherwise to its beginning.
     """
-    text = diff[:_LONGEST_DIFF]
+    text = diff[:_MAX_DIFF_LENGTH]
     whole = [line for line in text.splitlines() if not line.startswith(("diff --git", "index ", "--- "))]
     kept = _relevant(whole, max_lines, words)[:max_lines]
-    left_out = len(whole) - len(kept) + diff[_LONGEST_DIFF:].count("\n")
+    left_out = len(whole) - len(kept) + diff[_MAX_DIFF_LENGTH:].count("\n")
     return [*kept, f"[{left_out} more lines were left out]"] if left_out else kept
 
 

@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import LogRecord, Observations, Window, from_epoch
-from incident_commander.diagnosis.logs.patterns import templates_of
-from incident_commander.diagnosis.logs.templates import Template
+from incident_commander.core.telemetry import LogRecord, Observations, Window, convert_epoch_to_utc
+from incident_commander.diagnosis.logs.patterns import mine_record_templates
+from incident_commander.diagnosis.logs.templates import LogTemplate
 
 PREFIX = r"\S+ \w+ \([^)]*\) "
 """Matches the component, the level and the counts in front of a message."""
@@ -25,7 +25,7 @@ _MIN_MISSED_BEATS = 10
 """A burst has ended if the silence after it is this many times the mean interval between its lines."""
 _MAX_EPISODES = 2
 """More bursts than this are a habit of the component, as are bursts that have only a minority of the earlier lines."""
-_LONGEST_STACK = 300
+_MAX_STACK_CHARACTERS = 300
 _MAX_MATCHED_LINES = 3
 """The number of lines of a stack trace that are added to it because they match a search."""
 _STATUS = re.compile(r'(?:" |status\W{1,3})([1-5]\d\d)\b')
@@ -33,7 +33,7 @@ _STATUS = re.compile(r'(?:" |status\W{1,3})([1-5]\d\d)\b')
 
 
 @dataclass(frozen=True, slots=True)
-class LogGroup:
+class SimilarLogLines:
     """Similar lines of one component, oldest first.
 
     Attributes:
@@ -108,7 +108,7 @@ class LogGroup:
             before += f", {share} in an earlier episode that ended at {self.earlier[-1].at:{clock}}"
             times += f", again from {self.began:{clock}}" if self.since else ""
         counts = f"{'in a sample: ' if self.is_sampled else ''}{before}, {self.since} since"
-        return f"{last.service}: {last.level} ({counts}; {times}) {text_of(last, words)}"
+        return f"{last.service}: {last.level} ({counts}; {times}) {format_log_record(last, words)}"
 
     def __str__(self) -> str:
         return self.text()
@@ -119,18 +119,20 @@ def is_complaint(line: LogRecord) -> bool:
     return line.level in ("WARN", "ERROR", "FATAL")
 
 
-def log_groups(
+def group_log_lines(
     seen: Observations, onset: datetime, is_wanted: Callable[[LogRecord], bool] = lambda line: True
-) -> list[LogGroup]:
+) -> list[SimilarLogLines]:
     """Return the groups of the wanted lines: those that have risen first, and errors before routine lines."""
-    alike: dict[tuple[ServiceName, str, Template, str], list[LogRecord]] = {}
+    alike: dict[tuple[ServiceName, str, LogTemplate, str], list[LogRecord]] = {}
     begins: dict[str, datetime] = {}
-    for line, template in sorted(zip(seen.logs, templates_of(seen.logs), strict=True), key=lambda each: each[0].at):
+    for line, template in sorted(
+        zip(seen.logs, mine_record_templates(seen.logs), strict=True), key=lambda each: each[0].at
+    ):
         begins.setdefault(line.service, line.at)
         if is_wanted(line):
             status = _STATUS.search(line.message)
             alike.setdefault((line.service, line.level, template, status[1] if status else ""), []).append(line)
-    measured = (from_epoch(each.timestamps[0]) for each in seen.metrics if each.timestamps.size)
+    measured = (convert_epoch_to_utc(each.timestamps[0]) for each in seen.metrics if each.timestamps.size)
     observed = Window(start=min((onset, *begins.values(), *measured)), end=seen.window.end)
     groups = (
         replace(_group(lines, begins[service], onset, observed), template=template.text, status=status)
@@ -142,13 +144,13 @@ def log_groups(
     )
 
 
-def text_of(line: LogRecord, words: Sequence[str] = ()) -> str:
+def format_log_record(line: LogRecord, words: Sequence[str] = ()) -> str:
     """Return a message and its fields on one line.
 
     A long stack trace is reduced to where it ends, its last cause, and its first lines that contain one of `words`.
     """
     first, *stack = line.message.strip().splitlines() or [""]
-    if sum(map(len, stack)) > _LONGEST_STACK:
+    if sum(map(len, stack)) > _MAX_STACK_CHARACTERS:
         stack = ["...", *_essence(first, stack, words)]
     fields = (f"{name}={value}" for name, value in line.attributes if value not in line.message)
     return " ".join(" ".join((first, *stack, *fields)).split())
@@ -162,10 +164,10 @@ def _essence(first: str, stack: Sequence[str], words: Sequence[str]) -> list[str
     return [*dict.fromkeys((*best[:_MAX_MATCHED_LINES], *frames, cause))]
 
 
-def _group(lines: Sequence[LogRecord], log_begins: datetime, onset: datetime, observed: Window) -> LogGroup:
+def _group(lines: Sequence[LogRecord], log_begins: datetime, onset: datetime, observed: Window) -> SimilarLogLines:
     before = sum(each.at < onset for each in lines)
     if not before:
-        return LogGroup(lines, 0, (), 0.0 if log_begins < onset else None, was_regular=False)
+        return SimilarLogLines(lines, 0, (), 0.0 if log_begins < onset else None, was_regular=False)
     baseline = onset - log_begins
     # What lasts for most of the time is normal. A log of errors alone begins with its first error, however late.
     longest = (onset - observed.start if is_complaint(lines[0]) else baseline) / 2
@@ -174,7 +176,7 @@ def _group(lines: Sequence[LogRecord], log_begins: datetime, onset: datetime, ob
     stands_out = is_brief and 2 * sum(map(len, bursts)) > before
     earlier = [line for each in bursts for line in each] if stands_out else []
     expected = (before - len(earlier)) * ((observed.end - onset) / baseline)
-    return LogGroup(lines, before, earlier, expected, was_regular=_duration(lines[:before]) >= baseline / 2)
+    return SimilarLogLines(lines, before, earlier, expected, was_regular=_duration(lines[:before]) >= baseline / 2)
 
 
 def _ended_bursts(lines: Sequence[LogRecord], end: datetime) -> Iterator[Sequence[LogRecord]]:

@@ -10,7 +10,7 @@ from itertools import islice, pairwise
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.llm.masking import Masks
 
-from .log_groups import LogGroup
+from .log_groups import SimilarLogLines
 
 _WORD = re.compile(r"""[^\s"'(),;\[\]{}<>?&]+""")
 _NUMBER = re.compile(r"(?:[\w.]+=)?(\d{1,9}(?:\.\d+)?)[a-zµ]{0,3}")
@@ -62,7 +62,7 @@ class ShiftedNumber:
 Difference = CountedValue | ShiftedNumber
 
 
-def differences(group: LogGroup) -> list[Difference]:
+def find_log_differences(group: SimilarLogLines) -> list[Difference]:
     """Return the most telling values that differ within a group, those that shifted at the onset first."""
     texts = [_text(each) for each in group.lines]
     if len(set(texts)) == 1:
@@ -83,7 +83,7 @@ def differences(group: LogGroup) -> list[Difference]:
     return found
 
 
-def differences_line(group: LogGroup, found: Sequence[Difference]) -> list[str]:
+def format_log_differences(group: SimilarLogLines, found: Sequence[Difference]) -> list[str]:
     """Return the line that follows a group's own line, or no line if nothing differs."""
     return [f"{group.service}: Those lines differ, for example: {'; '.join(map(str, found))}"] if found else []
 

@@ -6,8 +6,8 @@ from datetime import datetime
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import FloatArray, MetricSeries, from_epoch
-from incident_commander.diagnosis.words import amount
+from incident_commander.core.telemetry import FloatArray, MetricSeries, convert_epoch_to_utc
+from incident_commander.diagnosis.words import format_rounded_amount
 
 LEAD_SECONDS = 180
 """A change that began at most this long before the onset still counts as a change at the onset."""
@@ -28,24 +28,24 @@ _MIN_RELATIVE_CHANGE = 0.25
 """A change by less than this share of the larger value is slight."""
 
 
-def family_of(series: MetricSeries) -> tuple[ServiceName, str]:
+def get_series_family(series: MetricSeries) -> tuple[ServiceName, str]:
     """Return a series' service, and the name of its metric without labels."""
     return series.service, series.metric.partition("{")[0]
 
 
-def named(series: MetricSeries) -> str:
+def format_series_name(series: MetricSeries) -> str:
     """Return a series' metric with its labels and its instance."""
     return series.metric + (f" on {series.instance}" if series.instance else "")
 
 
-def with_help(said: str, series: MetricSeries) -> str:
+def append_metric_help(said: str, series: MetricSeries) -> str:
     """Append the exporter's help text to a sentence about a metric."""
     text = " ".join(series.help.split())
     cut = "..." if len(text) > _MAX_HELP_LENGTH else ""
     return f"{said} Help text: {text[:_MAX_HELP_LENGTH]}{cut}" if text else said
 
 
-def epoch_seconds(name: str, value: float) -> float | None:
+def convert_to_epoch_seconds(name: str, value: float) -> float | None:
     """Return a value in seconds since the epoch if it is a date, such as a certificate's expiry, and otherwise None."""
     if not _NAME_OF_TIME.search(name.partition("{")[0]) or "bytes" in name:
         return None
@@ -54,40 +54,47 @@ def epoch_seconds(name: str, value: float) -> float | None:
 
 def is_date(series: MetricSeries) -> bool:
     """Return whether the values of a series are dates."""
-    return not series.reach and epoch_seconds(series.metric, float(series.values.max())) is not None
+    return not series.reach and convert_to_epoch_seconds(series.metric, float(series.values.max())) is not None
 
 
 def is_time_spent(series: MetricSeries) -> bool:
     """Return whether a series is the rate of a counter of seconds. It has no upper limit, so it is no percentage."""
-    return series.unit == "ratio" and family_of(series)[1].endswith("_seconds_total")
+    return series.unit == "ratio" and get_series_family(series)[1].endswith("_seconds_total")
 
 
-def value_text(value: float, series: MetricSeries) -> str:
+def format_series_value(value: float, series: MetricSeries) -> str:
     """Format one value of a series."""
     if is_time_spent(series):
-        return f"{amount(value, 'seconds')} per second"
-    seconds = None if series.reach else epoch_seconds(series.metric, value)
-    return amount(value, series.unit) if seconds is None else f"{from_epoch(seconds):%Y-%m-%d %H:%M:%S}"
+        return f"{format_rounded_amount(value, 'seconds')} per second"
+    seconds = None if series.reach else convert_to_epoch_seconds(series.metric, value)
+    return (
+        format_rounded_amount(value, series.unit)
+        if seconds is None
+        else f"{convert_epoch_to_utc(seconds):%Y-%m-%d %H:%M:%S}"
+    )
 
 
-def levels(series: MetricSeries, onset: datetime) -> str:
+def describe_series_levels(series: MetricSeries, onset: datetime) -> str:
     """Describe the level of a series before and since the onset, and its last value."""
 
     def spread(values: FloatArray) -> str:
         if not values.size:
             return "no value"
-        low, high = (value_text(float(each), series) for each in (values.min(), values.max()))
+        low, high = (format_series_value(float(each), series) for each in (values.min(), values.max()))
         middle = np.sort(values)[values.size // 2] if is_date(series) else np.median(values)
-        return low if low == high else f"{value_text(float(middle), series)} ({low} to {high})"
+        return low if low == high else f"{format_series_value(float(middle), series)} ({low} to {high})"
 
     before, since = _split(series, onset)
-    last, last_at = value_text(float(series.values[-1]), series), f"{from_epoch(series.timestamps[-1]):%H:%M:%S}"
+    last, last_at = (
+        format_series_value(float(series.values[-1]), series),
+        f"{convert_epoch_to_utc(series.timestamps[-1]):%H:%M:%S}",
+    )
     if before.size and since.size and np.allclose(series.values, series.values[-1], rtol=_ROUNDING, atol=0):
         return f"unchanged at {last}, last measured at {last_at}."
     return f"{spread(before)} before, {spread(since)} since, {last} at {last_at}."
 
 
-def change_of(series: MetricSeries, onset: datetime) -> float:
+def measure_series_change(series: MetricSeries, onset: datetime) -> float:
     """Return how much a series changed at the onset, from 0 to 1, in relation to its level and its earlier noise."""
     before, since = _split(series, onset)
     if not before.size or not since.size:
@@ -109,9 +116,9 @@ def is_slight(series: MetricSeries, onset: datetime) -> bool:
     return abs(now - usual) <= max(_NEGLIGIBLE.get(series.unit, 0.0), relative)
 
 
-def importance_of(series: MetricSeries, onset: datetime) -> float:
+def compute_series_importance(series: MetricSeries, onset: datetime) -> float:
     """Return a number by which to rank series: their change, with all slight changes below the others."""
-    return change_of(series, onset) - is_slight(series, onset)
+    return measure_series_change(series, onset) - is_slight(series, onset)
 
 
 def _split(series: MetricSeries, onset: datetime) -> tuple[FloatArray, FloatArray]:

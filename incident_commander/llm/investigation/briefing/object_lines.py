@@ -6,13 +6,13 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from incident_commander.core.aws.account import AccountState, Resource
-from incident_commander.core.kubernetes import ClusterState, Event, Object, Pod, service_name
+from incident_commander.core.aws.account import AccountSnapshot, Resource
+from incident_commander.core.kubernetes import ClusterState, KubernetesEvent, Object, Pod, map_workload_to_service
 
 from ..citations import Note
 
 _BOOKKEEPING = frozenset(("uid", "resourceVersion", "managedFields", "ownerReferences", "generation", "namespace"))
-_MOST_ALIKE = 2
+_MAX_OBJECTS_PER_KIND = 2
 """The number of a component's objects of one kind that are shown. Its other pods are usually the same."""
 
 Test = Callable[[str], bool]
@@ -20,7 +20,7 @@ Wanted = Callable[[str | None, Iterable[str]], bool]
 """Decides by the service of an object, which the reader must be allowed to see, and by the object's other names."""
 
 
-def cluster_lines(state: ClusterState, kind: str, is_wanted: Wanted, matches: Test) -> Iterator[str]:
+def describe_cluster_objects(state: ClusterState, kind: str, is_wanted: Wanted, matches: Test) -> Iterator[str]:
     """Yield the matching fields of the wanted objects, failing and new ones first. Without a kind, list the objects."""
     for stored_kind, objects in state.objects.items():
         if kind and _short_kind(stored_kind) != _short_kind(kind):
@@ -32,7 +32,7 @@ def cluster_lines(state: ClusterState, kind: str, is_wanted: Wanted, matches: Te
             yield f"-: {stored_kind} objects of {', '.join(services)}"
 
 
-def resource_lines(state: AccountState, is_wanted: Wanted, is_allowed: Test) -> Iterator[str]:
+def describe_aws_resources(state: AccountSnapshot, is_wanted: Wanted, is_allowed: Test) -> Iterator[str]:
     """Yield what is known about the wanted components' resources, and about the shared resources that they use."""
     for found in sorted(state.resources, key=lambda each: not each.is_current):
         if is_wanted(found.service, (found.name, *state.users(found))):
@@ -54,8 +54,8 @@ def _wanted_objects(state: ClusterState, objects: Iterable[Object], is_wanted: W
 
 def _service_of(state: ClusterState, item: Object) -> str:
     if item.owner and item.owner.kind == "Deployment":
-        return service_name(state.names, item.namespace, item.owner.name)
-    if isinstance(item, Event):
+        return map_workload_to_service(state.names, item.namespace, item.owner.name)
+    if isinstance(item, KubernetesEvent):
         return state.service_named(item.involved_object)
     return state.service(item)
 
@@ -65,16 +65,16 @@ def _lines_of_kind(kind: str, objects: Iterable[tuple[str, Object]], matches: Te
     counts: Counter[str] = Counter()
     for service, each in objects:
         counts[service] += 1
-        if isinstance(each, Event):
+        if isinstance(each, KubernetesEvent):
             yield from filter(matches, [_event_line(service, each)])
-        elif counts[service] <= _MOST_ALIKE:
+        elif counts[service] <= _MAX_OBJECTS_PER_KIND:
             yield from _object_lines(service, kind, each, matches)
-    left_out = sum(max(0, count - _MOST_ALIKE) for count in counts.values())
-    if left_out and kind != Event.kind:
+    left_out = sum(max(0, count - _MAX_OBJECTS_PER_KIND) for count in counts.values())
+    if left_out and kind != KubernetesEvent.kind:
         yield Note(f"{left_out} more objects were left out")
 
 
-def _event_line(service: str, event: Event) -> str:
+def _event_line(service: str, event: KubernetesEvent) -> str:
     description = f"{event.last:%H:%M:%S} {event.type} {event.reason} of {event.about}: {event.message}"
     return f"{service}: {' '.join(description.split())}"
 
@@ -87,12 +87,12 @@ def _object_lines(service: str, kind: str, item: Object, matches: Test) -> list[
 
 
 def _interest(found: Object) -> tuple[bool, datetime]:
-    if isinstance(found, Event):
+    if isinstance(found, KubernetesEvent):
         return found.type == "Warning", found.last
     return isinstance(found, Pod) and not found.ready, found.created
 
 
-def _facts(found: Resource, state: AccountState, is_allowed: Test) -> Iterator[str]:
+def _facts(found: Resource, state: AccountSnapshot, is_allowed: Test) -> Iterator[str]:
     yield from ["does not exist"] * found.is_missing
     yield from (f"changed {each.text}" + (f" at {each.at:%H:%M:%S}" if each.at else "") for each in found.earlier)
     yield from (f"reports {' '.join(each.text.split())}" for each in found.reports)

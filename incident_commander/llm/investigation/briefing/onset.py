@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 import numpy as np
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import MetricSeries, from_epoch
+from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
 from incident_commander.diagnosis.root_cause.incident_reading import (
     MAX_ALERT_DELAY_SECONDS,
     USUAL_ALERT_DELAY_SECONDS,
@@ -14,8 +14,8 @@ from incident_commander.diagnosis.root_cause.incident_reading import (
 )
 from incident_commander.diagnosis.root_cause.resources import is_symptom
 
-from .log_groups import MIN_QUIET, LogGroup, log_groups
-from .metric_lines import value_text
+from .log_groups import MIN_QUIET, SimilarLogLines, group_log_lines
+from .metric_lines import format_series_value
 
 _LAG, _MOMENT = timedelta(seconds=30), timedelta(seconds=10)
 """Metrics show a problem about `_LAG` late. If errors show it earlier, the onset is `_MOMENT` before the first one."""
@@ -31,11 +31,11 @@ _MIN_EPISODE_SCORE = 0.5
 """The score, from 0 to 1, at which a deviation that has ended is worth naming as an episode."""
 
 
-def estimated_onset(reading: IncidentReading) -> datetime:
+def estimate_incident_onset(reading: IncidentReading) -> datetime:
     """Estimate when the incident began, from the metrics and from the errors that are new."""
     seen, is_dated = reading.telemetry, reading.first_affected_at is not None
     onset = _onset_of_symptoms(reading) - _LAG if is_dated else _onset_without_symptoms(reading)
-    errors = [each for each in log_groups(seen, onset) if each.is_bad and each.since]
+    errors = [each for each in group_log_lines(seen, onset) if each.is_bad and each.since]
     firsts = [each.began for each in errors if each.has_risen and each.began > onset - _MAX_LEAD_OF_ERRORS]
     if errors and not is_dated:  # nothing dates the problem but the alert, which may have waited for long
         log_begins = min(each.at for each in seen.logs)
@@ -44,8 +44,8 @@ def estimated_onset(reading: IncidentReading) -> datetime:
     return min(firsts) - _MOMENT if firsts and min(firsts) < onset else onset
 
 
-def earlier_episodes(
-    reading: IncidentReading, groups: Sequence[LogGroup], onset: datetime
+def describe_earlier_episodes(
+    reading: IncidentReading, groups: Sequence[SimilarLogLines], onset: datetime
 ) -> Iterator[tuple[ServiceName, str]]:
     """Yield a line, with its component, for each symptom or burst of errors that had ended before the onset."""
     for series, _ in _symptoms(reading):
@@ -58,8 +58,8 @@ def earlier_episodes(
 
 
 def _episode_line(series: MetricSeries, start: float, end: float, extreme: float) -> str:
-    period = f"from {from_epoch(start):%H:%M:%S} to {from_epoch(end):%H:%M:%S}"
-    return f"{series.service or '-'}: {series.metric} was abnormal {period}, and reached {value_text(extreme, series)}."
+    period = f"from {convert_epoch_to_utc(start):%H:%M:%S} to {convert_epoch_to_utc(end):%H:%M:%S}"
+    return f"{series.service or '-'}: {series.metric} was abnormal {period}, and reached {format_series_value(extreme, series)}."
 
 
 def _symptoms(reading: IncidentReading) -> list[tuple[MetricSeries, float]]:
@@ -73,14 +73,23 @@ def _onset_of_symptoms(reading: IncidentReading) -> datetime:
     """Return when the first symptom began. A symptom that recovered and came back counts from its return."""
     period = reading.period
     starts = [max(since, _return_of(series, period.first_alert)) for series, since in _symptoms(reading)]
-    return from_epoch(min(max(min(starts, default=period.onset), period.onset), period.first_alert))
+    return convert_epoch_to_utc(min(max(min(starts, default=period.onset), period.onset), period.first_alert))
 
 
 def _onset_without_symptoms(reading: IncidentReading) -> datetime:
     """Return the diagnosis's estimate, unless a burst of errors or a symptom ended between that time and the alert."""
-    onset, first_alert = from_epoch(reading.period.onset) - _LAG, from_epoch(reading.period.first_alert)
-    ends = [each.earlier[-1].at for each in log_groups(reading.telemetry, first_alert) if each.is_bad and each.earlier]
-    ends += [from_epoch(each.ended) for each in reading.deviations if each.harmful and each.ended and is_symptom(each)]
+    onset, first_alert = (
+        convert_epoch_to_utc(reading.period.onset) - _LAG,
+        convert_epoch_to_utc(reading.period.first_alert),
+    )
+    ends = [
+        each.earlier[-1].at for each in group_log_lines(reading.telemetry, first_alert) if each.is_bad and each.earlier
+    ]
+    ends += [
+        convert_epoch_to_utc(each.ended)
+        for each in reading.deviations
+        if each.harmful and each.ended and is_symptom(each)
+    ]
     if ended := [each for each in ends if onset < each < first_alert - MIN_QUIET]:
         return max(max(ended) + MIN_QUIET / 2, first_alert - timedelta(seconds=USUAL_ALERT_DELAY_SECONDS))
     return onset

@@ -40,7 +40,7 @@ class ComparedOperation:
         return f"{self.service}: {self.name} before: {_outcome(self.before)}. Since: {_outcome(self.since)}.{example}"
 
 
-def compared_operations(spans: Iterable[Span], onset: datetime) -> list[ComparedOperation]:
+def compare_traced_operations(spans: Iterable[Span], onset: datetime) -> list[ComparedOperation]:
     """Return all operations. Those that became worse come first, in descending order of failures since the onset."""
     periods: defaultdict[tuple[ServiceName, str], tuple[list[Span], list[Span]]] = defaultdict(lambda: ([], []))
     for span in spans:

@@ -8,31 +8,31 @@ from datetime import datetime
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.telemetry import Change, Observations
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.diagnosis.call_graph import CallGraph
-from incident_commander.diagnosis.changes.in_effect import changes_in_effect
+from incident_commander.diagnosis.changes.in_effect import find_changes_in_effect
 from incident_commander.diagnosis.root_cause.alerts import ReadAlert
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.diagnosis.root_cause.traces.request_changes import request_changes
-from incident_commander.platforms.hosts.tools.facts import machine_of
-from incident_commander.platforms.hosts.tools.sections import host_sections, notable_facts
+from incident_commander.diagnosis.root_cause.traces.request_changes import find_request_changes
+from incident_commander.platforms.hosts.tools.facts import get_machine_name
+from incident_commander.platforms.hosts.tools.sections import build_host_sections, select_notable_host_facts
 
 from ..citations import Section
-from ..telemetry_tools import change_lines, in_turns
-from .changed_metrics import metric_changes
-from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, beginnings, time_range, true_gaps
-from .log_groups import PREFIX, LogGroup, log_groups
-from .log_values import differences, differences_line
-from .metric_lines import levels
-from .onset import earlier_episodes, estimated_onset
-from .operations import compared_operations
+from ..telemetry_tools import describe_change_with_diff, interleave_groups
+from .changed_metrics import list_metric_changes
+from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, describe_data_starts, describe_data_window, list_true_gaps
+from .log_groups import PREFIX, SimilarLogLines, group_log_lines
+from .log_values import find_log_differences, format_log_differences
+from .metric_lines import describe_series_levels
+from .onset import describe_earlier_episodes, estimate_incident_onset
+from .operations import compare_traced_operations
 
 _FAIR_SHARE = 5
 """The number of entries that one component gets in a section before all the others have had their turn."""
-_MOST_LINES, _MOST_NAMED = 45, 15
+_MAX_LINES, _MAX_NAMES = 45, 15
 _MAX_MINOR_LINES = 8
 """The length of the sections about slight changes and earlier episodes, which must not crowd out the others."""
-_MOST_DIFF_LINES = 12
+_MAX_DIFF_LINES = 12
 _NAMING_LABELS = ("alertname", "metric_namespace", "metric")
 _DIGITS = re.compile(r"\d+")
 _ROUTINE_DISTANCE_FACTOR = 10
@@ -60,23 +60,23 @@ class Overview:
     hosted: Mapping[ServiceName, Collection[ServiceName]] = field(default_factory=dict)
 
 
-def overview_of(observations: Observations, alerting: Mapping[ServiceName, datetime]) -> Overview:
+def build_incident_overview(observations: Observations, alerting: Mapping[ServiceName, datetime]) -> Overview:
     """Write the overview. This takes about as long as a diagnosis, so the server runs it in a worker process.
 
     Args:
         alerting: The time at which each service began to alert.
     """
     reading = IncidentReading(observations, alerting)
-    seen, onset = reading.telemetry, estimated_onset(reading)
-    groups, changed = log_groups(seen, onset), metric_changes(reading, onset)
+    seen, onset = reading.telemetry, estimate_incident_onset(reading)
+    groups, changed = group_log_lines(seen, onset), list_metric_changes(reading, onset)
     metrics = [(each.series.service, f"{each.series.service}: {each.said}") for each in changed if not each.is_minor]
     minor = [(each.series.service, f"{each.series.service}: {each.said}") for each in changed if each.is_minor]
     routine, traces = [*_routine(groups)], [*_traces(reading, onset)]
-    earlier = [*earlier_episodes(reading, groups, onset)]
+    earlier = [*describe_earlier_episodes(reading, groups, onset)]
     defects = [(each.service, _defect(each.stored)) for each in reading.defects]
     names = {*reading.names, *reading.components.machines, *_owners((*metrics, *minor, *traces, *defects))}
-    on_hosts = notable_facts(seen, onset)
-    hosted = {machine_of(host): {service for _, service in host.services} for host in seen.hosts}
+    on_hosts = select_notable_host_facts(seen, onset)
+    hosted = {get_machine_name(host): {service for _, service in host.services} for host in seen.hosts}
     names.update(hosted, *hosted.values())
     silent = {each.service for each in groups if each.has_stopped} - {each.service for each in groups if each.since}
     sampled = {each.service for each in groups if each.is_sampled}
@@ -103,12 +103,12 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
         _section("other log lines that began, stopped or changed", routine, PREFIX),
         replace(_section("traces", traces), notes=[SAMPLED_TRACES] * bool(traces)),
         _section("defects in clusters and AWS accounts", defects),
-        *host_sections(on_hosts, seen),
+        *build_host_sections(on_hosts, seen),
         Section("changes", [*_changes(reading, onset)], is_by_service=True),
         Section("status pages of providers", providers),
         _minor_section("slight or older changes in metrics", minor),
         replace(_minor_section("earlier episodes, which ended before the onset", earlier), is_evidence=False),
-        Section("not monitored", [*_unmonitored(reading)], is_evidence=False),
+        Section("not monitored", [*_describe_monitoring_gaps(reading)], is_evidence=False),
     )
     names.update(e.service for part in (seen.discovered, seen.traces, seen.changes) for e in part if e.service)
     known = seen.topology.main_names() | {name.lower(): name for name in names}
@@ -121,10 +121,10 @@ def _owners(entries: Iterable[Entry]) -> set[ServiceName]:
 
 
 def _section(name: str, entries: Iterable[Entry], prefix: str = "", share: int = _FAIR_SHARE) -> Section:
-    texts = (text for _, text in in_turns(dict.fromkeys(entries), lambda each: each[0], share))
+    texts = (text for _, text in interleave_groups(dict.fromkeys(entries), lambda each: each[0], share))
     # Only the entries about log lines have several lines. In the others, a line break would be untrusted text.
     lines = [line for text in texts for line in (text.split("\n") if prefix else [text])]
-    return Section(name, lines, is_by_service=True, prefix=prefix, most_lines=_MOST_LINES)
+    return Section(name, lines, is_by_service=True, prefix=prefix, most_lines=_MAX_LINES)
 
 
 def _minor_section(name: str, entries: Iterable[Entry]) -> Section:
@@ -132,12 +132,14 @@ def _minor_section(name: str, entries: Iterable[Entry]) -> Section:
 
 
 def _times(seen: Observations, onset: datetime) -> str:
-    said = [f"The data runs {time_range(seen)}. 'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."]
+    said = [
+        f"The data runs {describe_data_window(seen)}. 'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."
+    ]
     if onset <= seen.window.start:
         said.append("There is no data from before the onset, so the problem may be older.")
     if seen.provenance.kind != "live":
         said.append(f"This is a {seen.provenance.kind} case, and the tools have nothing beyond its data.")
-    return " ".join((*said, *beginnings(seen)))
+    return " ".join((*said, *describe_data_starts(seen)))
 
 
 def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
@@ -149,7 +151,7 @@ def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
     if watched := _watched_metric(dict(alert.labels)):
         yield f"  It watches the CloudWatch metric {watched}"
     if alert.series is not None and alert.series.values.size:
-        yield f"  Value: {levels(alert.series, onset)} {read.sentence.partition(' UTC. ')[2]}"
+        yield f"  Value: {describe_series_levels(alert.series, onset)} {read.sentence.partition(' UTC. ')[2]}"
 
 
 def _watched_metric(labels: Mapping[str, str]) -> str:
@@ -158,13 +160,13 @@ def _watched_metric(labels: Mapping[str, str]) -> str:
         return ""
     others = [f"{name}={value}" for name, value in labels.items() if name not in _NAMING_LABELS]
     metric = f"{labels['metric_namespace']} {labels.get('metric', '')}"
-    return " ".join(f"{metric}, with {some_of(others, _MOST_NAMED)}.".split())
+    return " ".join(f"{metric}, with {format_shortened_list(others, _MAX_NAMES)}.".split())
 
 
 def _components(
     reading: IncidentReading, names: Iterable[ServiceName], states: Mapping[str, Collection[ServiceName]]
 ) -> Iterator[str]:
-    topology, collected = reading.telemetry.topology, collected_by_kind(reading)
+    topology, collected = reading.telemetry.topology, group_components_by_signal(reading)
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
     assumed |= reading.graph.guessed
@@ -175,7 +177,7 @@ def _components(
         calls = [each + "?" * ((name, each) in assumed) for each in sorted(reading.graph.callees.get(name, ()))]
         title = f"{name} ({', '.join(about)})" if about else name
         yield f"{title}: {_state(name, states, collected)}" + (
-            f"; calls {some_of(calls, _MOST_NAMED)}" if calls else ""
+            f"; calls {format_shortened_list(calls, _MAX_NAMES)}" if calls else ""
         )
 
 
@@ -189,7 +191,7 @@ def _state(
     return f"no change seen in its {' or '.join(kinds)}" if kinds else "no metrics or logs collected"
 
 
-def collected_by_kind(reading: IncidentReading) -> dict[str, set[ServiceName]]:
+def group_components_by_signal(reading: IncidentReading) -> dict[str, set[ServiceName]]:
     """Return the components that have each kind of telemetry."""
     seen = reading.telemetry
     return {
@@ -197,42 +199,49 @@ def collected_by_kind(reading: IncidentReading) -> dict[str, set[ServiceName]]:
         "logs": {each.service for each in seen.logs} | {each.service for each in seen.log_summaries},
         "traces": set(reading.traced),
         "host's report": {
-            name for host in seen.hosts if host.report for name in (machine_of(host), *dict(host.services).values())
+            name
+            for host in seen.hosts
+            if host.report
+            for name in (get_machine_name(host), *dict(host.services).values())
         },
     }
 
 
-def _errors(seen: Observations, groups: Sequence[LogGroup]) -> Iterator[Entry]:
-    varied = in_turns(groups, lambda each: (each.service, _DIGITS.sub("", each.lines[0].message)[:60]), 2)
+def _errors(seen: Observations, groups: Sequence[SimilarLogLines]) -> Iterator[Entry]:
+    varied = interleave_groups(groups, lambda each: (each.service, _DIGITS.sub("", each.lines[0].message)[:60]), 2)
     for group in (each for each in varied if each.is_bad and each.since):
-        found = [each for each in differences(group) if each.has_shifted or group.has_risen]
-        yield group.service, "\n".join((str(group), *differences_line(group, found)))
+        found = [each for each in find_log_differences(group) if each.has_shifted or group.has_risen]
+        yield group.service, "\n".join((str(group), *format_log_differences(group, found)))
     for each in seen.log_summaries:
         if each.count > 2 * each.usual:
             template = " ".join(each.template.split())
             yield each.service, f"{each.service}: summary ({each.usual} before, {each.count} since) {template}"
 
 
-def _routine(groups: Sequence[LogGroup]) -> Iterator[Entry]:
+def _routine(groups: Sequence[SimilarLogLines]) -> Iterator[Entry]:
     """Yield the routine lines that began or stopped at the onset, and then single ones and those that shifted."""
     routine = (each for each in groups if not each.is_bad and (each.since or each.has_stopped))
     for group in sorted(routine, key=lambda each: not (each.has_stopped or (each.has_risen and each.since > 1))):
-        shifted = [each for each in differences(group) if each.has_shifted] if group.usual and group.since else []
+        shifted = (
+            [each for each in find_log_differences(group) if each.has_shifted] if group.usual and group.since else []
+        )
         if shifted or group.has_risen or group.has_stopped:
-            yield group.service, "\n".join((str(group), *differences_line(group, shifted)))
+            yield group.service, "\n".join((str(group), *format_log_differences(group, shifted)))
 
 
 def _traces(reading: IncidentReading, onset: datetime) -> Iterator[Entry]:
     """Yield the places where requests leave their usual path, and the operations that got slower or fail more often."""
     seen = reading.telemetry
-    for service, diversion in request_changes(seen.traces, onset.timestamp(), seen.logs).diverted.items():
+    for service, diversion in find_request_changes(seen.traces, onset.timestamp(), seen.logs).diverted.items():
         yield service, f"{service}: {diversion.sentence}"
-    yield from ((each.service, each.sentence) for each in compared_operations(seen.traces, onset) if each.is_worse)
+    yield from (
+        (each.service, each.sentence) for each in compare_traced_operations(seen.traces, onset) if each.is_worse
+    )
 
 
 def _defect(found: Defect) -> str:
     others = [each for each in found.affected if each != found.service]
-    also = f" (also affects {some_of(others, _MOST_NAMED)})" if others else ""
+    also = f" (also affects {format_shortened_list(others, _MAX_NAMES)})" if others else ""
     return f"{found.service}: {found.object}, since {found.since:%m-%d %H:%M}{also}: {found.what}"
 
 
@@ -243,7 +252,7 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
         return abs(entry[0] - onset.timestamp()) * (_ROUTINE_DISTANCE_FACTOR if is_routine(entry[2]) else 1)
 
     changes = reading.telemetry.changes
-    placed = changes_in_effect(changes, reading.names)
+    placed = find_changes_in_effect(changes, reading.names)
     entries = [
         (each.at, each.service, change) for each in placed for change in (each.activated_by, each.change) if change
     ]
@@ -253,7 +262,7 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     for _, service, change in sorted((*entries, *others), key=distance):
         # A change of a shared resource is in effect for each service that uses it.
         if (key := f"{change.at} {change.reference} {change.summary}") not in listed:
-            yield from change_lines(change, service, _MOST_DIFF_LINES)
+            yield from describe_change_with_diff(change, service, _MAX_DIFF_LINES)
         listed.add(key)
 
 
@@ -262,15 +271,17 @@ def is_routine(change: Change) -> bool:
     return bool(change.call.error) if change.call else change.kind == "scaling" and not change.author
 
 
-def _unmonitored(reading: IncidentReading) -> Iterator[str]:
-    seen, collected = reading.telemetry, collected_by_kind(reading)
+def _describe_monitoring_gaps(reading: IncidentReading) -> Iterator[str]:
+    seen, collected = reading.telemetry, group_components_by_signal(reading)
     for what in ("metrics", "logs"):
         if lacking := sorted(reading.names - collected[what]):
-            which = some_of(lacking, _MOST_NAMED) if collected[what] else "any component"
+            which = format_shortened_list(lacking, _MAX_NAMES) if collected[what] else "any component"
             yield f"No {what} were collected from {which}."
     if any(each.is_sampled for each in seen.logs):
         yield SAMPLED_LOGS
     if not reading.components.are_calls_known(*reading.names):
         yield "The list of calls is probably incomplete. A call with a question mark is only assumed."
     yield from (f"{each.claim}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
-    yield from dict.fromkeys(f"{each.signal}: {each.reason}" for each in true_gaps(seen) if each.signal != "impact")
+    yield from dict.fromkeys(
+        f"{each.signal}: {each.reason}" for each in list_true_gaps(seen) if each.signal != "impact"
+    )

@@ -10,11 +10,11 @@ from itertools import chain, count, islice
 from typing import TYPE_CHECKING
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
-from ..citations import LONGEST_LINE, MOST_LINES, Section
+from ..citations import MAX_LINE_LENGTH, MAX_SECTION_LINES, Section
 from ..tools import Tool, ToolError
-from .schemas import TooLarge, one_line, plain_schema
+from .schemas import SchemaTooLarge, shorten_tool_description, simplify_tool_schema
 from .servers_file import McpServer
 
 if TYPE_CHECKING:
@@ -22,18 +22,18 @@ if TYPE_CHECKING:
 
     from .session import Session
 
-MOST_TOOL_BYTES, MOST_BYTES = 4_000, 10_000
+MAX_TOOL_BYTES, MAX_TOTAL_TOOL_BYTES = 4_000, 10_000
 """The size limits in bytes for the specification of one tool, and for all specifications together.
 
 The specifications are sent in every turn, and cost about one token for every four bytes.
 """
-LONGEST_DESCRIPTION = 500
-_LONGEST_NAME = 60
+MAX_DESCRIPTION_LENGTH = 500
+_MAX_NAME_LENGTH = 60
 """The maximum length of a tool name. Providers accept 64 characters, which leaves room for a unique suffix."""
 
 
 @dataclass(frozen=True, slots=True)
-class Offer:
+class OfferedTools:
     """The tools of one server that a model may call, and why each other allow-listed tool was left out."""
 
     server: McpServer
@@ -42,9 +42,9 @@ class Offer:
 
 
 @asynccontextmanager
-async def offered(servers: Sequence[McpServer]) -> AsyncIterator[list[Offer]]:
+async def open_mcp_tools(servers: Sequence[McpServer]) -> AsyncIterator[list[OfferedTools]]:
     """Connect to all servers at once. Their tools can be called until the block ends."""
-    offers = [Offer(server) for server in servers]
+    offers = [OfferedTools(server) for server in servers]
     sessions: list[Session] = []
     try:
         if servers:
@@ -66,7 +66,7 @@ async def offered(servers: Sequence[McpServer]) -> AsyncIterator[list[Offer]]:
         await asyncio.shield(asyncio.gather(*(each.close() for each in sessions)))
 
 
-def specification_bytes(tools: Sequence[Tool]) -> int:
+def measure_specification_bytes(tools: Sequence[Tool]) -> int:
     """Return the number of bytes that these tools add to each request."""
     return sum(len(json.dumps(each.specification)) for each in tools)
 
@@ -77,7 +77,9 @@ def _load_client() -> Callable[[McpServer], "Session"]:
     return Session
 
 
-def _choose(offer: Offer, session: "Session", declared: Sequence["Declared"], offers: Sequence[Offer]) -> None:
+def _choose(
+    offer: OfferedTools, session: "Session", declared: Sequence["Declared"], offers: Sequence[OfferedTools]
+) -> None:
     for name in offer.server.tools:
         try:
             taken = [tool for each in offers for tool in each.tools]
@@ -92,8 +94,8 @@ def _choose(offer: Offer, session: "Session", declared: Sequence["Declared"], of
 def _read_only(server: McpServer, name: str, declared: Sequence["Declared"]) -> "Declared":
     named = [each for each in declared if each.name == name]
     if not named:
-        others = [one_line(each.name, 64) for each in declared if _is_read_only(each)]
-        known = f". Its read-only tools are {some_of(others, 10)}" if others else ""
+        others = [shorten_tool_description(each.name, 64) for each in declared if _is_read_only(each)]
+        known = f". Its read-only tools are {format_shortened_list(others, 10)}" if others else ""
         raise ToolError(f"the server has no such tool{known}")
     hints = set(map(_is_read_only, named))
     if False in hints:
@@ -117,27 +119,27 @@ def _tool(server: McpServer, session: "Session", declared: "Declared", taken: Se
         return Section(f"result of {server.name}", await asyncio.to_thread(_lines, server, parts))
 
     try:
-        schema = json.loads(server.without_secrets(json.dumps(plain_schema(declared.input_schema))))
-    except (TooLarge, ValueError):
+        schema = json.loads(server.without_secrets(json.dumps(simplify_tool_schema(declared.input_schema))))
+    except (SchemaTooLarge, ValueError):
         raise ToolError("the schema of its arguments is too complex") from None
-    wanted = re.sub(r"[^A-Za-z0-9]+", "_", f"mcp_{server.name}_{declared.name}")[:_LONGEST_NAME]
+    wanted = re.sub(r"[^A-Za-z0-9]+", "_", f"mcp_{server.name}_{declared.name}")[:_MAX_NAME_LENGTH]
     names = chain([wanted], (f"{wanted}_{number}" for number in count(2)))
     name = next(each for each in names if all(each != tool.name for tool in taken))
-    description = one_line(server.without_secrets(declared.description or ""), LONGEST_DESCRIPTION)
+    description = shorten_tool_description(server.without_secrets(declared.description or ""), MAX_DESCRIPTION_LENGTH)
     tool = Tool(name, description or declared.name, schema, run, is_external=True)
-    if specification_bytes([tool]) > MOST_TOOL_BYTES:
-        raise ToolError(f"its specification has more than {MOST_TOOL_BYTES:,} bytes")
-    if specification_bytes([*taken, tool]) > MOST_BYTES:
-        raise ToolError(f"the specifications of all MCP tools would have more than {MOST_BYTES:,} bytes")
+    if measure_specification_bytes([tool]) > MAX_TOOL_BYTES:
+        raise ToolError(f"its specification has more than {MAX_TOOL_BYTES:,} bytes")
+    if measure_specification_bytes([*taken, tool]) > MAX_TOTAL_TOOL_BYTES:
+        raise ToolError(f"the specifications of all MCP tools would have more than {MAX_TOTAL_TOOL_BYTES:,} bytes")
     return tool
 
 
 def _lines(server: McpServer, parts: Sequence[object]) -> list[str]:
-    lines = chain.from_iterable(_json_lines("", _parsed(part), 0) for part in parts)
-    return server.without_secrets("\n".join(islice(lines, MOST_LINES))).splitlines()
+    lines = chain.from_iterable(_json_lines("", _parse_embedded_json(part), 0) for part in parts)
+    return server.without_secrets("\n".join(islice(lines, MAX_SECTION_LINES))).splitlines()
 
 
-def _parsed(part: object) -> object:
+def _parse_embedded_json(part: object) -> object:
     try:
         return json.loads(part) if isinstance(part, str) and part.lstrip().startswith(("{", "[")) else part
     except (ValueError, RecursionError):
@@ -147,7 +149,7 @@ def _parsed(part: object) -> object:
 def _json_lines(path: str, part: object, depth: int) -> Iterator[str]:
     """Yield a JSON value as one line if it fits, or else as one line for each of its members."""
     written = part if isinstance(part, str) else json.dumps(part, ensure_ascii=False)
-    if len(path) + len(written) < LONGEST_LINE - 2 or depth > 8 or not isinstance(part, dict | list):
+    if len(path) + len(written) < MAX_LINE_LENGTH - 2 or depth > 8 or not isinstance(part, dict | list):
         yield f"{path}: {written}" if path else written
     elif isinstance(part, dict):
         for name, each in part.items():

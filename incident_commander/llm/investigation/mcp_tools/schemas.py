@@ -6,29 +6,29 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject
 
-from ..citations import printable
+from ..citations import remove_control_characters
 
-MOST_PARTS, MOST_DEPTH = 200, 6
-LONGEST_DESCRIPTION = 200
+MAX_PARTS, MAX_DEPTH = 200, 6
+MAX_DESCRIPTION_LENGTH = 200
 _TYPES = ("object", "array", "string", "number", "integer", "boolean", "null")
 
 
-class TooLarge(Exception):
+class SchemaTooLarge(Exception):
     """A schema has too many parts."""
 
 
-def plain_schema(schema: JsonObject) -> JsonObject:
+def simplify_tool_schema(schema: JsonObject) -> JsonObject:
     """Return the types, descriptions and choices of a tool's arguments, without references. Raises TooLarge."""
     parts = count(1)
 
     def plain(part: JsonValue, depth: int) -> JsonObject:
-        if next(parts) > MOST_PARTS:
-            raise TooLarge
+        if next(parts) > MAX_PARTS:
+            raise SchemaTooLarge
         if not isinstance(part, dict):
             return {}
-        part = _resolved(part, schema)
+        part = _resolve_reference(part, schema)
         kept = _own_keywords(part)
-        if depth == MOST_DEPTH:  # a schema may refer to itself
+        if depth == MAX_DEPTH:  # a schema may refer to itself
             return kept
         if isinstance(properties := part.get("properties"), dict):
             kept["properties"] = {name: plain(each, depth + 1) for name, each in properties.items()}
@@ -45,12 +45,12 @@ def plain_schema(schema: JsonObject) -> JsonObject:
     return {"type": "object", "properties": top.get("properties", {}), "required": top.get("required", [])}
 
 
-def one_line(text: str, longest: int) -> str:
+def shorten_tool_description(text: str, longest: int) -> str:
     """Return the beginning of a description, without control characters."""
-    return " ".join(printable(text[: 4 * longest]).split())[:longest]
+    return " ".join(remove_control_characters(text[: 4 * longest]).split())[:longest]
 
 
-def _resolved(part: JsonObject, schema: JsonObject) -> JsonObject:
+def _resolve_reference(part: JsonObject, schema: JsonObject) -> JsonObject:
     """Resolve a schema's reference by adding the keywords of the definition that it refers to."""
     if isinstance(every := part.get("allOf"), list) and len(every) == 1 and isinstance(every[0], dict):
         part = every[0] | part
@@ -70,7 +70,7 @@ def _own_keywords(part: JsonObject) -> JsonObject:
     if kind == "array":
         kept["items"] = {}  # OpenAI refuses an array without it
     if isinstance(description := part.get("description"), str):
-        kept["description"] = one_line(description, LONGEST_DESCRIPTION)
+        kept["description"] = shorten_tool_description(description, MAX_DESCRIPTION_LENGTH)
     if isinstance(choices := [part["const"]] if "const" in part else part.get("enum"), list) and choices:
         kept["enum"] = choices
     if isinstance(default := part.get("default"), str | int | float):

@@ -10,13 +10,13 @@ from typing import Annotated, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from incident_commander.core.files.env_file import env_values
+from incident_commander.core.files.env_file import read_env_file
 from incident_commander.core.files.toml import Location, TomlFile
 from incident_commander.core.settings import BadSettings
 
-MOST_SERVERS = 8
+MAX_SERVERS = 8
 _VARIABLE = re.compile(r"\$\{(\w+)\}")
-_SHORTEST_SECRET = 6
+_MIN_SECRET_LENGTH = 6
 """The minimum length of a secret in characters. A shorter value would also match ordinary words and numbers."""
 
 
@@ -77,7 +77,7 @@ class _Entry(BaseModel):
 class _File(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
-    servers: dict[Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{1,24}$")], _Entry] = Field({}, max_length=MOST_SERVERS)
+    servers: dict[Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{1,24}$")], _Entry] = Field({}, max_length=MAX_SERVERS)
 
 
 def load_servers(path: Path) -> tuple[McpServer, ...]:
@@ -87,7 +87,7 @@ def load_servers(path: Path) -> tuple[McpServer, ...]:
         BadSettings: the file is invalid, or a variable is not set.
     """
     file = TomlFile.read(path, BadSettings, setting="IC_MCP_SERVERS_FILE", docs="docs/how-to/runbooks-and-tools.md")
-    variables = {**(env_values(Path(".env")) if Path(".env").is_file() else {}), **os.environ}
+    variables = {**(read_env_file(Path(".env")) if Path(".env").is_file() else {}), **os.environ}
     return tuple(_server(file, name, entry, variables) for name, entry in file.validated(_File).servers.items())
 
 
@@ -122,5 +122,5 @@ def _server(file: TomlFile, name: str, entry: _Entry, variables: Mapping[str, st
         env={key: filled(value, "env", key) for key, value in entry.env.items()},
         url=url,
         headers=headers,
-        secrets=tuple(sorted((each for each in secrets if len(each) >= _SHORTEST_SECRET), key=len, reverse=True)),
+        secrets=tuple(sorted((each for each in secrets if len(each) >= _MIN_SECRET_LENGTH), key=len, reverse=True)),
     )

@@ -14,12 +14,12 @@ from strands.tools.mcp import MCPClient
 from incident_commander.core.base import JsonObject
 from incident_commander.llm.masking import Masks
 
-from ..citations import printable
+from ..citations import remove_control_characters
 from ..tools import ToolError
 from .servers_file import McpServer
-from .transport import Transport
+from .transport import McpTransport
 
-MOST_PAGES = 20
+MAX_PAGES = 20
 _NEVER_SECONDS = 3600
 """A startup timeout for Strands' client that is never meant to be reached.
 
@@ -51,7 +51,7 @@ class Session:
 
     def __init__(self, server: McpServer) -> None:
         self._server = server
-        self._transport = Transport(server)
+        self._transport = McpTransport(server)
         self._client = _Client(self._transport.streams, startup_timeout=_NEVER_SECONDS)
         # The client's methods block. In the loop's shared threads, slow servers would hold up other work.
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="mcp")
@@ -93,7 +93,7 @@ class Session:
         self._client.is_started = True
         declared: list[Declared] = []
         token = None
-        for _ in range(MOST_PAGES):
+        for _ in range(MAX_PAGES):
             page = self._client.list_tools_sync(token)
             declared += (each.mcp_tool for each in page)
             if not (token := page.pagination_token):
@@ -122,4 +122,6 @@ class Session:
             raise ToolError(f"The MCP server {self._server.name} {failure}.") from None
 
     def _safe(self, text: str) -> str:
-        return " ".join(printable(Masks().mask(self._server.without_secrets(text)[:10_000])).split())[:400]
+        return " ".join(remove_control_characters(Masks().mask(self._server.without_secrets(text)[:10_000])).split())[
+            :400
+        ]

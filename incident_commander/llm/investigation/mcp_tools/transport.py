@@ -23,7 +23,7 @@ from mcp.types import jsonrpc_message_adapter
 
 from .servers_file import McpServer
 
-MOST_BYTES, MOST_MESSAGES = 8 * 2**20, 2_000
+MAX_RECEIVED_BYTES, MAX_RECEIVED_MESSAGES = 8 * 2**20, 2_000
 """The maximum bytes and messages that a server may send during one investigation."""
 GRACE_SECONDS = 1.0
 """How long to wait for a server to end its session or to exit. The same wait applies again after SIGTERM."""
@@ -45,7 +45,7 @@ class _Broken(Exception):
     """The connection to a server failed. The message completes a sentence that begins with the server's name."""
 
 
-class Transport:
+class McpTransport:
     """One connection to a server.
 
     Attributes:
@@ -182,15 +182,15 @@ class Transport:
     async def _counted(self, parts: AsyncIterable[bytes]) -> AsyncIterator[bytes]:
         async for part in parts:
             self._bytes += len(part)
-            if self._bytes > MOST_BYTES:
-                self.cut(f"sent more than {MOST_BYTES // 2**20} MiB")
+            if self._bytes > MAX_RECEIVED_BYTES:
+                self.cut(f"sent more than {MAX_RECEIVED_BYTES // 2**20} MiB")
                 return
             yield part
 
     def _count_message(self) -> None:
         self._messages += 1
-        if self._messages > MOST_MESSAGES:
-            raise _Broken(f"sent more than {MOST_MESSAGES:,} messages")
+        if self._messages > MAX_RECEIVED_MESSAGES:
+            raise _Broken(f"sent more than {MAX_RECEIVED_MESSAGES:,} messages")
 
 
 class _Stream(httpx2.AsyncByteStream):

@@ -15,13 +15,13 @@ import httpx
 from incident_commander.core.alert import SEVERITIES, Alert
 from incident_commander.core.settings import BadSettings, Settings
 
-from ..citations import Section, printable
-from .pages import page_lines
+from ..citations import Section, remove_control_characters
+from .pages import extract_page_lines
 
-MOST_LINKS = 2
-MOST_BYTES = 2 * 2**20
+MAX_LINKS = 2
+MAX_RUNBOOK_BYTES = 2 * 2**20
 READ_SECONDS = 10.0
-LONGEST_LINK = 2000
+MAX_LINK_LENGTH = 2000
 
 _FIELDS = ("runbook_url", "runbook")
 _TEXT_TYPES = ("", "application/xhtml+xml", "application/markdown")
@@ -64,7 +64,7 @@ class RunbookSites:
     async def linked(self, alerts: Sequence[Alert]) -> tuple[list[Section], list[str]]:
         """Return the runbooks of the most important alerts, and a sentence for each link that could not be read."""
         links = _links(alerts)
-        chosen = sorted(links, key=lambda link: not self.allows(link))[:MOST_LINKS]
+        chosen = sorted(links, key=lambda link: not self.allows(link))[:MAX_LINKS]
         read = await asyncio.gather(*map(self._runbook, chosen))
         return [each for each, _ in read if each], [problem for _, problem in read if problem]
 
@@ -80,12 +80,12 @@ class RunbookSites:
                 raise _Unread("it is not below a prefix in IC_RUNBOOK_URLS")
             url = httpx.URL(link)
             body, kind, charset = await self._download(url)
-            lines, has_section = await asyncio.to_thread(page_lines, body, kind, charset, url.fragment)
+            lines, has_section = await asyncio.to_thread(extract_page_lines, body, kind, charset, url.fragment)
             if not lines:
                 raise _Unread("the page has no text without JavaScript. Link to its Markdown source")
         except _Unread as error:
             return None, f"The runbook {name} was not read, because {error}."
-        missing = f"The runbook {name} has no section #{printable(url.fragment)[:100]}, so it was read from the top."
+        missing = f"The runbook {name} has no section #{remove_control_characters(url.fragment)[:100]}, so it was read from the top."
         return Section(f"runbook {name}", lines, is_evidence=False), "" if has_section else missing
 
     async def _download(self, url: httpx.URL) -> tuple[bytes, str, str]:
@@ -101,8 +101,8 @@ class RunbookSites:
                 body = bytearray()
                 async for part in response.aiter_bytes():
                     body += part
-                    if len(body) > MOST_BYTES:
-                        raise _Unread(f"it is larger than {MOST_BYTES // 2**20} MiB")
+                    if len(body) > MAX_RUNBOOK_BYTES:
+                        raise _Unread(f"it is larger than {MAX_RUNBOOK_BYTES // 2**20} MiB")
                 return bytes(body), kind, response.charset_encoding or ""
         except TimeoutError as error:
             raise _Unread(f"the server did not answer within {READ_SECONDS:g} seconds") from error
@@ -118,7 +118,9 @@ def _check(response: httpx.Response, kind: str) -> None:
     if response.status_code != 200:
         raise _Unread(f"the server answered with status {response.status_code}")
     if not kind.startswith("text/") and kind not in _TEXT_TYPES:
-        raise _Unread(f"its type is {printable(kind)[:60]}, and only HTML, Markdown and plain text are read")
+        raise _Unread(
+            f"its type is {remove_control_characters(kind)[:60]}, and only HTML, Markdown and plain text are read"
+        )
 
 
 def _links(alerts: Sequence[Alert]) -> list[str]:
@@ -140,7 +142,7 @@ def _prefix(written: str, setting: str) -> httpx.URL:
 
 def _plain_url(link: str) -> httpx.URL | None:
     """Parse a web URL. Return None if it has a user name, or a path that could resolve to a parent folder."""
-    if len(link) > LONGEST_LINK:
+    if len(link) > MAX_LINK_LENGTH:
         return None
     path = re.split("[?#]", link)[0]
     while (decoded := unquote(path)) != path:  # each proxy on the way may decode it once more
@@ -165,4 +167,6 @@ def _is_below(url: httpx.URL, prefix: httpx.URL) -> bool:
 
 def _shown(link: str) -> str:
     """Return a link without its user information and query string, because either might contain a secret."""
-    return printable(re.split("[?#]", re.sub(r"(?<=//)[^/]*@", "", link[:LONGEST_LINK], count=1))[0])[:200]
+    return remove_control_characters(
+        re.split("[?#]", re.sub(r"(?<=//)[^/]*@", "", link[:MAX_LINK_LENGTH], count=1))[0]
+    )[:200]

@@ -9,13 +9,13 @@ from html.parser import HTMLParser
 
 from markdown_it import MarkdownIt
 
-from incident_commander.core.files.text import plain_text
+from incident_commander.core.files.text import decode_and_clean_text
 
-from ..citations import LONGEST_LINE
+from ..citations import MAX_LINE_LENGTH
 
-LONGEST_MARKDOWN = 250_000
+MAX_MARKDOWN_LENGTH = 250_000
 """The maximum length of a Markdown page in characters. A page of this length takes about a second to render."""
-_LONGEST_PARAGRAPH = 10_000
+_MAX_PARAGRAPH_LENGTH = 10_000
 _FRONT_MATTER = re.compile(r"\A(---|\+\+\+)\n.*?\n\1\n", re.DOTALL)
 _DECLARED = re.compile(rb"<meta[^>]{0,200}charset=[\"']?([\w-]+)", re.IGNORECASE)
 _HIDDEN = frozenset(("script", "style", "title", "template", "noscript", "svg", "nav", "footer", "button", "select"))
@@ -23,18 +23,18 @@ _BLOCKS = frozenset(("p", "div", "br", "li", "tr", "pre", "dt", "dd", "section",
 _HEADINGS = {f"h{level}": level for level in range(1, 7)}
 
 
-def page_lines(body: bytes, media_type: str, charset: str, fragment: str) -> tuple[list[str], bool]:
+def extract_page_lines(body: bytes, media_type: str, charset: str, fragment: str) -> tuple[list[str], bool]:
     """Return the lines of the section that `fragment` selects, and whether that section was found.
 
     If the section was not found, return the lines of the whole page.
     """
-    text = _decoded(body, charset)
+    text = _decode_page(body, charset)
     if "html" not in media_type and not re.match(r"\s*<(!doctype html|html)", text, re.IGNORECASE):
         # In Markdown, `<pod>` is usually a placeholder in a command, so only anchors and comments count as HTML.
         text = (
             MarkdownIt("commonmark", {"html": False})
             .enable("table")
-            .render(_FRONT_MATTER.sub("", text[:LONGEST_MARKDOWN]))
+            .render(_FRONT_MATTER.sub("", text[:MAX_MARKDOWN_LENGTH]))
         )
         text = re.sub(r"&lt;a (?:name|id)=&quot;([\w.-]+)&quot; ?/?&gt;(?:&lt;/a&gt;)?", r'<a id="\1"></a>', text)
         text = re.sub(r"&lt;!--(?:(?!&lt;!--).){0,2000}?--&gt;", "", text, flags=re.DOTALL)
@@ -43,17 +43,17 @@ def page_lines(body: bytes, media_type: str, charset: str, fragment: str) -> tup
     section = page.section(fragment) if fragment else None
     chosen = page.lines[page.main] if section is None else section
     written = (f"{'#' * each.level} {each.text}".strip() for each in chosen if each.text.strip(" -|"))
-    return short_lines(written), section is not None or not fragment
+    return split_long_paragraphs(written), section is not None or not fragment
 
 
-def short_lines(lines: Iterable[str]) -> list[str]:
+def split_long_paragraphs(lines: Iterable[str]) -> list[str]:
     """Split long paragraphs into sentences, because a model sees only the start of a long line."""
     return [
-        part for line in lines for part in (re.split(r"(?<=[.!?]) +", line) if len(line) > LONGEST_LINE else [line])
+        part for line in lines for part in (re.split(r"(?<=[.!?]) +", line) if len(line) > MAX_LINE_LENGTH else [line])
     ]
 
 
-def _decoded(body: bytes, charset: str) -> str:
+def _decode_page(body: bytes, charset: str) -> str:
     """Decode a page as a browser does.
 
     The encoding is taken from the byte order mark, the HTTP header or the page's own declaration, in that order.
@@ -63,7 +63,7 @@ def _decoded(body: bytes, charset: str) -> str:
     if name and not body.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         with suppress(LookupError, ValueError):  # the declaration is wrong, so the encoding is detected
             body = body.decode("cp1252" if name.lower() == "iso-8859-1" else name).encode()
-    return plain_text(body)
+    return decode_and_clean_text(body)
 
 
 @dataclass(slots=True)
@@ -127,7 +127,7 @@ class _Page(HTMLParser):
         if self._hidden:
             return
         first, *more = data.split("\n") if self._is_preformatted else [re.sub(r"\s+", " ", data)]
-        if len(self.lines[-1].text) > _LONGEST_PARAGRAPH:
+        if len(self.lines[-1].text) > _MAX_PARAGRAPH_LENGTH:
             self.lines.append(_Line())
         line = self.lines[-1]
         line.text += first.lstrip(" ") if line.text.endswith(" ") or not line.text else first

@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from incident_commander.oncall.routes.routing import Routing
 
 from ..roster import OnCall
-from .messages import Letter, request_for_cover, still_on_call
-from .shifts import AbsentShift, colleagues_to_ask, uncovered_shifts
+from .messages import Letter, describe_remaining_shifts, write_cover_request
+from .shifts import AbsentShift, find_colleagues_to_ask, list_uncovered_shifts
 from .stored import AnnouncedShift, StoredAbsence
 
 REMINDER_NOTICE = timedelta(hours=24)
@@ -32,16 +32,18 @@ class Followed:
     subject: str
 
 
-def follow(routing: Routing, on_call: OnCall, absence: StoredAbsence, now: datetime, declined_by: str = "") -> Followed:
+def follow_uncovered_shifts(
+    routing: Routing, on_call: OnCall, absence: StoredAbsence, now: datetime, declined_by: str = ""
+) -> Followed:
     """Compare the uncovered shifts with those that were announced. It does not matter what has changed them.
 
     Args:
         declined_by: A colleague who has just declined, and is therefore not asked.
     """
-    shifts = uncovered_shifts(on_call, absence, now)
-    announced = [_announced(each, absence.announced, now) for each in shifts]
+    shifts = list_uncovered_shifts(on_call, absence, now)
+    announced = [_build_announced_shift(each, absence.announced, now) for each in shifts]
     new = [each for each in shifts if not any(_is_within(each, known) for known in absence.announced)]
-    colleagues = [name for name in colleagues_to_ask(routing, absence, new) if name != declined_by]
+    colleagues = [name for name in find_colleagues_to_ask(routing, absence, new) if name != declined_by]
     asked = tuple(dict.fromkeys((*absence.asked, *colleagues)))
     due = [each for each in announced if each.remind_at and each.remind_at <= now]
     subject = ""
@@ -52,13 +54,13 @@ def follow(routing: Routing, on_call: OnCall, absence: StoredAbsence, now: datet
     remaining = tuple(each.updated({"remind_at": None}) if each in due else each for each in announced)
     return Followed(
         absence.updated({"asked": asked, "announced": remaining}),
-        [request_for_cover(on_call, absence, each, shifts, now) for each in colleagues],
-        still_on_call(on_call, absence, shifts, asked, now),
+        [write_cover_request(on_call, absence, each, shifts, now) for each in colleagues],
+        describe_remaining_shifts(on_call, absence, shifts, asked, now),
         subject,
     )
 
 
-def _announced(shift: AbsentShift, known: Sequence[AnnouncedShift], now: datetime) -> AnnouncedShift:
+def _build_announced_shift(shift: AbsentShift, known: Sequence[AnnouncedShift], now: datetime) -> AnnouncedShift:
     """Return the record of an uncovered shift. One that has not changed keeps its record, also after it has begun."""
     for each in known:
         if each.schedule == shift.schedule and max(each.start, now) == shift.start and each.end > now:

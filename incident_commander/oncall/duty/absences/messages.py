@@ -7,7 +7,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.oncall.absence import Absence
-from incident_commander.oncall.schedules.wording import people_text, period_text
+from incident_commander.oncall.schedules.wording import format_people, format_schedule_period
 
 from ..changes import ShiftChange
 from ..roster import OnCall
@@ -24,8 +24,8 @@ class Letter(NamedTuple):
     offers_cover: bool = False
 
 
-def period_of(absence: Absence, now: datetime) -> str:
-    return period_text(absence.starts_at, absence.ends_at, ZoneInfo(absence.time_zone), now)
+def format_absence_period(absence: Absence, now: datetime) -> str:
+    return format_schedule_period(absence.starts_at, absence.ends_at, ZoneInfo(absence.time_zone), now)
 
 
 def start_of(absence: Absence) -> str:
@@ -34,7 +34,7 @@ def start_of(absence: Absence) -> str:
     return f"from {start.day} {start:%b}"
 
 
-def own_subjects(changes: Sequence[ShiftChange], why: str, now: datetime) -> dict[str, str]:
+def write_shift_change_subjects(changes: Sequence[ShiftChange], why: str, now: datetime) -> dict[str, str]:
     """Return a subject for each person who gains or loses a shift. A text message may have room for nothing else."""
     own: dict[str, list[ShiftChange]] = defaultdict(list)
     for change in changes:
@@ -46,40 +46,47 @@ def own_subjects(changes: Sequence[ShiftChange], why: str, now: datetime) -> dic
 def _what_changed(person: str, changes: Sequence[ShiftChange], now: datetime) -> str:
     if len(changes) == 1:
         (only,) = changes
-        period = period_text(only.start, only.end, ZoneInfo(only.time_zone), now)
+        period = format_schedule_period(only.start, only.end, ZoneInfo(only.time_zone), now)
         return f"are {'' if person in only.after else 'no longer '}on call for {only.schedule} {period}"
     gained = sorted({each.schedule for each in changes if person in each.after})
     lost = sorted({each.schedule for each in changes if person in each.before})
     parts = (("gain", gained), ("lose", lost))
-    return " and ".join(f"{verb} shifts in {people_text(schedules)}" for verb, schedules in parts if schedules)
+    return " and ".join(f"{verb} shifts in {format_people(schedules)}" for verb, schedules in parts if schedules)
 
 
-def request_for_cover(
+def write_cover_request(
     on_call: OnCall, absence: Absence, colleague: str, shifts: Sequence[AbsentShift], now: datetime
 ) -> Letter:
-    period = period_of(absence, now)
+    period = format_absence_period(absence, now)
     heading = f"{absence.person} is away {period}, and stays on call until somebody takes these shifts:"
     return Letter(
-        colleague, f"Can you cover for {absence.person}?", _listed(heading, on_call, absence, shifts, now), True
+        colleague,
+        f"Can you cover for {absence.person}?",
+        _format_shift_list(heading, on_call, absence, shifts, now),
+        True,
     )
 
 
-def still_on_call(
+def describe_remaining_shifts(
     on_call: OnCall, absence: Absence, shifts: Sequence[AbsentShift], asked: Sequence[str], now: datetime
 ) -> str:
     """Return the text that tells the absent person which shifts are still theirs."""
     if not shifts:
         return "You have no uncovered shifts in this period."
-    listed = _listed("You stay on call for these shifts until somebody accepts them:", on_call, absence, shifts, now)
+    listed = _format_shift_list(
+        "You stay on call for these shifts until somebody accepts them:", on_call, absence, shifts, now
+    )
     if not asked:
         return f"{listed}\nNo colleague is left to ask. Ask a responder to choose somebody on the On call page."
-    return f"{listed}\n{people_text(asked)} {'have' if len(asked) > 1 else 'has'} been asked."
+    return f"{listed}\n{format_people(asked)} {'have' if len(asked) > 1 else 'has'} been asked."
 
 
-def _listed(heading: str, on_call: OnCall, absence: Absence, shifts: Sequence[AbsentShift], now: datetime) -> str:
+def _format_shift_list(
+    heading: str, on_call: OnCall, absence: Absence, shifts: Sequence[AbsentShift], now: datetime
+) -> str:
     lines = []
     for shift in shifts[:MAX_LISTED]:
         zone = on_call.zone(shift.schedule) if shift.schedule in on_call.schedules else ZoneInfo(absence.time_zone)
-        lines.append(f"- {shift.schedule} {period_text(shift.start, shift.end, zone, now)}")
+        lines.append(f"- {shift.schedule} {format_schedule_period(shift.start, shift.end, zone, now)}")
     more = [f"- and {len(shifts) - MAX_LISTED:,} more"] if len(shifts) > MAX_LISTED else []
     return "\n".join((heading, *lines, *more))

@@ -8,18 +8,18 @@ from typing import TypeVar
 from incident_commander.core.event import INSTALLATION, EventKind
 from incident_commander.core.oncall.absence import COVER_REMOVED
 from incident_commander.core.store import Database, Unit
-from incident_commander.core.store.manual_changes import append
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.oncall.service import Notifications
 
 from ..changes import require_confirmation
-from ..outlook import snapshot
+from ..outlook import copy_routing
 from ..overrides import Overrides
-from ..threads import computed
+from ..threads import compute_in_thread
 from . import decisions
-from .decisions import Decision, Situation
+from .decisions import AbsenceDecision, AbsenceSituation
 from .messages import Letter, start_of
 from .requests import AbsenceAsked, Actor, CoverAsked
-from .stored import StoredAbsence, absences_in, absences_text, store_absences
+from .stored import StoredAbsence, parse_stored_absences, read_absences_text, store_absences
 
 T = TypeVar("T")
 
@@ -39,41 +39,50 @@ class Absences:
         self._changing = asyncio.Lock()
         self._reviewed: tuple[int, datetime] | None = None
 
-    async def read(self, view: Callable[[Situation], T]) -> T:
+    async def read(self, view: Callable[[AbsenceSituation], T]) -> T:
         """Return a view of the absences, which is computed in a thread."""
         _, result = await self._computed(view, for_viewer=True)
         return result
 
-    async def preview(self, actor: Actor, asked: AbsenceAsked) -> Decision:
+    async def preview(self, actor: Actor, asked: AbsenceAsked) -> AbsenceDecision:
         """Return what `add` would do, without changing anything."""
-        return await self.read(lambda situation: decisions.enter(situation, actor, asked))
+        return await self.read(lambda situation: decisions.decide_new_absence(situation, actor, asked))
 
-    async def add(self, actor: Actor, asked: AbsenceAsked, confirmed: Collection[str] | None = None) -> Decision:
+    async def add(self, actor: Actor, asked: AbsenceAsked, confirmed: Collection[str] | None = None) -> AbsenceDecision:
         """Enter an absence, and notify the colleague who covers, or ask colleagues to cover."""
         return await self._change(
-            "absence.added", actor, confirmed, lambda situation: decisions.enter(situation, actor, asked)
+            "absence.added", actor, confirmed, lambda situation: decisions.decide_new_absence(situation, actor, asked)
         )
 
     async def accept(
         self, actor: Actor, absence_id: str, asked: CoverAsked, confirmed: Collection[str] | None = None
-    ) -> Decision:
+    ) -> AbsenceDecision:
         """Give uncovered shifts to a colleague. Of several who accept the same shifts, only the first gets them."""
         return await self._change(
-            "absence.covered", actor, confirmed, lambda situation: decisions.cover(situation, actor, absence_id, asked)
+            "absence.covered",
+            actor,
+            confirmed,
+            lambda situation: decisions.decide_cover_acceptance(situation, actor, absence_id, asked),
         )
 
     async def withdraw(
         self, actor: Actor, absence_id: str, person: str | None, confirmed: Collection[str] | None = None
-    ) -> Decision:
+    ) -> AbsenceDecision:
         """Decline a request for cover, or give the shifts back. The default `person` is the actor's own."""
         return await self._change(
-            None, actor, confirmed, lambda situation: decisions.withdraw(situation, actor, absence_id, person)
+            None,
+            actor,
+            confirmed,
+            lambda situation: decisions.decide_cover_withdrawal(situation, actor, absence_id, person),
         )
 
-    async def cancel(self, actor: Actor, absence_id: str, confirmed: Collection[str] | None = None) -> Decision:
+    async def cancel(self, actor: Actor, absence_id: str, confirmed: Collection[str] | None = None) -> AbsenceDecision:
         """Give the person their shifts back, and notify those who covered."""
         return await self._change(
-            "absence.cancelled", actor, confirmed, lambda situation: decisions.cancel(situation, actor, absence_id)
+            "absence.cancelled",
+            actor,
+            confirmed,
+            lambda situation: decisions.decide_absence_cancellation(situation, actor, absence_id),
         )
 
     async def look(self) -> None:
@@ -85,7 +94,7 @@ class Absences:
         revision = on_call.revision
         if self._reviewed and self._reviewed[0] == revision and now < self._reviewed[1] + REVIEW_EVERY:
             return
-        text, due = await self._computed(decisions.review)
+        text, due = await self._computed(decisions.review_absences)
         if due:
             async with self._database.write() as unit:
                 if not await self._store(unit, text, due):
@@ -97,8 +106,8 @@ class Absences:
         kind: EventKind | None,
         actor: Actor,
         confirmed: Collection[str] | None,
-        decide: Callable[[Situation], Decision],
-    ) -> Decision:
+        decide: Callable[[AbsenceSituation], AbsenceDecision],
+    ) -> AbsenceDecision:
         """Make a decision and store it. If another worker has changed an absence in the meantime, decide again.
 
         Args:
@@ -117,18 +126,20 @@ class Absences:
         self._notifications.courier.wake()
         return decision
 
-    async def _computed(self, work: Callable[[Situation], T], *, for_viewer: bool = False) -> tuple[str, T]:
+    async def _computed(self, work: Callable[[AbsenceSituation], T], *, for_viewer: bool = False) -> tuple[str, T]:
         """Return the text of the stored absences, and the result of `work` for them."""
         async with self._database.read() as unit:
-            text = await absences_text(unit)
-        routing, now = snapshot(self._notifications.routing), self._database.now()
-        return text, await computed(lambda: work(Situation(routing, absences_in(text), now)), for_viewer=for_viewer)
+            text = await read_absences_text(unit)
+        routing, now = copy_routing(self._notifications.routing), self._database.now()
+        return text, await compute_in_thread(
+            lambda: work(AbsenceSituation(routing, parse_stored_absences(text), now)), for_viewer=for_viewer
+        )
 
-    async def _store(self, unit: Unit, text: str, decided: Sequence[Decision]) -> bool:
+    async def _store(self, unit: Unit, text: str, decided: Sequence[AbsenceDecision]) -> bool:
         """Store decisions and queue their messages. Return False instead if the absences are no longer `text`."""
-        if await absences_text(unit) != text:
+        if await read_absences_text(unit) != text:
             return False
-        absences = {each.id: each for each in (*absences_in(text), *(each.absence for each in decided))}
+        absences = {each.id: each for each in (*parse_stored_absences(text), *(each.absence for each in decided))}
         await store_absences(unit, absences.values(), self._database.now())
         for decision in decided:
             for letter in decision.letters:
@@ -146,10 +157,10 @@ class Absences:
         await notifications.tell(unit, [letter.person], subject, letter.body, link=link)
 
 
-async def _record_change(unit: Unit, kind: EventKind | None, actor: Actor, decision: Decision) -> None:
+async def _record_change(unit: Unit, kind: EventKind | None, actor: Actor, decision: AbsenceDecision) -> None:
     payload = decision.absence.payload()
     if decision.removes_cover:
         # Workers of version 0.5 cannot read an event of a new kind, or a payload with a new field.
-        await append(unit, INSTALLATION, "absence.covered", actor.name, payload, key_suffix=COVER_REMOVED)
+        await record_manual_change(unit, INSTALLATION, "absence.covered", actor.name, payload, key_suffix=COVER_REMOVED)
     elif kind is not None:
-        await append(unit, INSTALLATION, kind, actor.name, payload)
+        await record_manual_change(unit, INSTALLATION, kind, actor.name, payload)

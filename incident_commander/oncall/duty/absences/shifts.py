@@ -8,8 +8,8 @@ from incident_commander.core.oncall.absence import DIRECT_PAGES, Absence
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingFile
 from incident_commander.oncall.schedules.shifts import AHEAD
-from incident_commander.oncall.schedules.turns import Turn, segments, turns_within
-from incident_commander.oncall.schedules.wording import people_text
+from incident_commander.oncall.schedules.turns import Turn, clip_turns, split_at_period_bounds
+from incident_commander.oncall.schedules.wording import format_people
 
 from ..roster import OnCall
 from .requests import MAX_ASKED
@@ -32,7 +32,7 @@ class AbsentShift(Value):
     covered_by: tuple[str, ...] = ()
 
 
-def shifts_in(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
+def list_absence_shifts(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
     """Return the shifts that the person would have without cover, and any others that they have, earliest first."""
     start, end = max(now, absence.starts_at), absence.ends_at
     if start >= end:
@@ -43,17 +43,17 @@ def shifts_in(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentSh
         uncovered.set_away([each for each in on_call.away if each.id != absence.id])
     found: list[AbsentShift] = []
     for schedule in on_call.schedules_of(absence.person, start, end):
-        found += _merged(_parts(schedule, absence.person, uncovered, on_call, start, end))
-    found += _merged(_find_direct_parts(absence.person, uncovered, on_call, start, end))
+        found += _merge_shifts(_parts(schedule, absence.person, uncovered, on_call, start, end))
+    found += _merge_shifts(_find_direct_parts(absence.person, uncovered, on_call, start, end))
     return sorted(found, key=lambda each: each.start)
 
 
-def uncovered_shifts(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
+def list_uncovered_shifts(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
     """Return the shifts for which the absent person is still on call, earliest first."""
-    return [each for each in shifts_in(on_call, absence.updated({"covers": ()}), now) if not each.is_covered]
+    return [each for each in list_absence_shifts(on_call, absence.updated({"covers": ()}), now) if not each.is_covered]
 
 
-def colleagues_to_ask(routing: Routing, absence: StoredAbsence, shifts: Sequence[AbsentShift]) -> list[str]:
+def find_colleagues_to_ask(routing: Routing, absence: StoredAbsence, shifts: Sequence[AbsentShift]) -> list[str]:
     """Return the colleagues to ask for these shifts: those whom the person chose, or else those who share them."""
     if routing.on_call is None:
         return []
@@ -88,7 +88,7 @@ def is_free(on_call: OnCall, person: str, shift: AbsentShift) -> bool:
     return not any(each.starts_at <= shift.start and shift.end <= each.ends_at for each in own)
 
 
-def limits_of(routing: Routing, absence: Absence, now: datetime) -> list[str]:
+def describe_absence_limits(routing: Routing, absence: Absence, now: datetime) -> list[str]:
     """Return a sentence for each way in which the person can be paged although no schedule lists a shift for it."""
     on_call, person = routing.on_call, absence.person
     if on_call is None or routing.file is None or person not in on_call.people:
@@ -112,9 +112,9 @@ def _describe_direct_routes(file: RoutingFile, person: str) -> str:
     numbers = [str(number) for number, names in enumerate(steps, 1) if not direct.isdisjoint(names)]
     if not numbers:
         return ""
-    routes = f"Routes {people_text(numbers)} page" if len(numbers) > 1 else f"Route {numbers[0]} pages"
+    routes = f"Routes {format_people(numbers)} page" if len(numbers) > 1 else f"Route {numbers[0]} pages"
     teams = sorted(direct - {person})
-    return f"{routes} {person} directly{f', as a member of {people_text(teams)}' if teams else ''}."
+    return f"{routes} {person} directly{f', as a member of {format_people(teams)}' if teams else ''}."
 
 
 def _find_direct_parts(
@@ -123,7 +123,7 @@ def _find_direct_parts(
     """Yield the periods in which a person gets direct pages, their own or a colleague's, or would without cover."""
     sources = sorted(actual.find_direct_sources(person, start, end))
     turns = [turn for source in sources for turn in actual.compute_direct_turns(source, start, end)]
-    for begin, until, _ in segments(turns, start, end):
+    for begin, until, _ in split_at_period_bounds(turns, start, end):
         own = [source for source in sources if uncovered.find_direct_recipient(source, begin) == person]
         if person in (actual.find_direct_recipient(source, begin) for source in sources):
             yield AbsentShift(schedule=DIRECT_PAGES, start=begin, end=until)
@@ -138,10 +138,10 @@ def _parts(
     planned = uncovered.turns(schedule, start, end)
     current = planned if uncovered is actual else actual.turns(schedule, start, end)
     for was in planned:
-        yield from _compared(schedule, person, was, turns_within(current, was.start, was.end))
+        yield from _compare_turns(schedule, person, was, clip_turns(current, was.start, was.end))
 
 
-def _compared(schedule: str, person: str, was: Turn, current: Iterable[Turn]) -> Iterator[AbsentShift]:
+def _compare_turns(schedule: str, person: str, was: Turn, current: Iterable[Turn]) -> Iterator[AbsentShift]:
     for turn in current:
         if person in turn.people:
             yield AbsentShift(schedule=schedule, start=turn.start, end=turn.end)
@@ -150,7 +150,7 @@ def _compared(schedule: str, person: str, was: Turn, current: Iterable[Turn]) ->
             yield AbsentShift(schedule=schedule, start=turn.start, end=turn.end, is_covered=True, covered_by=instead)
 
 
-def _merged(parts: Iterable[AbsentShift]) -> list[AbsentShift]:
+def _merge_shifts(parts: Iterable[AbsentShift]) -> list[AbsentShift]:
     merged: list[AbsentShift] = []
     for part in parts:
         last = merged[-1] if merged else None

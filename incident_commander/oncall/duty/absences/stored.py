@@ -44,13 +44,13 @@ class StoredAbsence(Absence):
 _BY_ID = TypeAdapter(dict[str, StoredAbsence])
 
 
-async def absences_text(unit: Unit) -> str:
+async def read_absences_text(unit: Unit) -> str:
     """Return the absences as they are stored. Comparing two such texts is much cheaper than parsing one."""
     return await unit.values.document(_NAME) or "{}"
 
 
-def absences_in(text: str) -> list[StoredAbsence]:
-    """Parse the result of `absences_text`."""
+def parse_stored_absences(text: str) -> list[StoredAbsence]:
+    """Parse the result of `read_absences_text`."""
     return list(_BY_ID.validate_json(text).values())
 
 

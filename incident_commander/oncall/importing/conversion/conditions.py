@@ -1,22 +1,22 @@
 """Converts a rule's conditions to those of a route, which ignores letter case by default."""
 
-from incident_commander.core.oncall.matchers import MOST_MATCHERS, LabelMatcher, parse_matchers
-from incident_commander.core.utilities.hours import DAYS, weekly_hours
+from incident_commander.core.oncall.matchers import MAX_MATCHERS, LabelMatcher, parse_matchers
+from incident_commander.core.utilities.hours import DAYS, parse_weekly_hours
 from incident_commander.oncall.routes.documents import Document
 
-from ..model import Condition, Rule, Window
-from ..sources.conditions import escaped
+from ..model import ImportedCondition, ImportedRule, WeeklyWindow
+from ..sources.conditions import escape_re2_literal
 from ..sources.times import DAY_MINUTES, WEEK_MINUTES
 
 _CASE_SENSITIVE = "(?-i)"
 
 
-def expressible(rule: Rule) -> Rule:
+def make_rule_expressible(rule: ImportedRule) -> ImportedRule:
     """Return a rule in which the conditions that a route cannot have are unknown. Its scope joins its conditions."""
-    kept: list[Condition] = []
+    kept: list[ImportedCondition] = []
     unknown = list(rule.unknown_conditions)
     for condition in dict.fromkeys((*rule.scope, *rule.conditions)):
-        if len(kept) < MOST_MATCHERS and _is_valid(condition):
+        if len(kept) < MAX_MATCHERS and _is_valid(condition):
             kept.append(condition)
         else:
             unknown.append(str(_matcher(condition)))
@@ -30,7 +30,7 @@ def expressible(rule: Rule) -> Rule:
     return rule.updated({**changes, "scope": (), "severities": rule.severities or None})
 
 
-def conditions_of(rule: Rule, *, mutes: bool) -> Document:
+def convert_rule_conditions(rule: ImportedRule, *, mutes: bool) -> Document:
     """Return the keys of a route that say which alerts it matches.
 
     Ignoring case widens a condition and narrows a negated one, so it is turned off where that would lose a page.
@@ -46,20 +46,20 @@ def conditions_of(rule: Rule, *, mutes: bool) -> Document:
     return {key: values for key, values in conditions.items() if values}
 
 
-def _matcher(condition: Condition) -> LabelMatcher:
+def _matcher(condition: ImportedCondition) -> LabelMatcher:
     return LabelMatcher(condition.label, condition.operator, condition.value)
 
 
-def _case_sensitive(condition: Condition) -> LabelMatcher:
+def _case_sensitive(condition: ImportedCondition) -> LabelMatcher:
     if condition.value.lower() == condition.value.upper() or condition.value.startswith("(?i)"):
         return _matcher(condition)
-    pattern = condition.value if condition.operator.endswith("~") else escaped(condition.value)
+    pattern = condition.value if condition.operator.endswith("~") else escape_re2_literal(condition.value)
     return LabelMatcher(
         condition.label, "!~" if condition.operator.startswith("!") else "=~", _CASE_SENSITIVE + pattern
     )
 
 
-def _is_valid(condition: Condition) -> bool:
+def _is_valid(condition: ImportedCondition) -> bool:
     """Return whether a condition keeps its meaning when it is written as a matcher, also in a field of the editor."""
     matchers = (_matcher(condition), _case_sensitive(condition))
     try:
@@ -69,15 +69,15 @@ def _is_valid(condition: Condition) -> bool:
     return is_unchanged and bool(condition.label) and (condition.label + condition.value).isprintable()
 
 
-def _is_valid_window(window: Window) -> bool:
+def _is_valid_window(window: WeeklyWindow) -> bool:
     try:
-        weekly_hours(_hours(window))
+        parse_weekly_hours(_hours(window))
     except ValueError:
         return False
     return window.start_minute < window.end_minute
 
 
-def _hours(window: Window) -> str:
+def _hours(window: WeeklyWindow) -> str:
     start, end = window.start_minute, min(window.end_minute, window.start_minute + WEEK_MINUTES)
     last_day = "" if start // DAY_MINUTES == end // DAY_MINUTES else f"{_day(end)} "
     return f"{_day(start)} {_time(start)}-{last_day}{_time(end)} {window.time_zone}"

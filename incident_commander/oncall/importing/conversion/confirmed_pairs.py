@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping, Sequence
 
-from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.files.toml_text import suggest_similar_word
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from ..model import Finding, Person
-from .merging import MAX_NAMED, Merge, folded
+from ..model import ImportedPerson, ImportFinding
+from .merging import MAX_NAMED, Merge, fold_name
 
 _HOW_TO_CONFIRM = (
     "If they are two people, no action is needed. If they are one, import again and enter the pair under "
@@ -16,7 +16,7 @@ _MAX_QUOTED_CHARACTERS = 100
 
 
 def apply_pairs(
-    merge: Merge, people: Sequence[Person], pairs: Sequence[str], earlier: Mapping[str, str]
+    merge: Merge, people: Sequence[ImportedPerson], pairs: Sequence[str], earlier: Mapping[str, str]
 ) -> dict[str, str]:
     """Return `earlier`, the name in the routes for each ID, with the pairs `USER=PERSON` added. Raises RoutingError.
 
@@ -38,7 +38,7 @@ def apply_pairs(
     return found
 
 
-def describe_namesakes(tool: str, user: Person, name: str, namesakes: Sequence[str]) -> Finding:
+def describe_namesakes(tool: str, user: ImportedPerson, name: str, namesakes: Sequence[str]) -> ImportFinding:
     """Return the finding for a user who was imported as `name`, although they resemble people in the routes."""
     listed = namesakes[:MAX_NAMED]
     pairs = " or ".join(f"{user.email or user.id}={namesake}" for namesake in listed)
@@ -46,10 +46,10 @@ def describe_namesakes(tool: str, user: Person, name: str, namesakes: Sequence[s
         f"This user of {tool} was imported separately from {' and '.join(listed)}, because their contact details do "
         f"not show that they are the same person. If they are, the pair is {pairs}"
     )
-    return Finding(kind="person", subject=name, problem=problem, advice=_HOW_TO_CONFIRM)
+    return ImportFinding(kind="person", subject=name, problem=problem, advice=_HOW_TO_CONFIRM)
 
 
-def _read_pair(merge: Merge, people: Sequence[Person], pair: str) -> tuple[Person, str]:
+def _read_pair(merge: Merge, people: Sequence[ImportedPerson], pair: str) -> tuple[ImportedPerson, str]:
     """Return the user whose email address, ID or name is before the last equals sign, and the person after it."""
     written_user, _, written_name = (part.strip() for part in pair.rpartition("="))
     if not written_user or not written_name:
@@ -63,9 +63,9 @@ def _read_pair(merge: Merge, people: Sequence[Person], pair: str) -> tuple[Perso
     entries = merge.section("people")
     if written_name in entries:
         return users[0], written_name
-    names = [name for name in entries if folded(name) == folded(written_name)]
+    names = [name for name in entries if fold_name(name) == fold_name(written_name)]
     if len(names) != 1:
-        hint = nearest(written_name[:_MAX_QUOTED_CHARACTERS], tuple(entries))
+        hint = suggest_similar_word(written_name[:_MAX_QUOTED_CHARACTERS], tuple(entries))
         raise RoutingError(f"there is no person {_quote(written_name)} on the On call page{hint}")
     return users[0], names[0]
 

@@ -7,11 +7,11 @@ from datetime import timedelta
 from itertools import pairwise
 
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
 from incident_commander.oncall.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
 
-from ..model import Escalation, Finding, Target
-from .merging import Merge, readable
+from ..model import ImportedEscalation, ImportedTarget, ImportFinding
+from .merging import Merge, convert_to_valid_name
 from .targets import Targets
 
 MAX_ESCALATIONS_AT_ONCE = 10
@@ -21,7 +21,7 @@ _CHECK_STEPS = "Check the steps of its routes on the Escalation tab of the On ca
 
 
 @dataclass(frozen=True, slots=True)
-class Timeline:
+class EscalationTimeline:
     """Who is paged at which time. A timeline without steps pages nobody.
 
     Attributes:
@@ -29,53 +29,57 @@ class Timeline:
         id, name: Those of the escalation. They are empty if the timeline combines several.
     """
 
-    steps: Mapping[float, tuple[Target, ...]] = field(default_factory=dict)
+    steps: Mapping[float, tuple[ImportedTarget, ...]] = field(default_factory=dict)
     repeats: int = 0
     repeats_after_minutes: float | None = None
     id: str = ""
     name: str = ""
 
 
-def combined(timelines: Iterable[Timeline]) -> Timeline:
+def combine_timelines(timelines: Iterable[EscalationTimeline]) -> EscalationTimeline:
     """Return a timeline that pages everybody in these timelines, each at their own time."""
     distinct = list({id(each): each for each in timelines if each.steps}.values())  # a timeline is not hashable
     if len(distinct) == 1:
         return distinct[0]
-    steps: defaultdict[float, dict[Target, None]] = defaultdict(dict)
+    steps: defaultdict[float, dict[ImportedTarget, None]] = defaultdict(dict)
     for minutes, targets in (step for each in distinct for step in each.steps.items()):
         steps[minutes].update(dict.fromkeys(targets))
-    return Timeline(
+    return EscalationTimeline(
         {minutes: tuple(steps[minutes]) for minutes in sorted(steps)},
         max((each.repeats for each in distinct), default=0),
         min((each.repeats_after_minutes for each in distinct if each.repeats_after_minutes is not None), default=None),
     )
 
 
-def first_responders(timelines: Sequence[Timeline]) -> Timeline | None:
+def build_first_responder_timeline(timelines: Sequence[EscalationTimeline]) -> EscalationTimeline | None:
     """Return a timeline for alerts that could belong to any of these, of which the most used come first.
 
     It pages the first step of each. Those beyond `MAX_ESCALATIONS_AT_ONCE` are paged if nobody acknowledges.
     """
     if len(timelines) <= 1:
         return next(iter(timelines), None)
-    return combined(
-        Timeline({0 if place < MAX_ESCALATIONS_AT_ONCE else DEFAULT_WAIT_MINUTES: each.steps[0]}, each.repeats)
+    return combine_timelines(
+        EscalationTimeline(
+            {0 if place < MAX_ESCALATIONS_AT_ONCE else DEFAULT_WAIT_MINUTES: each.steps[0]}, each.repeats
+        )
         for place, each in enumerate(timelines)
     )
 
 
-def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timeline | None:
+def build_escalation_timeline(
+    merge: Merge, escalation: ImportedEscalation, targets: Targets
+) -> EscalationTimeline | None:
     """Return an escalation's timeline, or None if it is meant to page somebody and nobody is left in it."""
 
     def report(problem: str, *, affects_paging: bool = True) -> None:
         subject = escalation.name
         merge.findings.append(
-            Finding(
+            ImportFinding(
                 kind="escalation", subject=subject, problem=problem, advice=_CHECK_STEPS, affects_paging=affects_paging
             )
         )
 
-    steps: defaultdict[float, list[Target]] = defaultdict(list)
+    steps: defaultdict[float, list[ImportedTarget]] = defaultdict(list)
     for step in sorted(escalation.steps, key=lambda each: each.after):
         present = [each for each in step.targets if targets.names(each)]
         if len(present) < len(step.targets):
@@ -83,7 +87,7 @@ def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timel
         if present:
             steps[step.after / _MINUTE] += present
     if not steps:
-        return Timeline() if escalation.is_complete and not escalation.steps else None
+        return EscalationTimeline() if escalation.is_complete and not escalation.steps else None
     if (first := min(steps)) > 0:
         report(f"Its first page is sent immediately, instead of at minute {first:g}.", affects_paging=False)
     times = [0, *list(steps)[1:]]
@@ -93,26 +97,26 @@ def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timel
     merge.findings.append(_describe_end(merge.tool, escalation.name, repeats))
     repeats_after = escalation.repeats_after / _MINUTE if repeats and escalation.repeats_after is not None else None
     timed = dict(zip(times, map(tuple, steps.values()), strict=True))
-    return Timeline(timed, repeats, repeats_after, escalation.id, escalation.name)
+    return EscalationTimeline(timed, repeats, repeats_after, escalation.id, escalation.name)
 
 
-def _describe_end(tool: str, name: str, repeats: int) -> Finding:
+def _describe_end(tool: str, name: str, repeats: int) -> ImportFinding:
     """Return the finding that says when an escalation stops. A route that is added here repeats without an end."""
     when = f"after {repeats + 1:,} rounds" if repeats else "after its last step"
     problem = f"As in {tool}, the escalation stops {when}, even if nobody has acknowledged."
     advice = "To page until somebody acknowledges, let its routes repeat on the Escalation tab of the On call page."
-    return Finding(kind="escalation", subject=name, problem=problem, advice=advice, affects_paging=not repeats)
+    return ImportFinding(kind="escalation", subject=name, problem=problem, advice=advice, affects_paging=not repeats)
 
 
-def steps_of(timeline: Timeline, targets: Targets, route_id: str, route_name: str) -> Document:
+def build_route_steps(timeline: EscalationTimeline, targets: Targets, route_id: str, route_name: str) -> Document:
     """Return the keys of a route that say who is paged, and when.
 
     The team of a step is named after its escalation, or after the route if that combines several escalations.
     """
 
-    def one_name(number: int, step: Sequence[Target]) -> str:
+    def one_name(number: int, step: Sequence[ImportedTarget]) -> str:
         suffix = f" step {number}"
-        title = readable(timeline.name or route_name)[: LONGEST_NAME - len(suffix)]
+        title = convert_to_valid_name(timeline.name or route_name)[: MAX_NAME_LENGTH - len(suffix)]
         return targets.one_name(step, f"{timeline.id or route_id} {number}", title + suffix)
 
     if not timeline.steps:

@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from incident_commander.alerts.opsgenie.definitions import Definition
 from incident_commander.alerts.opsgenie.imported_heartbeats import ImportedHeartbeat
 
-from ..model import Finding, Heartbeat, Organisation
+from ..model import HeartbeatToImport, ImportFinding, Organisation
 
 _PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4"}
 _MINUTES_PER_UNIT = {"days": 24 * 60, "hours": 60, "minutes": 1}
@@ -27,11 +27,11 @@ class HeartbeatPlan:
     """All imported heartbeats after an import, and what to report about them."""
 
     heartbeats: dict[str, ImportedHeartbeat]
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[ImportFinding] = field(default_factory=list)
 
     def note(self, name: str, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         self.findings.append(
-            Finding(kind="heartbeat", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+            ImportFinding(kind="heartbeat", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
         )
 
 
@@ -50,7 +50,7 @@ def plan_heartbeats(
         name = definition.name
         own[name] = ImportedHeartbeat(tool=tool, definition=definition)
         if name not in active:
-            plan.note(name, f"It is paused, and expects pings at {ping_path(name)}.", _PING_AND_RESUME)
+            plan.note(name, f"It is paused, and expects pings at {build_heartbeat_ping_path(name)}.", _PING_AND_RESUME)
         elif earlier.get(name) != own[name]:
             problem = "A heartbeat with this name is already active here, and keeps its own interval and tags."
             advice = "To change it, use PATCH /v2/heartbeats/NAME with the API key of its job."
@@ -66,12 +66,12 @@ def plan_heartbeats(
     return plan
 
 
-def ping_path(name: str) -> str:
+def build_heartbeat_ping_path(name: str) -> str:
     """Return the path that a heartbeat's job must request."""
     return f"/v2/heartbeats/{quote(name, safe='')}/ping"
 
 
-def _definition(heartbeat: Heartbeat) -> Definition | None:
+def _definition(heartbeat: HeartbeatToImport) -> Definition | None:
     minutes = max(1, ceil(heartbeat.interval / timedelta(minutes=1)))
     unit = next(unit for unit, length in _MINUTES_PER_UNIT.items() if minutes % length == 0)
     fields = {

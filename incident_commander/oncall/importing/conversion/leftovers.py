@@ -4,8 +4,8 @@ from collections.abc import Collection, Iterable
 
 from incident_commander.oncall.routes.documents import Document
 
-from ..model import Finding
-from .merging import KINDS, ORIGIN, Merge, names_in
+from ..model import ImportFinding
+from .merging import KINDS, ORIGIN, Merge, list_referenced_names
 
 
 def settle_leftovers(merge: Merge, in_overrides: Collection[str]) -> None:
@@ -24,7 +24,7 @@ def settle_leftovers(merge: Merge, in_overrides: Collection[str]) -> None:
         for name, (key, entry) in entries.items()
         if name not in gone or (key == "people" and entry.get("link_by_name", True))
     )
-    in_routes = (name for route in merge.document["routes"] for name in names_in(route))
+    in_routes = (name for route in merge.document["routes"] for name in list_referenced_names(route))
     used = _reachable((*staying, *in_routes, *in_overrides), entries | merge.withheld)
     for name, (key, entry) in merge.withheld.items():
         if name in used:
@@ -51,11 +51,11 @@ def _reachable(names: Iterable[str], entries: dict[str, tuple[str, Document]]) -
         if (name := waiting.pop()) not in found and name in entries:
             found.add(name)
             key, entry = entries[name]
-            waiting += names_in(entry) if key != "people" else ()
+            waiting += list_referenced_names(entry) if key != "people" else ()
     return found
 
 
-def _finding(tool: str, key: str, name: str, *, is_used: bool) -> Finding:
+def _finding(tool: str, key: str, name: str, *, is_used: bool) -> ImportFinding:
     reason = "Blocked or deleted" if key == "people" else "Deleted, disabled or empty"
     if is_used:
         problem = (
@@ -65,4 +65,4 @@ def _finding(tool: str, key: str, name: str, *, is_used: bool) -> Finding:
     else:
         problem = f"{reason} in {tool}, and therefore removed here too."
         advice = "If they have an account here, remove it too." if key == "people" else "Nothing, if that is intended."
-    return Finding(kind=KINDS[key], subject=name, problem=problem, advice=advice, affects_paging=is_used)
+    return ImportFinding(kind=KINDS[key], subject=name, problem=problem, advice=advice, affects_paging=is_used)

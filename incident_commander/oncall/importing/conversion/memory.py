@@ -10,7 +10,7 @@ Changed = Literal["nowhere", "here", "there", "both"]
 """Where an entry was changed since the last import: in Incident Commander, in the old tool, or in both."""
 
 
-class Memory(Value):
+class ImportMemory(Value):
     """What the last import from one tool produced. It holds only digests, because entries contain addresses.
 
     Attributes:
@@ -24,30 +24,32 @@ class Memory(Value):
     overrides: frozenset[str] = frozenset()
 
 
-class Versions:
+class ImportVersions:
     """Compares entries with the last import, and collects the entries of the next memory."""
 
-    def __init__(self, last: Memory) -> None:
+    def __init__(self, last: ImportMemory) -> None:
         self.last = last
         self.entries: dict[str, str] = {}
 
     def knows(self, key: str) -> bool:
         """Return whether the last import produced something for a key."""
-        return digest(key) in self.last.entries
+        return compute_entry_digest(key) in self.last.entries
 
     def is_as_imported(self, key: str, value: object) -> bool:
         """Return whether the last import produced this value. None means that the entry does not exist."""
-        return self.last.entries.get(digest(key)) == (None if value is None else digest([key, value]))
+        return self.last.entries.get(compute_entry_digest(key)) == (
+            None if value is None else compute_entry_digest([key, value])
+        )
 
     def remember(self, key: str, value: object) -> None:
         """Record what this import produces."""
         if value is not None:
-            self.entries[digest(key)] = digest([key, value])
+            self.entries[compute_entry_digest(key)] = compute_entry_digest([key, value])
 
     def carry_over(self, key: str) -> None:
         """Keep what the last import produced, for an entry that stays although this import does not produce it."""
         if self.knows(key):
-            self.entries[digest(key)] = self.last.entries[digest(key)]
+            self.entries[compute_entry_digest(key)] = self.last.entries[compute_entry_digest(key)]
 
     def compare(self, key: str, here: object, there: object, source: object = None) -> Changed:
         """Return where an entry was changed, and remember the old tool's version.
@@ -67,6 +69,6 @@ class Versions:
         return "here" if has_same_source or self.is_as_imported(key, there) else "both"
 
 
-def digest(value: object) -> str:
+def compute_entry_digest(value: object) -> str:
     """Return a short digest of a JSON value."""
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]

@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Callable, Collection
 from typing import Literal
 
-from incident_commander.oncall.routes.documents import Document, plain
-from incident_commander.oncall.routes.editor import LONGEST_NAME
-from incident_commander.oncall.routes.routing_file import Person
+from incident_commander.oncall.routes.documents import Document, serialise_routes_entry
+from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
+from incident_commander.oncall.routes.routing_file import NotifiedPerson
 
-from ..model import Finding
-from .memory import Memory, Versions
+from ..model import ImportFinding
+from .memory import ImportMemory, ImportVersions
 
 ORIGIN = "imported_from"
 MAX_NAMED = 5
@@ -42,12 +42,12 @@ class Merge:
         edited: The old tool's version of each entry whose local edit is kept, by its name.
     """
 
-    def __init__(self, tool: str, document: Document, accounts: Collection[str], memory: Memory) -> None:
+    def __init__(self, tool: str, document: Document, accounts: Collection[str], memory: ImportMemory) -> None:
         self.tool = tool
         self.document = document
-        self.findings: list[Finding] = []
+        self.findings: list[ImportFinding] = []
         self.overwrites: list[str] = []
-        self.versions = Versions(memory)
+        self.versions = ImportVersions(memory)
         self.produced: set[str] = set()
         self.withheld: dict[str, tuple[str, Document]] = {}
         self.edited: dict[str, Document] = {}
@@ -56,8 +56,8 @@ class Merge:
         }
         self._by_origin = {origin: name for name, origin in reversed(self._origins.items())}
         names = [name for key in _SECTIONS for name in self.section(key)]
-        aliases = [alias for name, each in self.section("people").items() for alias in names_of(name, each)]
-        self._taken = {folded(each) for each in (*names, *aliases, *accounts)}
+        aliases = [alias for name, each in self.section("people").items() for alias in list_person_names(name, each)]
+        self._taken = {fold_name(each) for each in (*names, *aliases, *accounts)}
         self._numbers: Counter[str] = Counter()
 
     def section(self, key: str) -> Document:
@@ -104,7 +104,7 @@ class Merge:
             advice = "No action is needed if you want to keep your change."
             about = "rule" if kind == "route" else kind
             self.findings.append(
-                Finding(kind=about, subject=name, problem=problem, advice=advice, affects_paging=False)
+                ImportFinding(kind=about, subject=name, problem=problem, advice=advice, affects_paging=False)
             )
         elif changed == "both" and here is None:
             self.overwrites.append(
@@ -120,7 +120,9 @@ class Merge:
     def comparable(self, key: str, entry: Document) -> Document:
         """Return the part of an entry that imports maintain, in a form that does not change when a name changes."""
         if key == "people":
-            return plain(Person.model_validate({"notify": entry["notify"], "then": entry.get("then", ())}))
+            return serialise_routes_entry(
+                NotifiedPerson.model_validate({"notify": entry["notify"], "then": entry.get("then", ())})
+            )
         hidden = {each: True for each in CALENDARS if each in entry}  # a saved URL cannot be read
         content = {each: value for each, value in entry.items() if each not in (ORIGIN, "name")} | hidden
         content = with_names(content, lambda name: self._origins.get(name, name))
@@ -133,11 +135,11 @@ class Merge:
 
     def follow_rename(self, key: str, origin: str, name: str, wanted: str) -> str:
         """Return an entry's name after a rename in the old tool. Only a team is renamed, as nothing else is safe."""
-        wanted, memory_key = readable(wanted), f"name of {origin}"
+        wanted, memory_key = convert_to_valid_name(wanted), f"name of {origin}"
         changed = self.versions.compare(memory_key, name, wanted)
         if changed in ("nowhere", "here") or not self.versions.knows(memory_key) or name not in self.section(key):
             return name
-        if key == "teams" and changed == "there" and wanted and folded(wanted) not in self._taken:
+        if key == "teams" and changed == "there" and wanted and fold_name(wanted) not in self._taken:
             self._rename_team(name, self.new_name(wanted, wanted))
             return wanted
         reason = (
@@ -148,7 +150,7 @@ class Merge:
         problem = f"The name in {self.tool} is now {wanted}. The name here stays the same, because {reason}."
         advice = "No action is needed. Later imports still recognise the entry."
         self.findings.append(
-            Finding(kind=KINDS[key], subject=name, problem=problem, advice=advice, affects_paging=False)
+            ImportFinding(kind=KINDS[key], subject=name, problem=problem, advice=advice, affects_paging=False)
         )
         return name
 
@@ -181,14 +183,14 @@ class Merge:
 
     def new_name(self, wanted: str, otherwise: str, qualifier: str = "") -> str:
         """Reserve a valid name that is close to the wanted one. A name in use gets the qualifier, or else a number."""
-        name = base = readable(wanted) or otherwise
-        if folded(name) in self._taken:
-            name = readable(f"{base} {qualifier}")
-        while folded(name) in self._taken:
-            self._numbers[folded(base)] += 1
-            number = f" {self._numbers[folded(base)] + 1}"
-            name = base[: LONGEST_NAME - len(number)].rstrip() + number
-        self._taken.add(folded(name))
+        name = base = convert_to_valid_name(wanted) or otherwise
+        if fold_name(name) in self._taken:
+            name = convert_to_valid_name(f"{base} {qualifier}")
+        while fold_name(name) in self._taken:
+            self._numbers[fold_name(base)] += 1
+            number = f" {self._numbers[fold_name(base)] + 1}"
+            name = base[: MAX_NAME_LENGTH - len(number)].rstrip() + number
+        self._taken.add(fold_name(name))
         return name
 
 
@@ -205,7 +207,7 @@ def with_names(entry: Document, replace: Callable[[str], str]) -> Document:
     return {key: visit(value) if key in _NAMING_KEYS else value for key, value in entry.items()}
 
 
-def names_in(entry: Document) -> list[str]:
+def list_referenced_names(entry: Document) -> list[str]:
     """Return the names of the entries that a route, a team or a schedule refers to."""
     names: list[str] = []
 
@@ -217,19 +219,19 @@ def names_in(entry: Document) -> list[str]:
     return names
 
 
-def readable(text: str) -> str:
+def convert_to_valid_name(text: str) -> str:
     """Return a text as a valid name, or an empty string if it has no letter or digit."""
     printable = "".join(each if each.isprintable() else " " for each in unicodedata.normalize("NFC", text))
-    name = _SEPARATORS.sub(" ", printable).strip()[:LONGEST_NAME].rstrip()
+    name = _SEPARATORS.sub(" ", printable).strip()[:MAX_NAME_LENGTH].rstrip()
     return name if any(map(str.isalnum, name)) else ""
 
 
-def folded(name: str) -> str:
+def fold_name(name: str) -> str:
     """Return a name without its accents and capitals, so that names that are easily confused are equal."""
     letters = unicodedata.normalize("NFKD", name.casefold())
     return "".join(each for each in letters if not unicodedata.combining(each))
 
 
-def names_of(name: str, person: Document) -> list[str]:
+def list_person_names(name: str, person: Document) -> list[str]:
     """Return all names by which a person in the routes is recognised."""
     return [each for each in (name, *person.get("names", ()), person.get("account")) if each]

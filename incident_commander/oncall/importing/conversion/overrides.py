@@ -6,10 +6,10 @@ from datetime import datetime
 from typing import NamedTuple
 
 from incident_commander.core.oncall.override import Override
-from incident_commander.core.texts.wording import counted
-from incident_commander.oncall.duty.stored_overrides import MAX_OVERRIDES, room_for_overrides
+from incident_commander.core.texts.wording import format_count
+from incident_commander.oncall.duty.stored_overrides import MAX_OVERRIDES, count_free_override_slots
 
-from ..model import Finding
+from ..model import ImportFinding
 from .merging import ORIGIN
 from .plan import ImportPlan
 from .schedules import is_imported
@@ -23,7 +23,7 @@ class OverridePlan(NamedTuple):
     """
 
     overrides: tuple[Override, ...]
-    findings: list[Finding]
+    findings: list[ImportFinding]
     removed_here: tuple[Override, ...]
 
 
@@ -38,7 +38,7 @@ def plan_overrides(
     earlier = [each for each in stored if is_imported(each) and each.ends_at > now]
     of_other_tools = _of_other_tools(tool, plan, earlier)
     added_here = [each for each in stored if not is_imported(each)]
-    room = room_for_overrides([*of_other_tools, *added_here], now)
+    room = count_free_override_slots([*of_other_tools, *added_here], now)
 
     removed_ids = _removed_here(plan, earlier, last_ids)
     wanted = [each for each in plan.overrides if each.id not in removed_ids]
@@ -66,12 +66,12 @@ def _removed_here(plan: ImportPlan, earlier: Sequence[Override], last_ids: Colle
     return removed | {each.id for each in plan.overrides if each.schedule not in schedules or each.person not in people}
 
 
-def _findings(left_out: Sequence[Override]) -> list[Finding]:
+def _findings(left_out: Sequence[Override]) -> list[ImportFinding]:
     return [
-        Finding(
+        ImportFinding(
             kind="schedule",
             subject=schedule,
-            problem=f"The import left out {counted(number, 'override')}, because the limit is {MAX_OVERRIDES:,}.",
+            problem=f"The import left out {format_count(number, 'override')}, because the limit is {MAX_OVERRIDES:,}.",
             advice="The earliest overrides were imported. Import again when some of them have ended.",
         )
         for schedule, number in Counter(each.schedule for each in left_out).items()

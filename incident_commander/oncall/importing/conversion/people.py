@@ -6,15 +6,15 @@ from contextlib import suppress
 from datetime import timedelta
 from itertools import pairwise
 
-from incident_commander.core.texts.messages import some_of
-from incident_commander.oncall.channels.addresses import BadAddress, checked_address
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.oncall.channels.addresses import BadAddress, build_contact_entry
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import MAX_WAIT_MINUTES
 
-from ..model import Finding, Person
+from ..model import ImportedPerson, ImportFinding
 from .confirmed_pairs import describe_namesakes
-from .merging import MAX_NAMED, ORIGIN, Merge, folded, names_of, readable
-from .recognition import addresses_of, find_namesakes, recognise_people
+from .merging import MAX_NAMED, ORIGIN, Merge, convert_to_valid_name, fold_name, list_person_names
+from .recognition import collect_person_addresses, find_namesakes, recognise_people
 
 MAX_LATER_CONTACTS = 10
 """How many entries a person's `then` list can have."""
@@ -57,15 +57,15 @@ _Remarks = defaultdict[str, list[str]]
 
 
 def merge_people(
-    merge: Merge, people: Sequence[Person], accounts: Sequence[str], same_people: Sequence[str]
+    merge: Merge, people: Sequence[ImportedPerson], accounts: Sequence[str], same_people: Sequence[str]
 ) -> dict[str, str]:
     """Add the people who are not in the routes yet, and return everybody's name by their ID in the old tool."""
     section, known = merge.section("people"), recognise_people(merge, people, same_people)
     namesakes = find_namesakes(merge, people, known)
-    taken = {folded(each) for name, person in section.items() for each in names_of(name, person)}
+    taken = {fold_name(each) for name, person in section.items() for each in list_person_names(name, person)}
     names = {each.id: known.get(each.id) or _new_name(merge, each) for each in people}
-    taken.update(map(folded, (*names.values(), *accounts)))
-    uses = Counter(key for each in people for key in {folded(alias) for alias in _aliases(each)})
+    taken.update(map(fold_name, (*names.values(), *accounts)))
+    uses = Counter(key for each in people for key in {fold_name(alias) for alias in _aliases(each)})
     taken.update(key for key, count in uses.items() if count > 1)
     remarks: _Remarks = defaultdict(list)
     for person in people:
@@ -73,10 +73,12 @@ def merge_people(
         if person.id in known:
             _update(merge, person, name, remarks)
         else:
-            aliases = [each for each in _aliases(person) if folded(each) not in taken]
+            aliases = [each for each in _aliases(person) if fold_name(each) not in taken]
             _add(merge, person, name, aliases, remarks)
         merge.follow_rename("people", merge.origin("person", person.id), name, person.name)
-        if name in section and not set(map(folded, _logins(person))) <= set(map(folded, names_of(name, section[name]))):
+        if name in section and not set(map(fold_name, _logins(person))) <= set(
+            map(fold_name, list_person_names(name, section[name]))
+        ):
             remarks["aliases"].append(name)
     merge.findings += (
         describe_namesakes(merge.tool, person, names[person.id], namesakes[person.id])
@@ -87,27 +89,27 @@ def merge_people(
     return names
 
 
-def _new_name(merge: Merge, person: Person) -> str:
-    mailbox = readable(person.email.partition("@")[0])
+def _new_name(merge: Merge, person: ImportedPerson) -> str:
+    mailbox = convert_to_valid_name(person.email.partition("@")[0])
     return merge.new_name(person.name, mailbox or "Person", f"({mailbox})" if mailbox else "")
 
 
-def _add(merge: Merge, person: Person, name: str, aliases: list[str], remarks: _Remarks) -> None:
+def _add(merge: Merge, person: ImportedPerson, name: str, aliases: list[str], remarks: _Remarks) -> None:
     entry = {"names": aliases, "link_by_name": False, ORIGIN: merge.origin("person", person.id)}
     own: _Remarks = defaultdict(list, new=[name])
     if not merge.put("people", name, entry | _contacts(person, name, own)):
         return
     for remark, names in own.items():
         remarks[remark] += names
-    if name != readable(person.name):
+    if name != convert_to_valid_name(person.name):
         problem = f"This person is called {name} here, because their name is already in use or is not valid."
         advice = "Check that they are not listed twice on the People tab of the On call page."
         merge.findings.append(
-            Finding(kind="person", subject=person.name, problem=problem, advice=advice, affects_paging=False)
+            ImportFinding(kind="person", subject=person.name, problem=problem, advice=advice, affects_paging=False)
         )
 
 
-def _update(merge: Merge, person: Person, name: str, remarks: _Remarks) -> None:
+def _update(merge: Merge, person: ImportedPerson, name: str, remarks: _Remarks) -> None:
     """Merge the contacts of an imported person. Anybody else keeps theirs. Other names and accounts never change."""
     entry, origin = merge.section("people")[name], merge.origin("person", person.id)
     was_theirs = entry.get(ORIGIN) == origin
@@ -124,11 +126,11 @@ def _update(merge: Merge, person: Person, name: str, remarks: _Remarks) -> None:
             merge.overwrites.append(
                 f"{name} has no channel, so their contact details would be imported from {merge.tool}."
             )
-    elif not addresses_of(contacts) <= addresses_of(entry):
+    elif not collect_person_addresses(contacts) <= collect_person_addresses(entry):
         remarks["kept"].append(name)
 
 
-def _contacts(person: Person, name: str, remarks: _Remarks) -> Document:
+def _contacts(person: ImportedPerson, name: str, remarks: _Remarks) -> Document:
     """Return a person's `notify` and `then`. The first contact is paged at once, and the others keep their times."""
     timed = _timed_addresses(person, name, remarks)
     if all("@" in address for _, address in timed):
@@ -145,7 +147,7 @@ def _contacts(person: Person, name: str, remarks: _Remarks) -> Document:
     return {"notify": list(groups.get(0, ())), "then": later[:MAX_LATER_CONTACTS]}
 
 
-def _timed_addresses(person: Person, name: str, remarks: _Remarks) -> list[tuple[float, str]]:
+def _timed_addresses(person: ImportedPerson, name: str, remarks: _Remarks) -> list[tuple[float, str]]:
     """Return a person's addresses with their times in minutes. The first phone number takes the place of a push."""
     timed: list[tuple[float, str]] = []
     pushed_at: list[float] = []
@@ -155,7 +157,7 @@ def _timed_addresses(person: Person, name: str, remarks: _Remarks) -> list[tuple
             pushed_at.append(minutes)
             continue
         try:
-            timed.append((minutes, checked_address(contact.method, contact.address)))
+            timed.append((minutes, build_contact_entry(contact.method, contact.address)))
         except BadAddress:
             remarks["invalid"].append(name)
     phone = next((place for place, (_, address) in enumerate(timed) if "@" not in address), None)
@@ -165,26 +167,28 @@ def _timed_addresses(person: Person, name: str, remarks: _Remarks) -> list[tuple
         timed[phone] = (min(pushed_at[0], timed[phone][0]), timed[phone][1])
     if not timed:
         with suppress(BadAddress):  # the report says that this person cannot be paged
-            timed.append((0, checked_address("email", person.email)))
+            timed.append((0, build_contact_entry("email", person.email)))
     return sorted(timed, key=lambda each: each[0])
 
 
-def _logins(person: Person) -> list[str]:
+def _logins(person: ImportedPerson) -> list[str]:
     return [each for each in (person.email, *person.aliases) if each]
 
 
-def _aliases(person: Person) -> list[str]:
+def _aliases(person: ImportedPerson) -> list[str]:
     names = dict.fromkeys(each.strip() for each in (*_logins(person), person.name))
     return [each for each in names if 0 < len(each) <= MAX_ALIAS_LENGTH and each.isprintable() and "://" not in each]
 
 
-def _finding(tool: str, remark: str, names: list[str]) -> Finding:
+def _finding(tool: str, remark: str, names: list[str]) -> ImportFinding:
     problem, advice, affects_paging = _REMARKS[remark]
     names = list(dict.fromkeys(names))
-    return Finding(
+    return ImportFinding(
         kind="person",
         subject=names[0] if len(names) == 1 else f"{len(names):,} people",
-        problem=problem.format(tool=tool, names=some_of(names, _MAX_NAMED_IF_URGENT if affects_paging else MAX_NAMED)),
+        problem=problem.format(
+            tool=tool, names=format_shortened_list(names, _MAX_NAMED_IF_URGENT if affects_paging else MAX_NAMED)
+        ),
         advice=advice,
         affects_paging=affects_paging,
     )

@@ -5,17 +5,23 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.oncall.override import Override
-from incident_commander.oncall.routes.documents import PLACEHOLDER, Document, document_of, routes_of, with_urls
+from incident_commander.oncall.routes.documents import (
+    PLACEHOLDER,
+    Document,
+    build_routes_document,
+    parse_routes_document,
+    replace_urls,
+)
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 
-from ..model import Finding, Organisation, Target
-from .escalations import Timeline, steps_of
+from ..model import ImportedTarget, ImportFinding, Organisation
+from .escalations import EscalationTimeline, build_route_steps
 from .leftovers import settle_leftovers
-from .memory import Memory
+from .memory import ImportMemory
 from .merging import ORIGIN, Merge
 from .people import merge_people
 from .route_order import merge_routes
-from .rules import Rules
+from .rules import RuleConverter
 from .targets import Targets
 
 _LAST_ROUTE = "All other alerts"
@@ -39,12 +45,12 @@ class ImportPlan:
 
     routes: Document
     overrides: tuple[Override, ...]
-    findings: tuple[Finding, ...]
+    findings: tuple[ImportFinding, ...]
     people: Mapping[str, str]
     schedules: Mapping[str, str]
     overwrites: tuple[str, ...]
     unedited: Mapping[str, Document]
-    memory: Memory
+    memory: ImportMemory
 
     def routing_file(self) -> RoutingFile:
         """Return the routes for computing shifts. They cannot page anybody, because their saved URLs are hidden."""
@@ -56,7 +62,7 @@ def plan_import(
     current: Document | None,
     now: datetime,
     accounts: Sequence[str] = (),
-    memory: Memory | None = None,
+    memory: ImportMemory | None = None,
     in_overrides: Collection[str] = (),
     same_people: Sequence[str] = (),
 ) -> ImportPlan:
@@ -74,16 +80,16 @@ def plan_import(
     """
     if not organisation.people:
         raise RoutingError(f"{organisation.tool} returned no users; check that the API key has permission to read them")
-    merge = Merge(organisation.tool, _validated(current) if current else {}, accounts, memory or Memory())
+    merge = Merge(organisation.tool, _validate_document(current) if current else {}, accounts, memory or ImportMemory())
     imported_before = {each.get(ORIGIN) for each in merge.section("people").values()}
     people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts, same_people)
     targets = Targets(merge, organisation, people, now)
-    rules = Rules(merge, organisation, targets)
+    rules = RuleConverter(merge, organisation, targets)
     stand_in = rules.fallback or _anybody(merge, people, targets)
     order = merge_routes(
         merge,
         rules.routes(stand_in),
-        lambda: steps_of(stand_in, targets, "last", _LAST_ROUTE) | {"name": _LAST_ROUTE, "repeat": True},
+        lambda: build_route_steps(stand_in, targets, "last", _LAST_ROUTE) | {"name": _LAST_ROUTE, "repeat": True},
     )
     settle_leftovers(merge, in_overrides)
     read = (
@@ -92,26 +98,26 @@ def plan_import(
         if merge.origin("person", each.left_out) not in imported_before
     )
     return ImportPlan(
-        routes=_validated(merge.document),
+        routes=_validate_document(merge.document),
         overrides=tuple(targets.overrides),
         findings=tuple(dict.fromkeys((*read, *merge.findings, *_general_findings(organisation)))),
         people=people,
         schedules=targets.schedules,
         overwrites=tuple(dict.fromkeys(merge.overwrites)),
         unedited={name: each for name, each in merge.edited.items() if name in merge.section("schedules")},
-        memory=Memory(entries=merge.versions.entries, routes=order),
+        memory=ImportMemory(entries=merge.versions.entries, routes=order),
     )
 
 
-def _anybody(merge: Merge, people: Mapping[str, str], targets: Targets) -> Timeline:
+def _anybody(merge: Merge, people: Mapping[str, str], targets: Targets) -> EscalationTimeline:
     """Return a timeline with the first schedule, or else with the first person who has a channel."""
     if targets.schedules:
-        return Timeline({0: (Target(kind="schedule", id=next(iter(targets.schedules))),)})
+        return EscalationTimeline({0: (ImportedTarget(kind="schedule", id=next(iter(targets.schedules))),)})
     reachable = (old_id for old_id, name in people.items() if merge.section("people").get(name, {}).get("notify"))
-    return Timeline({0: (Target(kind="person", id=next(reachable, next(iter(people)))),)})
+    return EscalationTimeline({0: (ImportedTarget(kind="person", id=next(reachable, next(iter(people)))),)})
 
 
-def _relevant_findings(organisation: Organisation) -> list[Finding]:
+def _relevant_findings(organisation: Organisation) -> list[ImportFinding]:
     """Return the importer's findings, without those about the steps of escalations that are not imported."""
     used = {each.escalation for each in organisation.rules}
     unused = {each.name for each in organisation.escalations} - {
@@ -120,23 +126,23 @@ def _relevant_findings(organisation: Organisation) -> list[Finding]:
     return [each for each in organisation.findings if each.kind != "escalation" or each.subject not in unused]
 
 
-def _general_findings(organisation: Organisation) -> list[Finding]:
+def _general_findings(organisation: Organisation) -> list[ImportFinding]:
     problem = (
         "Routes ignore letter case and accept common synonyms. Low-severity alerts notify nobody, and medium-severity "
         "alerts notify only the first step. If nobody is on call in a route's only step, everybody is paged."
     )
     advice = "Check the routes of your most important alerts on the Escalation tab of the On call page."
-    finding = Finding(kind="rule", subject="All rules", problem=problem, advice=advice, affects_paging=False)
+    finding = ImportFinding(kind="rule", subject="All rules", problem=problem, advice=advice, affects_paging=False)
     return [finding] if organisation.rules else []
 
 
-def _validated(document: Document) -> Document:
+def _validate_document(document: Document) -> Document:
     """Return a validated copy of a document with placeholders, in the form in which the editor returns it."""
-    return with_urls(document_of(_file_of(document)), lambda url, _: url.removeprefix(_HIDDEN_URL))
+    return replace_urls(build_routes_document(_file_of(document)), lambda url, _: url.removeprefix(_HIDDEN_URL))
 
 
 def _file_of(document: Document) -> RoutingFile:
     def as_url(url: str, _key: str) -> str:
         return _HIDDEN_URL + url if url.startswith(PLACEHOLDER) else url
 
-    return routes_of(with_urls(document, as_url))
+    return parse_routes_document(replace_urls(document, as_url))

@@ -4,16 +4,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
-from incident_commander.core.oncall.phone_numbers import comparison_key, normalise_number
-from incident_commander.oncall.channels.addresses import BadAddress, address_in
+from incident_commander.core.oncall.phone_numbers import build_phone_number_key, normalise_number
+from incident_commander.oncall.channels.addresses import BadAddress, parse_contact_address
 from incident_commander.oncall.routes.documents import Document
 
-from ..model import Person
+from ..model import ImportedPerson
 from .confirmed_pairs import apply_pairs
-from .merging import ORIGIN, Merge, folded, names_of, readable
+from .merging import ORIGIN, Merge, convert_to_valid_name, fold_name, list_person_names
 
 
-def recognise_people(merge: Merge, people: Sequence[Person], same_people: Sequence[str]) -> dict[str, str]:
+def recognise_people(merge: Merge, people: Sequence[ImportedPerson], same_people: Sequence[str]) -> dict[str, str]:
     """Return the name in the routes for each ID whose person is there already. Raises RoutingError for a bad pair.
 
     The evidence is an earlier import, a pair in `same_people`, an email address or a phone number. Evidence that fits
@@ -32,7 +32,7 @@ def recognise_people(merge: Merge, people: Sequence[Person], same_people: Sequen
     return found
 
 
-def find_namesakes(merge: Merge, people: Iterable[Person], known: Mapping[str, str]) -> dict[str, list[str]]:
+def find_namesakes(merge: Merge, people: Iterable[ImportedPerson], known: Mapping[str, str]) -> dict[str, list[str]]:
     """Return the entries that share a name or a contact detail with each person who is not `known`, by the ID."""
     claimed = set(known.values())
     entries = {name: entry for name, entry in merge.section("people").items() if name not in claimed}
@@ -44,21 +44,23 @@ def find_namesakes(merge: Merge, people: Iterable[Person], known: Mapping[str, s
     }
 
 
-def addresses_of(person: Document) -> set[str]:
+def collect_person_addresses(person: Document) -> set[str]:
     """Return the phone numbers and email addresses that a person in the routes is paged on, in a comparable form."""
     addresses = set()
     for entry in (each for contact in (person, *person.get("then", ())) for each in contact.get("notify", ())):
         with suppress(BadAddress):
-            if address := address_in(entry):
-                addresses.add(comparison_key(address.recipient).casefold())
+            if address := parse_contact_address(entry):
+                addresses.add(build_phone_number_key(address.recipient).casefold())
     return addresses
 
 
-def _find_matches(merge: Merge, people: Sequence[Person], found: Mapping[str, str]) -> Iterator[tuple[Person, str]]:
+def _find_matches(
+    merge: Merge, people: Sequence[ImportedPerson], found: Mapping[str, str]
+) -> Iterator[tuple[ImportedPerson, str]]:
     """Yield people with their entries, the strongest evidence first. The caller adds each match to `found`."""
     entries = merge.section("people")
     yield from _match_keys(people, {person.id: _emails(person) for person in people}, _emails_by_entry(entries))
-    addresses = {name: addresses_of(entry) for name, entry in entries.items()}
+    addresses = {name: collect_person_addresses(entry) for name, entry in entries.items()}
     for person, name in _match_keys(people, {person.id: _phones(person) for person in people}, addresses):
         if not _is_somebody_else(merge, person, name):
             yield person, name
@@ -66,8 +68,8 @@ def _find_matches(merge: Merge, people: Sequence[Person], found: Mapping[str, st
 
 
 def _match_keys(
-    people: Sequence[Person], theirs: Mapping[str, set[str]], ours: Mapping[str, set[str]]
-) -> Iterator[tuple[Person, str]]:
+    people: Sequence[ImportedPerson], theirs: Mapping[str, set[str]], ours: Mapping[str, set[str]]
+) -> Iterator[tuple[ImportedPerson, str]]:
     """Yield each person and entry who share a key that nobody else has."""
     users, owners = _index_owners(theirs), _index_owners(ours)
     for person in people:
@@ -77,8 +79,8 @@ def _match_keys(
 
 
 def _find_earlier_joins(
-    merge: Merge, people: Sequence[Person], found: Mapping[str, str]
-) -> Iterator[tuple[Person, str]]:
+    merge: Merge, people: Sequence[ImportedPerson], found: Mapping[str, str]
+) -> Iterator[tuple[ImportedPerson, str]]:
     """Yield each person whom an earlier import joined with an entry that came from another tool."""
     entries, versions = merge.section("people"), merge.versions
     foreign = {name: entry[ORIGIN] for name, entry in entries.items() if _is_from_another_tool(merge, name)}
@@ -92,7 +94,7 @@ def _find_earlier_joins(
             yield person, names[0]
 
 
-def _was_joined_by_name(merge: Merge, person: Person, name: str) -> bool:
+def _was_joined_by_name(merge: Merge, person: ImportedPerson, name: str) -> bool:
     """Return whether version 0.5 took a person for this entry. It then recorded their name, but no separate entry."""
     origin, versions = merge.origin("person", person.id), merge.versions
     contacts = merge.comparable("people", merge.section("people")[name])
@@ -100,7 +102,7 @@ def _was_joined_by_name(merge: Merge, person: Person, name: str) -> bool:
     return versions.knows(f"name of {origin}") and not had_own_entry and not _is_somebody_else(merge, person, name)
 
 
-def _is_somebody_else(merge: Merge, person: Person, name: str) -> bool:
+def _is_somebody_else(merge: Merge, person: ImportedPerson, name: str) -> bool:
     """Return whether an entry belongs to another user of the tool, or has only other email addresses."""
     entry = merge.section("people")[name]
     ours, theirs = _emails_by_entry({name: entry})[name], _emails(person)
@@ -128,24 +130,34 @@ def _index_owners(keys: Mapping[str, set[str]]) -> dict[str, list[str]]:
 def _emails_by_entry(entries: Mapping[str, Document]) -> dict[str, set[str]]:
     """Return the email addresses among the contacts, the names and the account of each entry."""
     return {
-        name: {text.casefold() for text in (*names_of(name, entry), *addresses_of(entry)) if "@" in text}
+        name: {
+            text.casefold()
+            for text in (*list_person_names(name, entry), *collect_person_addresses(entry))
+            if "@" in text
+        }
         for name, entry in entries.items()
     }
 
 
 def _entry_identifiers(name: str, entry: Document) -> set[str]:
-    return {*map(folded, names_of(name, entry)), *addresses_of(entry)}
+    return {*map(fold_name, list_person_names(name, entry)), *collect_person_addresses(entry)}
 
 
-def _user_identifiers(person: Person) -> set[str]:
-    names = (person.id, person.name, readable(person.name), person.email.partition("@")[0], *person.aliases)
-    return {*map(folded, filter(None, names)), *_emails(person), *_phones(person)}
+def _user_identifiers(person: ImportedPerson) -> set[str]:
+    names = (
+        person.id,
+        person.name,
+        convert_to_valid_name(person.name),
+        person.email.partition("@")[0],
+        *person.aliases,
+    )
+    return {*map(fold_name, filter(None, names)), *_emails(person), *_phones(person)}
 
 
-def _emails(person: Person) -> set[str]:
+def _emails(person: ImportedPerson) -> set[str]:
     addresses = (person.email, *(contact.address for contact in person.contacts if contact.method == "email"))
     return {address.strip().casefold() for address in addresses if "@" in address}
 
 
-def _phones(person: Person) -> set[str]:
-    return {comparison_key(contact.address) for contact in person.contacts if normalise_number(contact.address)}
+def _phones(person: ImportedPerson) -> set[str]:
+    return {build_phone_number_key(contact.address) for contact in person.contacts if normalise_number(contact.address)}

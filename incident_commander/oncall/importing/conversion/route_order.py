@@ -4,13 +4,13 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
 
-from incident_commander.core.texts.messages import some_of
-from incident_commander.oncall.routes.documents import Document, plain
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.oncall.routes.documents import Document, serialise_routes_entry
 from incident_commander.oncall.routes.routing_file import Route
 
-from ..model import Finding
+from ..model import ImportFinding
 from .escalations import MAX_ESCALATIONS_AT_ONCE
-from .memory import digest
+from .memory import compute_entry_digest
 from .merging import MAX_NAMED, ORIGIN, Merge
 
 _Routes = dict[str, Route]
@@ -30,10 +30,12 @@ def merge_routes(merge: Merge, imported: Sequence[Document], default: Callable[[
     if not (new and new[-1].is_for_all) and (own_last is None or here[own_last].mutes):
         new.append(Route.model_validate(default()))
         here = _existing(merge)  # a team of that route may have been renamed
-    there = _keyed(merge, new)
-    resolved = {key: _resolved(merge, key, here.get(key), there.get(key)) for key in here | there if key not in own}
+    there = _index_routes(merge, new)
+    resolved = {
+        key: _resolve_route(merge, key, here.get(key), there.get(key)) for key in here | there if key not in own
+    }
     wanted = {key: here[key] for key in own} | {key: route for key, route in resolved.items() if route}
-    routes = {key: wanted[key] for key in _ordered(merge, here, there, wanted)}
+    routes = {key: wanted[key] for key in _merge_route_order(merge, here, there, wanted)}
     if own_last and list(routes)[-1] != own_last:
         merge.overwrites.append(f"{_title(own_last, routes.pop(own_last))} would be replaced by a new last route.")
     result = list(routes.values())
@@ -41,8 +43,8 @@ def merge_routes(merge: Merge, imported: Sequence[Document], default: Callable[[
         result.append(Route.model_validate(default()))
     merge.overwrites += _changes_for_own_routes(here, routes)
     merge.findings += (*_precedence(routes, there), _last_route(merge, result))
-    merge.document["routes"] = [plain(each) for each in result]
-    return tuple(map(digest, there))
+    merge.document["routes"] = [serialise_routes_entry(each) for each in result]
+    return tuple(map(compute_entry_digest, there))
 
 
 def _existing(merge: Merge) -> _Routes:
@@ -53,35 +55,37 @@ def _existing(merge: Merge) -> _Routes:
     return routes
 
 
-def _keyed(merge: Merge, routes: Sequence[Route]) -> _Routes:
+def _index_routes(merge: Merge, routes: Sequence[Route]) -> _Routes:
     """Identify routes by their conditions in the old tool, because a rule has no ID and can become several routes."""
     keyed: _Routes = {}
     seen: Counter[str] = Counter()
     for route in routes:
         seen[route.conditions] += 1
-        origin = merge.origin("rule", digest([route.conditions, seen[route.conditions]]))
-        keyed[origin] = Route.model_validate(plain(route) | {ORIGIN: origin})
+        origin = merge.origin("rule", compute_entry_digest([route.conditions, seen[route.conditions]]))
+        keyed[origin] = Route.model_validate(serialise_routes_entry(route) | {ORIGIN: origin})
     return keyed
 
 
-def _resolved(merge: Merge, key: str, here: Route | None, there: Route | None) -> Route | None:
+def _resolve_route(merge: Merge, key: str, here: Route | None, there: Route | None) -> Route | None:
     """Return the version of a route that applies. Its name is merged separately, so a rename is never a conflict."""
-    ours, theirs = (each and merge.comparable("routes", plain(each)) for each in (here, there))
+    ours, theirs = (each and merge.comparable("routes", serialise_routes_entry(each)) for each in (here, there))
     name = next(_name(each) for each in (here, there) if each)
     route = there if merge.resolve(key, "route", name, ours, theirs) else here
     renamed = merge.versions.compare(f"name of {key}", here and here.name, there and there.name)
     if route and here and there:
-        return Route.model_validate(plain(route) | {"name": there.name if renamed == "there" else here.name})
+        return Route.model_validate(
+            serialise_routes_entry(route) | {"name": there.name if renamed == "there" else here.name}
+        )
     return route
 
 
-def _ordered(merge: Merge, here: _Routes, there: _Routes, wanted: _Routes) -> list[str]:
+def _merge_route_order(merge: Merge, here: _Routes, there: _Routes, wanted: _Routes) -> list[str]:
     """Return the present order, changed only by the routes that the old tool has added, moved or removed.
 
     A new route takes the place of a removed one between the same neighbours, as when a rule's conditions change.
     Otherwise, it goes directly before the route that follows it in the old tool, and so after the user's own routes.
     """
-    moved = _moved(merge, here, there)
+    moved = _find_moved_routes(merge, here, there)
     waiting: list[str] = []
     before: defaultdict[str, list[str]] = defaultdict(list)
     for key in (each for each in there if each in wanted):
@@ -97,14 +101,14 @@ def _ordered(merge: Merge, here: _Routes, there: _Routes, wanted: _Routes) -> li
     gap: list[str] = []
     for key in (each for each in here if each not in moved):
         if key in before:
-            order += (*_filled(gap, before[key], wanted), key)
+            order += (*_fill_gap(gap, before[key], wanted), key)
             gap = []
         else:
             gap.append(key)
-    return [key for key in (*order, *_filled(gap, waiting, wanted), *last) if key in wanted]
+    return [key for key in (*order, *_fill_gap(gap, waiting, wanted), *last) if key in wanted]
 
 
-def _filled(gap: Sequence[str], added: Sequence[str], wanted: Collection[str]) -> list[str]:
+def _fill_gap(gap: Sequence[str], added: Sequence[str], wanted: Collection[str]) -> list[str]:
     """Put the added routes in the places of the removed ones in a gap, or else at its end."""
     removed = [key for key in gap if key not in wanted]
     if not removed:
@@ -114,11 +118,11 @@ def _filled(gap: Sequence[str], added: Sequence[str], wanted: Collection[str]) -
     return [each for key in gap for each in successors.get(key, (key,))]
 
 
-def _moved(merge: Merge, here: _Routes, there: _Routes) -> set[str]:
+def _find_moved_routes(merge: Merge, here: _Routes, there: _Routes) -> set[str]:
     """Return the routes that were moved in the old tool. If routes were also moved here, ask for a confirmation."""
     ours, theirs = [key for key in here if key in there], [key for key in there if key in here]
     places = {each: place for place, each in enumerate(merge.versions.last.routes)}
-    imported = sorted(ours, key=lambda key: places.get(digest(key), len(places)))
+    imported = sorted(ours, key=lambda key: places.get(compute_entry_digest(key), len(places)))
     if theirs in (imported, ours):
         return set()
     if ours != imported:
@@ -146,7 +150,7 @@ def _ahead_of(key: str, routes: _Routes) -> Mapping[str, str]:
 
 def _routes_text(names: Sequence[str]) -> str:
     names = list(dict.fromkeys(names))
-    return f"the {'route' if len(names) == 1 else 'routes'} {some_of(names, MAX_NAMED)}"
+    return f"the {'route' if len(names) == 1 else 'routes'} {format_shortened_list(names, MAX_NAMED)}"
 
 
 def _name(route: Route) -> str:
@@ -154,16 +158,16 @@ def _name(route: Route) -> str:
 
 
 def _title(number: str, route: Route) -> str:
-    paged = some_of(route.notify or route.then, MAX_NAMED) or "nobody"
+    paged = format_shortened_list(route.notify or route.then, MAX_NAMED) or "nobody"
     return f"Route {number} ({_name(route)}), which notifies {paged},"
 
 
-def _precedence(routes: _Routes, there: _Routes) -> Iterator[Finding]:
+def _precedence(routes: _Routes, there: _Routes) -> Iterator[ImportFinding]:
     """Report the user's own routes that come before all imported ones. Any others were placed on purpose."""
     keys = list(routes)
     first_imported = next((place for place, key in enumerate(keys) if key in there), 0)
     for key in keys[:first_imported]:
-        yield Finding(
+        yield ImportFinding(
             kind="rule",
             subject=_name(routes[key]),
             problem="This existing route comes before the imported routes, so its alerts do not reach them.",
@@ -171,16 +175,16 @@ def _precedence(routes: _Routes, there: _Routes) -> Iterator[Finding]:
         )
 
 
-def _last_route(merge: Merge, routes: Sequence[Route]) -> Finding:
+def _last_route(merge: Merge, routes: Sequence[Route]) -> ImportFinding:
     """Say who is paged if a sender does not identify its team, service or integration."""
     teams, of_step = merge.section("teams"), merge.origin("step", "")
     paged: list[str] = []
     for name in routes[-1].notify or routes[-1].then:
         paged += teams[name]["members"] if teams.get(name, {}).get(ORIGIN, "").startswith(of_step) else [name]
-    return Finding(
+    return ImportFinding(
         kind="account",
         subject="All other alerts",
-        problem=f"Alerts that match no other route page {some_of(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}.",
+        problem=f"Alerts that match no other route page {format_shortened_list(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}.",
         advice="Use trial mode to check that each sender's alerts take the intended route. "
         "To page somebody else for the "
         "rest, edit the last route on the Escalation tab of the On call page.",

@@ -3,23 +3,28 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
 
-from ..model import Finding, Organisation, Rule
-from .conditions import conditions_of, expressible
-from .escalations import Timeline, first_responders, steps_of, timeline_of
-from .memory import digest
+from ..model import ImportedRule, ImportFinding, Organisation
+from .conditions import convert_rule_conditions, make_rule_expressible
+from .escalations import (
+    EscalationTimeline,
+    build_escalation_timeline,
+    build_first_responder_timeline,
+    build_route_steps,
+)
+from .memory import compute_entry_digest
 from .merging import MAX_NAMED, Merge
 from .targets import Targets
-from .widening import Routed, widened
+from .widening import Routed, widen_rules
 
 _CHECK_ROUTE = "Check its route on the Escalation tab of the On call page."
 _ADD_CONDITIONS = "On the Escalation tab of the On call page, add matchers for the labels that your alerts have."
 
 
-class Rules:
+class RuleConverter:
     """Converts the rules of an organisation.
 
     Attributes:
@@ -29,19 +34,21 @@ class Rules:
     def __init__(self, merge: Merge, organisation: Organisation, targets: Targets) -> None:
         self._merge = merge
         self._targets = targets
-        self._rules = [expressible(each) for each in organisation.rules]
+        self._rules = [make_rule_expressible(each) for each in organisation.rules]
         used = Counter(each.escalation for each in self._rules)
-        self._timelines: Mapping[str | None, Timeline | None] = {None: Timeline()} | {
-            each.id: timeline_of(merge, each, targets) for each in organisation.escalations if each.id in used
+        self._timelines: Mapping[str | None, EscalationTimeline | None] = {None: EscalationTimeline()} | {
+            each.id: build_escalation_timeline(merge, each, targets)
+            for each in organisation.escalations
+            if each.id in used
         }
         candidates = (self._timelines.get(old_id) for old_id, _ in used.most_common())
-        self.fallback = first_responders([each for each in candidates if each and each.steps])
+        self.fallback = build_first_responder_timeline([each for each in candidates if each and each.steps])
         for each in (each for each in organisation.escalations if each.id not in used):
             problem = "The escalation was not imported, because no routing rule uses it."
             advice = "If alerts are sent to it directly, add a route for them on the On call page."
-            merge.findings.append(Finding(kind="escalation", subject=each.name, problem=problem, advice=advice))
+            merge.findings.append(ImportFinding(kind="escalation", subject=each.name, problem=problem, advice=advice))
 
-    def routes(self, stand_in: Timeline) -> list[Document]:
+    def routes(self, stand_in: EscalationTimeline) -> list[Document]:
         """Return the routes. Only the last one can have no conditions, and it is then no mute.
 
         Args:
@@ -49,12 +56,12 @@ class Rules:
         """
         routes: list[Document] = []
         seen: Counter[str] = Counter()
-        for routed in widened(list(self._routed(stand_in))):
-            conditions = conditions_of(routed.rule, mutes=not routed.timeline.steps)
+        for routed in widen_rules(list(self._routed(stand_in))):
+            conditions = convert_rule_conditions(routed.rule, mutes=not routed.timeline.steps)
             if conditions or routed.timeline.steps:
-                key, name = digest(conditions), _route_name(routed.rule)
+                key, name = compute_entry_digest(conditions), _route_name(routed.rule)
                 seen[key] += 1
-                steps = steps_of(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
+                steps = build_route_steps(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
                 routes.append({"name": name} | conditions | steps)
             else:
                 problem = (
@@ -65,19 +72,21 @@ class Rules:
                 break
         return routes
 
-    def _routed(self, stand_in: Timeline) -> Iterator[Routed]:
+    def _routed(self, stand_in: EscalationTimeline) -> Iterator[Routed]:
         for rule in self._rules:
             timeline = self._timelines.get(rule.escalation)
             if timeline is None:
                 timeline = stand_in
-                names = some_of([name for each in stand_in.steps[0] for name in self._targets.names(each)], MAX_NAMED)
+                names = format_shortened_list(
+                    [name for each in stand_in.steps[0] for name in self._targets.names(each)], MAX_NAMED
+                )
                 problem = f"The rule's escalation is missing or has nobody to page, so its route pages {names}."
                 self._report(rule, problem, "Choose its steps on the Escalation tab of the On call page.")
             self._report_differences(rule, mutes=not timeline.steps)
             if timeline.steps or not rule.unknown_conditions:
                 yield Routed(rule, timeline)
 
-    def _report_differences(self, rule: Rule, *, mutes: bool) -> None:
+    def _report_differences(self, rule: ImportedRule, *, mutes: bool) -> None:
         if unknown := ", ".join(f"“{each}”" for each in rule.unknown_conditions):
             effect = (
                 "The rule mutes alerts, so it was left out. Those alerts now take the later routes and can page people."
@@ -95,12 +104,12 @@ class Rules:
             problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."
             self._report(rule, problem, "Give the alerts that must page a higher severity.")
 
-    def _report(self, rule: Rule, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+    def _report(self, rule: ImportedRule, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         self._merge.findings.append(
-            Finding(kind="rule", subject=rule.name, problem=problem, advice=advice, affects_paging=affects_paging)
+            ImportFinding(kind="rule", subject=rule.name, problem=problem, advice=advice, affects_paging=affects_paging)
         )
 
 
-def _route_name(rule: Rule) -> str:
+def _route_name(rule: ImportedRule) -> str:
     name = " ".join("".join(each if each.isprintable() else " " for each in rule.name).replace("://", " ").split())
     return name[:MAX_ROUTE_NAME_CHARACTERS]

@@ -8,17 +8,24 @@ from zoneinfo import ZoneInfo
 from pydantic import ValidationError
 
 from incident_commander.core.oncall.override import Override
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.schedules.model import MOST_LAYERS, Layer, Schedule
-from incident_commander.oncall.schedules.wording import time_text
+from incident_commander.oncall.schedules.model import MAX_LAYERS, Layer, Schedule
+from incident_commander.oncall.schedules.wording import format_schedule_time
 
 from .. import model
 from ..sources.source import COMPARED_PERIOD
-from .schedules_gaps import gaps_of_deleted_users, has_planned_gaps
-from .schedules_layers import UNUSABLE, layer_of
-from .schedules_overrides import IMPORTED_PREFIX, Change, changes_of, outside, overrides_of, replaces_everybody
-from .schedules_readings import best_readings, clock_is_unproven
+from .schedules_gaps import find_deleted_user_gaps, has_planned_gaps
+from .schedules_layers import UNUSABLE, convert_rotation_to_layer
+from .schedules_overrides import (
+    IMPORTED_PREFIX,
+    ScheduleReplacement,
+    clip_changes_outside,
+    compute_override_changes,
+    convert_changes_to_overrides,
+    replaces_everybody,
+)
+from .schedules_readings import choose_rotation_readings, is_clock_change_unproven
 
 FILL_TURNS = "Give those turns to somebody else on the On call page."
 _ADD_A_LAYER = "Add a layer for it on the On call page."
@@ -35,11 +42,11 @@ class ConvertedSchedule:
 
     document: Document | None
     overrides: tuple[Override, ...]
-    findings: tuple[model.Finding, ...]
+    findings: tuple[model.ImportFinding, ...]
 
 
 def convert_schedule(
-    schedule: model.Schedule, name: str, people: Mapping[str, str], now: datetime
+    schedule: model.ImportedSchedule, name: str, people: Mapping[str, str], now: datetime
 ) -> ConvertedSchedule:
     """Convert a schedule that is called `name` in our routes. No calendar is fetched.
 
@@ -52,7 +59,7 @@ def convert_schedule(
         document, changes = conversion.calendar(), conversion.overrides([], None)
     else:
         document, changes = conversion.rotation()
-    overrides = overrides_of(changes, name, now) if document else ()
+    overrides = convert_changes_to_overrides(changes, name, now) if document else ()
     return ConvertedSchedule(document, overrides, tuple(dict.fromkeys(conversion.findings)))
 
 
@@ -63,11 +70,11 @@ def is_imported(override: Override) -> bool:
 
 @dataclass(slots=True)
 class _Conversion:
-    schedule: model.Schedule
+    schedule: model.ImportedSchedule
     people: Mapping[str, str]
     now: datetime
     zone: ZoneInfo = field(default_factory=lambda: ZoneInfo("UTC"))
-    findings: list[model.Finding] = field(default_factory=list)
+    findings: list[model.ImportFinding] = field(default_factory=list)
 
     def check_zone(self) -> None:
         try:
@@ -87,7 +94,7 @@ class _Conversion:
             return None
         return document
 
-    def rotation(self) -> tuple[Document | None, list[Change]]:
+    def rotation(self) -> tuple[Document | None, list[ScheduleReplacement]]:
         rotations = self._usable_rotations()
         self._report_deleted_users(rotations)
         self._report_unproven_clock(rotations)
@@ -105,9 +112,11 @@ class _Conversion:
             document["warn_of_gaps"] = False
         return document, changes
 
-    def overrides(self, rotations: Sequence[model.Rotation], layers: list[Document] | None) -> list[Change]:
+    def overrides(
+        self, rotations: Sequence[model.ImportedRotation], layers: list[Document] | None
+    ) -> list[ScheduleReplacement]:
         """Convert the overrides. One that puts several people on call is added to `layers`, if there can be any."""
-        changes: list[Change] = []
+        changes: list[ScheduleReplacement] = []
         # A schedule needs a layer, so all of its overrides become layers if it has nothing else.
         min_people_in_layer = 2 if layers else 1
         for count, override in enumerate(self.schedule.overrides, 1):
@@ -115,35 +124,37 @@ class _Conversion:
             if end <= max(start, self.now):
                 continue
             names = self._names(override.people)
-            has_room = layers is not None and len(layers) < MOST_LAYERS
+            has_room = layers is not None and len(layers) < MAX_LAYERS
             if layers is not None and has_room and replaces_everybody(override) and len(names) >= min_people_in_layer:
-                layers.append(layer_of(_as_rotation(override, self.zone), [names], self.zone.key, self.now))
-                changes = outside(changes, start, end)
+                layers.append(
+                    convert_rotation_to_layer(_as_rotation(override, self.zone), [names], self.zone.key, self.now)
+                )
+                changes = clip_changes_outside(changes, start, end)
                 continue
-            added = changes_of(rotations, self.schedule.overrides[:count], self.people, self.now)
+            added = compute_override_changes(rotations, self.schedule.overrides[:count], self.people, self.now)
             if any(each.person is None and each.end > self.now for each in added):
                 self._report_override(override)
             changes += added
         return changes
 
-    def _usable_rotations(self) -> list[model.Rotation]:
+    def _usable_rotations(self) -> list[model.ImportedRotation]:
         """Return the rotations that have not ended and can be layers, from the lowest level to the highest."""
         usable = []
-        rotations = best_readings(self.schedule.rotations, self.schedule.final_shifts or (), self.now)
+        rotations = choose_rotation_readings(self.schedule.rotations, self.schedule.final_shifts or (), self.now)
         for rotation in sorted(rotations, key=lambda each: each.level):
             begins = max(self.now, rotation.starts_at or rotation.first_turn_at)
             if any(rotation.turns) and (rotation.ends_at is None or rotation.ends_at > begins) and self._fits(rotation):
                 usable.append(rotation)
-        for rotation in usable[MOST_LAYERS:]:
+        for rotation in usable[MAX_LAYERS:]:
             problem = (
-                f"The rotation {rotation.name!r} was not imported, because a schedule has at most {MOST_LAYERS} layers."
+                f"The rotation {rotation.name!r} was not imported, because a schedule has at most {MAX_LAYERS} layers."
             )
             self._report(problem, "Add its shifts as overrides, or split the schedule.")
-        return usable[:MOST_LAYERS]
+        return usable[:MAX_LAYERS]
 
-    def _fits(self, rotation: model.Rotation) -> bool:
+    def _fits(self, rotation: model.ImportedRotation) -> bool:
         try:
-            layer = Layer.model_validate(layer_of(rotation, rotation.turns, self.zone.key, self.now))
+            layer = Layer.model_validate(convert_rotation_to_layer(rotation, rotation.turns, self.zone.key, self.now))
         except UNUSABLE:
             reason = "its time zone, its dates or the length of its turns cannot be used here"
             self._report(f"The rotation {rotation.name!r} was not imported, because {reason}.", _ADD_A_LAYER)
@@ -153,45 +164,43 @@ class _Conversion:
             self._report(problem, "Check the layer's handovers on the On call page.")
         return True
 
-    def _layers(self, rotations: Sequence[model.Rotation]) -> list[Document]:
+    def _layers(self, rotations: Sequence[model.ImportedRotation]) -> list[Document]:
         layers: list[Document] = []
         previous_level = None
         for rotation in rotations:
             turns = [self._names(turn) for turn in rotation.turns]
             if any(turns):
                 joins: Document = {"joins_previous": True} if rotation.level == previous_level else {}
-                layers.append(layer_of(rotation, turns, self.zone.key, self.now) | joins)
+                layers.append(convert_rotation_to_layer(rotation, turns, self.zone.key, self.now) | joins)
                 previous_level = rotation.level
         return layers
 
     def _names(self, ids: Sequence[str]) -> list[str]:
         return list(dict.fromkeys(self.people[each] for each in ids if each in self.people))
 
-    def _report_deleted_users(self, rotations: Sequence[model.Rotation]) -> None:
+    def _report_deleted_users(self, rotations: Sequence[model.ImportedRotation]) -> None:
         if all(person in self.people for each in rotations for turn in each.turns for person in turn):
             return
         end = self.now + COMPARED_PERIOD
-        gaps = gaps_of_deleted_users(rotations, self.schedule.overrides, self.people, self.now, end)
+        gaps = find_deleted_user_gaps(rotations, self.schedule.overrides, self.people, self.now, end)
         cause = "A user who was deleted or cannot be paged still has turns"
         period = f"in the next {COMPARED_PERIOD.days} days"
         if gaps:
-            problem = f"{cause}, which leaves {counted(len(gaps), 'gap')} {period}."
+            problem = f"{cause}, which leaves {format_count(len(gaps), 'gap')} {period}."
         else:
             problem = f"{cause}, but this leaves no gap {period}."
         self._report(problem, FILL_TURNS, affects_paging=bool(gaps))
 
-    def _report_unproven_clock(self, rotations: Sequence[model.Rotation]) -> None:
-        if any(clock_is_unproven(each, self.schedule.final_shifts or (), self.now) for each in rotations):
+    def _report_unproven_clock(self, rotations: Sequence[model.ImportedRotation]) -> None:
+        if any(is_clock_change_unproven(each, self.schedule.final_shifts or (), self.now) for each in rotations):
             problem = (
                 "Hourly handovers here keep their local time when the clocks change. The compared period does not show "
                 "whether the old tool moves them by an hour."
             )
             self._report(problem, "Check the handover times after the next clock change.", affects_paging=False)
 
-    def _report_override(self, override: model.Override) -> None:
-        subject = (
-            f"The override from {time_text(override.starts_at, self.zone)} to {time_text(override.ends_at, self.zone)}"
-        )
+    def _report_override(self, override: model.ImportedOverride) -> None:
+        subject = f"The override from {format_schedule_time(override.starts_at, self.zone)} to {format_schedule_time(override.ends_at, self.zone)}"
         if self._names(override.people):
             problem = f"{subject} was not fully imported, because an override here replaces one person with one other."
         elif override.people:
@@ -203,12 +212,14 @@ class _Conversion:
     def _report(self, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         name = self.schedule.name
         self.findings.append(
-            model.Finding(kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+            model.ImportFinding(
+                kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging
+            )
         )
 
 
-def _as_rotation(override: model.Override, zone: ZoneInfo) -> model.Rotation:
-    return model.Rotation(
+def _as_rotation(override: model.ImportedOverride, zone: ZoneInfo) -> model.ImportedRotation:
+    return model.ImportedRotation(
         name="",
         turns=(override.people,),
         turn_length=timedelta(weeks=1),

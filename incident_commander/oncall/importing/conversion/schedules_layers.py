@@ -9,7 +9,7 @@ from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.schedules.model import ROTATION_UNITS
 from incident_commander.oncall.schedules.shifts import BEHIND
 
-from ..model import Rotation, Window
+from ..model import ImportedRotation, WeeklyWindow
 from ..sources.times import DAY_MINUTES, WEEK_MINUTES
 
 UNUSABLE = (ZoneInfoNotFoundError, ValueError, OSError, OverflowError)
@@ -17,7 +17,9 @@ UNUSABLE = (ZoneInfoNotFoundError, ValueError, OSError, OverflowError)
 _HOUR, _DAY, _WEEK = ROTATION_UNITS["hourly"], ROTATION_UNITS["daily"], ROTATION_UNITS["weekly"]
 
 
-def layer_of(rotation: Rotation, turns: Sequence[Sequence[str]], schedule_zone: str, now: datetime) -> Document:
+def convert_rotation_to_layer(
+    rotation: ImportedRotation, turns: Sequence[Sequence[str]], schedule_zone: str, now: datetime
+) -> Document:
     """Return a rotation as a layer with these turns. Handovers are rounded to minutes, and turns to hours."""
     zone = ZoneInfo(rotation.time_zone)
     hours = hours_of(rotation.windows)
@@ -42,7 +44,7 @@ def layer_of(rotation: Rotation, turns: Sequence[Sequence[str]], schedule_zone: 
     return layer | (_ending(rotation.ends_at.astimezone(zone), first) if rotation.ends_at else {})
 
 
-def hours_of(windows: Iterable[Window]) -> list[str]:
+def hours_of(windows: Iterable[WeeklyWindow]) -> list[str]:
     """Return windows as weekly hours, such as `Mon-Fri 09:00-17:00 Europe/Berlin`. It is empty if they always apply."""
     days_by_range: dict[tuple[int, int, str], set[int]] = {}
     for window in windows:
@@ -61,7 +63,7 @@ def hours_of(windows: Iterable[Window]) -> list[str]:
     return hours
 
 
-def _first_handover(rotation: Rotation, cycle: timedelta) -> datetime:
+def _first_handover(rotation: ImportedRotation, cycle: timedelta) -> datetime:
     """Return a local time at which the first turn begins, and that is not after the rotation takes effect."""
     first = rotation.first_turn_at.astimezone(ZoneInfo(rotation.time_zone)).replace(second=0, microsecond=0, fold=0)
     while rotation.starts_at and first.astimezone(UTC) > rotation.starts_at:

@@ -7,12 +7,12 @@ from datetime import datetime
 from itertools import zip_longest
 
 from incident_commander.core.oncall.override import Override
-from incident_commander.oncall.schedules.model import LONGEST_TURN, Schedule
-from incident_commander.oncall.schedules.rotation import rotation_covers
-from incident_commander.oncall.schedules.turns import Cover, segments
+from incident_commander.oncall.schedules.model import MAX_TURN_DURATION, Schedule
+from incident_commander.oncall.schedules.rotation import compute_rotation_covers
+from incident_commander.oncall.schedules.turns import OnCallCover, split_at_period_bounds
 
 from .. import model
-from .schedules_layers import layer_of
+from .schedules_layers import convert_rotation_to_layer
 
 IMPORTED_PREFIX = "ovr-imported-"
 """The start of the ID of every imported override."""
@@ -20,7 +20,7 @@ IMPORTED_BY = "import"
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class ScheduleReplacement:
     """A period in which a person replaces another, or everybody. Without a person, it marks an inexact period."""
 
     start: datetime
@@ -38,40 +38,47 @@ class _Place:
     people: frozenset[str]
 
 
-def replaces_everybody(override: model.Override) -> bool:
+def replaces_everybody(override: model.ImportedOverride) -> bool:
     return override.replaces is None and not override.rotations
 
 
-def changes_of(
-    rotations: Sequence[model.Rotation], overrides: Sequence[model.Override], people: Mapping[str, str], now: datetime
-) -> list[Change]:
+def compute_override_changes(
+    rotations: Sequence[model.ImportedRotation],
+    overrides: Sequence[model.ImportedOverride],
+    people: Mapping[str, str],
+    now: datetime,
+) -> list[ScheduleReplacement]:
     """Return the changes that have the effect of the last of these overrides, when they follow the earlier ones."""
     *earlier, override = overrides
     start, end = override.starts_at, override.ends_at
     names = [people[each] for each in override.people if each in people]
     if replaces_everybody(override):
-        changes = [Change(start, end, names[0])] if names else []
-        return changes if len(set(names)) == 1 else [*changes, Change(start, end, None)]
+        changes = [ScheduleReplacement(start, end, names[0])] if names else []
+        return changes if len(set(names)) == 1 else [*changes, ScheduleReplacement(start, end, None)]
     if len(names) == 1 and not override.rotations and override.replaces in people:
-        return [Change(start, end, names[0], people[override.replaces or ""])]
+        return [ScheduleReplacement(start, end, names[0], people[override.replaces or ""])]
     if not rotations:
-        return [Change(start, end, None)]
-    start, end = max(start, now - LONGEST_TURN), min(end, now + LONGEST_TURN)
-    changes = [Change(end, override.ends_at, None)] if end < override.ends_at else []
+        return [ScheduleReplacement(start, end, None)]
+    start, end = max(start, now - MAX_TURN_DURATION), min(end, now + MAX_TURN_DURATION)
+    changes = [ScheduleReplacement(end, override.ends_at, None)] if end < override.ends_at else []
     for begin, until, places in _places(rotations, earlier, start, end) if start < end else ():
         before, after = _on_call(places, people), _on_call(_overridden(places, override), people)
         for person, replaced in _replacements(before, after):
-            _add(changes, Change(begin, until, person, replaced))
+            _add(changes, ScheduleReplacement(begin, until, person, replaced))
     return changes
 
 
-def outside(changes: Sequence[Change], start: datetime, end: datetime) -> list[Change]:
+def clip_changes_outside(
+    changes: Sequence[ScheduleReplacement], start: datetime, end: datetime
+) -> list[ScheduleReplacement]:
     """Return the parts of the changes that are outside a period."""
     parts = ((replace(each, end=min(each.end, start)), replace(each, start=max(each.start, end))) for each in changes)
     return [part for pair in parts for part in pair if part.start < part.end]
 
 
-def overrides_of(changes: Sequence[Change], schedule: str, now: datetime) -> tuple[Override, ...]:
+def convert_changes_to_overrides(
+    changes: Sequence[ScheduleReplacement], schedule: str, now: datetime
+) -> tuple[Override, ...]:
     """Return the current and future changes as overrides. The same change gets the same ID in every import."""
     overrides: dict[str, Override] = {}
     for change in changes:
@@ -93,14 +100,17 @@ def overrides_of(changes: Sequence[Change], schedule: str, now: datetime) -> tup
 
 
 def _places(
-    rotations: Sequence[model.Rotation], overrides: Sequence[model.Override], start: datetime, end: datetime
+    rotations: Sequence[model.ImportedRotation],
+    overrides: Sequence[model.ImportedOverride],
+    start: datetime,
+    end: datetime,
 ) -> Iterator[tuple[datetime, datetime, list[_Place]]]:
     """Divide a period wherever a shift or an override begins or ends, and yield who fills each rotation."""
     # Every turn gets a stand-in, because an override can also fill an empty turn.
-    layers = [layer_of(each, [["anybody"]] * len(each.turns), "UTC", start) for each in rotations]
-    shifts = rotation_covers(Schedule.model_validate({"time_zone": "UTC", "layers": layers}), start, end)
-    periods = [Cover(each.starts_at, each.ends_at, (), turn=index) for index, each in enumerate(overrides)]
-    for begin, until, active in segments([*shifts, *periods], start, end):
+    layers = [convert_rotation_to_layer(each, [["anybody"]] * len(each.turns), "UTC", start) for each in rotations]
+    shifts = compute_rotation_covers(Schedule.model_validate({"time_zone": "UTC", "layers": layers}), start, end)
+    periods = [OnCallCover(each.starts_at, each.ends_at, (), turn=index) for index, each in enumerate(overrides)]
+    for begin, until, active in split_at_period_bounds([*shifts, *periods], start, end):
         turns = [(rotations[each.layer], each.turn) for each in active if each.people]
         places = [_Place(each.name, each.level, frozenset(each.turns[turn % len(each.turns)])) for each, turn in turns]
         for index in sorted(each.turn for each in active if not each.people):
@@ -108,7 +118,7 @@ def _places(
         yield begin, until, places
 
 
-def _overridden(places: list[_Place], override: model.Override) -> list[_Place]:
+def _overridden(places: list[_Place], override: model.ImportedOverride) -> list[_Place]:
     if replaces_everybody(override) and not places:
         return [_Place(None, 0, frozenset(override.people))]
 
@@ -144,7 +154,7 @@ def _replacements(before: set[str], after: set[str]) -> list[tuple[str | None, s
     return [(person or min(after), replaced) if replaced else (None, None) for person, replaced in pairs]
 
 
-def _add(changes: list[Change], change: Change) -> None:
+def _add(changes: list[ScheduleReplacement], change: ScheduleReplacement) -> None:
     """Add a change, or extend the last one if this one continues it."""
     if changes and changes[-1] == replace(change, start=changes[-1].start, end=change.start):
         changes[-1] = replace(changes[-1], end=change.end)

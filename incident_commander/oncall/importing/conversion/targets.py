@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from incident_commander.core.oncall.override import Override
-from incident_commander.oncall.routes.documents import PLACEHOLDER, Document, plain
+from incident_commander.oncall.routes.documents import PLACEHOLDER, Document, serialise_routes_entry
 from incident_commander.oncall.schedules.model import Schedule as OurSchedule
 
-from ..model import Finding, Organisation, Schedule, Target, Team
-from .merging import CALENDARS, ORIGIN, Merge, readable
+from ..model import ImportedSchedule, ImportedTarget, ImportedTeam, ImportFinding, Organisation
+from .merging import CALENDARS, ORIGIN, Merge, convert_to_valid_name
 from .schedules import FILL_TURNS, convert_schedule
 
 
@@ -35,7 +35,7 @@ class Targets:
         for team in organisation.teams:
             self._add_team(team)
 
-    def names(self, target: Target) -> list[str]:
+    def names(self, target: ImportedTarget) -> list[str]:
         """Return a target's names in the routes. There are none if it was deleted or has nobody in it."""
         if target.kind in ("person", "team"):
             name = (self._people if target.kind == "person" else self._teams).get(target.id)
@@ -44,7 +44,7 @@ class Targets:
             return self._everybody_in(target.id)
         return [name if target.kind == "schedule" else self._backup_of(name, target.id)]
 
-    def one_name(self, targets: Sequence[Target], step_id: str, title: str) -> str:
+    def one_name(self, targets: Sequence[ImportedTarget], step_id: str, title: str) -> str:
         """Return one name for the targets of a step. Several targets become a team with this title."""
         names = list(dict.fromkeys(name for each in targets for name in self.names(each)))
         if len(names) == 1:
@@ -53,7 +53,7 @@ class Targets:
             self._step_teams[step_id] = self._set_team(self._merge.origin("step", step_id), title, names)
         return self._step_teams[step_id]
 
-    def _add_team(self, team: Team) -> None:
+    def _add_team(self, team: ImportedTeam) -> None:
         members = list(dict.fromkeys(self._people[each] for each in team.members if each in self._people))
         if members:
             self._teams[team.id] = self._set_team(self._merge.origin("team", team.id), team.name, members)
@@ -61,7 +61,7 @@ class Targets:
         problem = "The team was not imported, because it has no member who can be paged."
         advice = "If you need it, add it on the People tab of the On call page."
         self._merge.findings.append(
-            Finding(kind="team", subject=team.name, problem=problem, advice=advice, affects_paging=False)
+            ImportFinding(kind="team", subject=team.name, problem=problem, advice=advice, affects_paging=False)
         )
 
     def _set_team(self, origin: str, wanted: str, members: list[str]) -> str:
@@ -69,7 +69,7 @@ class Targets:
         self._merge.put("teams", name, {"members": members, ORIGIN: origin})
         return name
 
-    def _add_schedule(self, schedule: Schedule, now: datetime) -> None:
+    def _add_schedule(self, schedule: ImportedSchedule, now: datetime) -> None:
         merge, origin = self._merge, self._merge.origin("schedule", schedule.id)
         name = merge.name_for("schedules", origin, schedule.name, "Schedule")
         converted = convert_schedule(schedule, name, self._people, now)
@@ -85,16 +85,16 @@ class Targets:
             problem = f"The schedule {name} stays as it is here, because it is no longer a rotation in {merge.tool}."
             self._report(schedule, problem, "Check its shifts on the On call page.")
             return
-        after = plain(OurSchedule.model_validate(after | {ORIGIN: origin}))
+        after = serialise_routes_entry(OurSchedule.model_validate(after | {ORIGIN: origin}))
         after |= self._saved_calendars(schedule, before or {}, after)
         applies = merge.put("schedules", name, after, self._source(schedule))
         merge.findings += (each for each in converted.findings if applies or each.advice != FILL_TURNS)
-        if applies and before is None and name != readable(schedule.name):
+        if applies and before is None and name != convert_to_valid_name(schedule.name):
             problem = f"The schedule is called {name} here, because its name is already in use or is not valid."
             self._report(schedule, problem, "If you now have it twice, remove the older one.", affects_paging=False)
         self.overrides += converted.overrides
 
-    def _source(self, schedule: Schedule) -> object:
+    def _source(self, schedule: ImportedSchedule) -> object:
         """Return what a schedule's layers are made from. The layers themselves change as rotations begin and end."""
         people = {each for rotation in schedule.rotations for turn in rotation.turns for each in turn}
         as_layers = tuple(
@@ -103,7 +103,7 @@ class Targets:
         fields = schedule.updated({"overrides": as_layers}).model_dump(mode="json", exclude={"name", "final_shifts"})
         return [fields, sorted(people - self._people.keys())]
 
-    def _saved_calendars(self, schedule: Schedule, before: Document, after: Document) -> Document:
+    def _saved_calendars(self, schedule: ImportedSchedule, before: Document, after: Document) -> Document:
         """Return the calendar addresses to keep. A saved URL is hidden and cannot be compared."""
         saved = {key: before[key] for key in CALENDARS if key in after and before.get(key, "").startswith(PLACEHOLDER)}
         if saved:
@@ -138,9 +138,9 @@ class Targets:
             self._report(schedule, problem, "Add the schedule on the On call page, and choose it in those routes.")
         return names
 
-    def _report(self, schedule: Schedule, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+    def _report(self, schedule: ImportedSchedule, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         self._merge.findings.append(
-            Finding(
+            ImportFinding(
                 kind="schedule", subject=schedule.name, problem=problem, advice=advice, affects_paging=affects_paging
             )
         )

@@ -10,19 +10,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from ..model import Rule
-from .escalations import Timeline, combined
+from ..model import ImportedRule
+from .escalations import EscalationTimeline, combine_timelines
 
 
 @dataclass(frozen=True, slots=True)
 class Routed:
     """A rule, whose scope is among its conditions, and who is paged for it."""
 
-    rule: Rule
-    timeline: Timeline
+    rule: ImportedRule
+    timeline: EscalationTimeline
 
 
-def widened(rules: Sequence[Routed]) -> list[Routed]:
+def widen_rules(rules: Sequence[Routed]) -> list[Routed]:
     """Return the rules in an order and with timelines that lose no page, whatever their unknown conditions mean."""
     ordered = list(_narrower_first(rules))
     index = _Index([each.rule for each in ordered])
@@ -35,7 +35,7 @@ def widened(rules: Sequence[Routed]) -> list[Routed]:
                 timelines.append(later.timeline)
             if _includes(later.rule, rule):
                 break
-        ordered[place] = Routed(rule, combined(timelines))
+        ordered[place] = Routed(rule, combine_timelines(timelines))
     return ordered
 
 
@@ -49,7 +49,7 @@ def _narrower_first(rules: Sequence[Routed]) -> Iterator[Routed]:
         while waiting and not _includes(waiting[-1].rule, routed.rule):
             yield waiting.pop()
         if waiting:
-            routed = replace(routed, timeline=combined((routed.timeline, waiting[-1].timeline)))
+            routed = replace(routed, timeline=combine_timelines((routed.timeline, waiting[-1].timeline)))
         if waiting and _includes(routed.rule, waiting[-1].rule):
             waiting.pop()  # it has the same conditions, so this rule takes its place
         if routed.rule.unknown_conditions:
@@ -62,7 +62,7 @@ def _narrower_first(rules: Sequence[Routed]) -> Iterator[Routed]:
 class _Index:
     """Finds the later rules that a rule may overlap, without comparing it with the rules of every other team."""
 
-    def __init__(self, rules: Sequence[Rule]) -> None:
+    def __init__(self, rules: Sequence[ImportedRule]) -> None:
         self._values = [_required_values(each) for each in rules]
         self._places: defaultdict[str, defaultdict[str | None, list[int]]] = defaultdict(lambda: defaultdict(list))
 
@@ -81,11 +81,11 @@ def _after(places: Sequence[int], place: int) -> Iterator[int]:
     return (places[index] for index in range(bisect_right(places, place), len(places)))
 
 
-def _required_values(rule: Rule) -> dict[str, str]:
+def _required_values(rule: ImportedRule) -> dict[str, str]:
     return {each.label: each.value.casefold() for each in rule.conditions if each.operator == "="}
 
 
-def _may_overlap(first: Rule, second: Rule) -> bool:
+def _may_overlap(first: ImportedRule, second: ImportedRule) -> bool:
     """Return False only if no alert can match both rules."""
     if first.severities and second.severities and set(first.severities).isdisjoint(second.severities):
         return False
@@ -93,7 +93,7 @@ def _may_overlap(first: Rule, second: Rule) -> bool:
     return all(values.get(label, value) == value for label, value in _required_values(second).items())
 
 
-def _includes(wide: Rule, narrow: Rule) -> bool:
+def _includes(wide: ImportedRule, narrow: ImportedRule) -> bool:
     """Return True only if every alert that meets the known conditions of `narrow` meets those of `wide`."""
     return (
         set(wide.conditions) <= set(narrow.conditions)

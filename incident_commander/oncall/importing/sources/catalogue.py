@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 
 from . import grafana_oncall, opsgenie, pagerduty
-from .source import Source
+from .source import ImportSource
 
-SOURCES: Mapping[str, Source] = {each.name: each for each in (opsgenie.SOURCE, pagerduty.SOURCE, grafana_oncall.SOURCE)}
+SOURCES: Mapping[str, ImportSource] = {
+    each.name: each for each in (opsgenie.SOURCE, pagerduty.SOURCE, grafana_oncall.SOURCE)
+}

@@ -5,16 +5,16 @@ from collections.abc import Iterable
 from datetime import timedelta
 
 from incident_commander.core.oncall.phone_numbers import PHONE_PATTERN
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
-from ..model import Contact, Finding
+from ..model import ImportedContact, ImportFinding
 
 _SIGNIFICANT_ZERO = ("39", "225", "229", "241", "242", "378", "379")
 """The country codes, such as Italy's, after which a leading zero is part of the number."""
 _METHOD_NAMES = {"sms": "SMS", "voice": "phone"}
 
 
-def phone_number(country_code: str, national: str) -> str | None:
+def normalise_imported_phone(country_code: str, national: str) -> str | None:
     """Return a number in the form `+14155550123`, or None if it is not a plain number with a country code."""
     digits = re.sub(r"[\s().-]", "", national.replace("(0)", ""))
     if not digits.startswith("+"):
@@ -22,15 +22,15 @@ def phone_number(country_code: str, national: str) -> str | None:
     return digits if re.fullmatch(PHONE_PATTERN, digits) else None
 
 
-def in_order(contacts: Iterable[Contact]) -> tuple[Contact, ...]:
+def sort_unique_contacts(contacts: Iterable[ImportedContact]) -> tuple[ImportedContact, ...]:
     """Return contacts without duplicates, with the earliest first."""
     return tuple(sorted(dict.fromkeys(contacts), key=lambda contact: contact.after))
 
 
-def unusable(person: str, method: str, after: timedelta) -> Finding:
+def build_bad_contact_finding(person: str, method: str, after: timedelta) -> ImportFinding:
     """Return the finding for a notification step whose contact cannot be used."""
-    delay = counted(after // timedelta(minutes=1), "minute")
-    return Finding(
+    delay = format_count(after // timedelta(minutes=1), "minute")
+    return ImportFinding(
         kind="person",
         subject=person,
         problem=f"The {_METHOD_NAMES.get(method, method)} notification after {delay} was left out, because "
@@ -39,9 +39,9 @@ def unusable(person: str, method: str, after: timedelta) -> Finding:
     )
 
 
-def without_rules(person: str) -> Finding:
+def build_no_rules_finding(person: str) -> ImportFinding:
     """Return the finding for a person who has no notification rule that could be used."""
-    return Finding(
+    return ImportFinding(
         kind="person",
         subject=person,
         problem="No notification rule for urgent alerts was found, so all of this person's contacts are used at once.",

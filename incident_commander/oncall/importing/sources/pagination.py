@@ -7,9 +7,9 @@ from http import HTTPStatus
 from typing import TypeVar
 from urllib.parse import quote
 
-from ..client import MAX_CONCURRENT_REQUESTS, ImportFailed, Refused
-from ..model import Finding
-from .source import Progress, ReportProgress
+from ..client import MAX_CONCURRENT_REQUESTS, ImportFailed, ImportRefused
+from ..model import ImportFinding
+from .source import ImportProgress, ReportProgress
 
 MAX_PAGES = 1000
 """The maximum number of pages in one list, which ends a list that would otherwise never end."""
@@ -20,7 +20,7 @@ R = TypeVar("R")
 
 
 @dataclass(frozen=True, slots=True)
-class Stage:
+class ImportStage:
     """A part of an import, during which the progress runs from the share `start` to the share `end`."""
 
     report: ReportProgress
@@ -31,7 +31,7 @@ class Stage:
     def reached(self, done: int, total: int) -> None:
         """Report that some of the stage's objects have been read."""
         share = min(1.0, done / total) if total else 0.0
-        self.report(Progress(self.step, min(self.end, self.start + (self.end - self.start) * share)))
+        self.report(ImportProgress(self.step, min(self.end, self.start + (self.end - self.start) * share)))
 
     async def read_each(self, items: Sequence[T], read: Callable[[T], Awaitable[R]]) -> list[R]:
         """Read something for each item concurrently, in their order. The first failure cancels the rest."""
@@ -54,27 +54,27 @@ class Stage:
         return [results[position] for position in range(len(items))]
 
 
-async def if_available(request: Awaitable[T]) -> T | None:
+async def read_if_available(request: Awaitable[T]) -> T | None:
     """Return a response, or None if the account's plan or the key does not include the resource."""
     try:
         return await request
-    except Refused as refusal:
+    except ImportRefused as refusal:
         if refusal.status not in _UNAVAILABLE:
             raise
         return None
 
 
-async def optional(request: Awaitable[list[T]], subject: str, findings: list[Finding]) -> list[T]:
+async def read_optional_list(request: Awaitable[list[T]], subject: str, findings: list[ImportFinding]) -> list[T]:
     """Return a list that an import can do without. If it is not available, add a finding and return an empty list."""
-    listed = await if_available(request)
+    listed = await read_if_available(request)
     if listed is None:
-        findings.append(unavailable(subject))
+        findings.append(build_unavailable_finding(subject))
     return listed or []
 
 
-def unavailable(subject: str) -> Finding:
+def build_unavailable_finding(subject: str) -> ImportFinding:
     """Return the finding for a resource that could not be read."""
-    return Finding(
+    return ImportFinding(
         kind="account",
         subject=subject,
         problem="These could not be read, because your plan or the API key does not include them.",
@@ -82,11 +82,11 @@ def unavailable(subject: str) -> Finding:
     )
 
 
-def endless(path: str) -> ImportFailed:
+def build_endless_list_error(path: str) -> ImportFailed:
     """Return the error for a list whose pages repeat or never end."""
     return ImportFailed(f"{path} returned too many pages of results; check the address of the API, and try again")
 
 
-def segment(identifier: str) -> str:
+def quote_path_segment(identifier: str) -> str:
     """Return an ID from a response as one segment of a path."""
     return quote(identifier, safe="")

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import AfterValidator, BaseModel, JsonValue, PrivateAttr, ValidationError, model_validator
 
-from ..model import Finding
+from ..model import ImportFinding
 
 _NAMING_FIELDS = ("name", "summary", "fullName", "username", "id")
 _AREAS = ("Africa", "America", "Asia", "Atlantic", "Australia", "Europe", "Pacific", "US", "Canada")
@@ -52,7 +52,9 @@ ShapeT = TypeVar("ShapeT", bound=Shape)
 _Place = tuple[str | int, ...]
 
 
-def parsed(shape: type[ShapeT], sent: JsonValue, path: str, findings: list[Finding]) -> ShapeT | None:
+def parse_response_object(
+    shape: type[ShapeT], sent: JsonValue, path: str, findings: list[ImportFinding]
+) -> ShapeT | None:
     """Return an object without the fields and list entries that are invalid, or None if it cannot do without them.
 
     A finding names whatever was left out. `path` is the part of the API that returned the object.
@@ -67,19 +69,21 @@ def parsed(shape: type[ShapeT], sent: JsonValue, path: str, findings: list[Findi
             rest = shape.model_validate(_without(fields, places))
             rest._unread = tuple(dict.fromkeys(str(place[0]) for place in places))
             findings.append(
-                _unexpected(fields, path, places, f"so all or part of {', '.join(rest.unread)} was ignored")
+                _describe_invalid_field(fields, path, places, f"so all or part of {', '.join(rest.unread)} was ignored")
             )
             return rest
-    findings.append(_unexpected(fields, path, places, "so it was left out"))
+    findings.append(_describe_invalid_field(fields, path, places, "so it was left out"))
     return None
 
 
-def all_parsed(shape: type[ShapeT], entries: Iterable[JsonValue], path: str, findings: list[Finding]) -> list[ShapeT]:
+def parse_response_entries(
+    shape: type[ShapeT], entries: Iterable[JsonValue], path: str, findings: list[ImportFinding]
+) -> list[ShapeT]:
     """Return the entries of a list that `parsed` can read."""
-    return [each for sent in entries if (each := parsed(shape, sent, path, findings)) is not None]
+    return [each for sent in entries if (each := parse_response_object(shape, sent, path, findings)) is not None]
 
 
-def id_of(sent: JsonValue) -> str:
+def identify_entry(sent: JsonValue) -> str:
     """Return a text that identifies an entry in its list, even if it cannot be parsed."""
     return str(sent.get("id") or sent) if isinstance(sent, dict) else str(sent)
 
@@ -97,11 +101,13 @@ def _without(fields: dict[str, JsonValue], places: Sequence[_Place]) -> dict[str
     return kept
 
 
-def _unexpected(fields: dict[str, JsonValue], path: str, places: Sequence[_Place], effect: str) -> Finding:
+def _describe_invalid_field(
+    fields: dict[str, JsonValue], path: str, places: Sequence[_Place], effect: str
+) -> ImportFinding:
     """Name the first invalid field, but not its value, which could be a secret."""
     names = (fields.get(each) for each in _NAMING_FIELDS)
     field = ".".join(map(str, places[0])) or "its content"
-    return Finding(
+    return ImportFinding(
         kind="account",
         subject=next((each for each in names if each and isinstance(each, str)), path),
         problem=f"This object from {path} has a missing or unexpected value for {field}, {effect}.",

@@ -13,14 +13,14 @@ COMPARED_PERIOD = timedelta(days=90)
 """How far ahead the imported schedules are compared with the old tool's."""
 
 
-class Progress(NamedTuple):
+class ImportProgress(NamedTuple):
     """How far an import has come. `step` is a phrase such as `Reading people`, and `share` runs from 0 to 1."""
 
     step: str
     share: float
 
 
-ReportProgress = Callable[[Progress], None]
+ReportProgress = Callable[[ImportProgress], None]
 
 
 class ProgressWithWaits:
@@ -29,13 +29,13 @@ class ProgressWithWaits:
     def __init__(self, show: ReportProgress, title: str) -> None:
         self._show = show
         self._wait_step = f"Waiting for the rate limit of {title}"
-        self._latest = Progress("Connecting", 0)
+        self._latest = ImportProgress("Connecting", 0)
         self._waiting_requests = 0
 
-    def report(self, progress: Progress) -> None:
+    def report(self, progress: ImportProgress) -> None:
         """Show the latest progress."""
         self._latest = progress
-        self._show(Progress(self._wait_step, progress.share) if self._waiting_requests else progress)
+        self._show(ImportProgress(self._wait_step, progress.share) if self._waiting_requests else progress)
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
@@ -50,7 +50,7 @@ class ProgressWithWaits:
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class ImportSource:
     """An on-call tool from which an organisation can be imported.
 
     Attributes:

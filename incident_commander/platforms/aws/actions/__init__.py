@@ -3,40 +3,40 @@
 import httpx
 from pydantic import SecretStr
 
-from incident_commander.core.aws.sdk import Account
-from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.aws.sdk import AwsAccount
+from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.ports import Clock
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
 
 from .executor import UNDO, AwsExecutor
 from .operation import Impossible
-from .permissions import permissions_in, statements_in
-from .resources_file import Resources, ResourcesError, load_resources
+from .permissions import build_action_statements, list_action_permissions
+from .resources_file import ResourcesError, ResourcesFile, load_resources
 from .tasks import NoSecret
-from .webhook import BadSignature, verify
+from .webhook import BadSignature, verify_webhook_signature
 
 __all__ = [
     "UNDO",
-    "Account",
-    "Accounts",
+    "AwsAccount",
+    "AwsClients",
     "AwsExecutor",
     "BadSignature",
     "Impossible",
     "NoSecret",
-    "Resources",
     "ResourcesError",
+    "ResourcesFile",
     "WrongAccount",
-    "aws_executor",
+    "build_action_statements",
+    "create_aws_executor",
+    "list_action_permissions",
     "load_resources",
-    "permissions_in",
-    "statements_in",
-    "verify",
+    "verify_webhook_signature",
 ]
 
 
-def aws_executor(
-    resources: Resources, catalogue: Catalogue, database: Database, clock: Clock, secrets: dict[str, SecretStr]
+def create_aws_executor(
+    resources: ResourcesFile, catalogue: Catalogue, database: Database, clock: Clock, secrets: dict[str, SecretStr]
 ) -> AwsExecutor:
     """Create the AWS executor with this process's credentials.
 
@@ -48,7 +48,7 @@ def aws_executor(
         catalogue,
         database,
         clock,
-        Accounts(),
+        AwsClients(),
         lambda action: action in resources.live,
         httpx.AsyncClient(),
         secrets,

@@ -8,7 +8,7 @@ import httpx
 from pydantic import SecretStr
 
 from incident_commander.core.aws.sdk import AwsError
-from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.fixes.execution import Execution
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
@@ -19,9 +19,9 @@ from incident_commander.fixes.journal import POLL, TRACE_WITHIN, UNDO, JournalEx
 from .operation import Impossible, Task
 from .operations.settings import RestoreSetting
 from .resources import AnyResource
-from .resources_file import Resources
-from .tasks import NoSecret, aws_task, webhook_task
-from .webhook import Webhook
+from .resources_file import ResourcesFile
+from .tasks import NoSecret, create_aws_task, create_webhook_task
+from .webhook import RunbookWebhook
 
 __all__ = ["POLL", "TRACE_WITHIN", "UNDO", "AwsExecutor"]
 
@@ -39,11 +39,11 @@ class AwsExecutor(JournalExecutor):
 
     def __init__(
         self,
-        resources: Resources,
+        resources: ResourcesFile,
         catalogue: Catalogue,
         database: Database,
         clock: Clock,
-        accounts: Accounts,
+        accounts: AwsClients,
         live: Callable[[ActionName], bool],
         http: httpx.AsyncClient,
         secrets: dict[str, SecretStr] | None = None,
@@ -95,7 +95,7 @@ class AwsExecutor(JournalExecutor):
     async def _read(self, resource: AnyResource, action: Action, token: str, undone: Execution | None) -> Prepared:
         try:
             task = self._task(resource, action)
-            if not isinstance(resource, Webhook):
+            if not isinstance(resource, RunbookWebhook):
                 await self._accounts.prove(self._resources.account_of(resource))
             start = await task.observed(token, None if undone is None else task.aimed_back(undone.start))
             goal = task.aimed(start, action) if undone is None else task.aimed_back(undone.start)
@@ -128,12 +128,12 @@ class AwsExecutor(JournalExecutor):
         return resource
 
     def _task(self, resource: AnyResource, action: Action) -> Task:
-        if isinstance(resource, Webhook):
-            return webhook_task(resource, self._http, self._secrets)
+        if isinstance(resource, RunbookWebhook):
+            return create_webhook_task(resource, self._http, self._secrets)
         aws = self._accounts.of(self._resources.account_of(resource))
         if action.name == "restore_setting":
             return RestoreSetting(aws, resource, action)
-        return aws_task(resource, action.name, self._catalogue[action.name].on[resource.type], aws)
+        return create_aws_task(resource, action.name, self._catalogue[action.name].on[resource.type], aws)
 
     def _task_of(self, execution: Execution) -> Task:
         """Return the operation for a started execution, using the resource that the execution recorded."""

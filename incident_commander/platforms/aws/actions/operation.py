@@ -21,13 +21,13 @@ from incident_commander.core.fixes.plan import Action, ActionName, Argument
 from incident_commander.fixes.catalogue import Means
 from incident_commander.fixes.journal import Impossible as Impossible
 from incident_commander.fixes.journal import Progress as Progress
-from incident_commander.fixes.journal import Running
-from incident_commander.fixes.settings import permission_for, setting_groups
+from incident_commander.fixes.journal import RunningOperation
+from incident_commander.fixes.settings import get_iam_permission, load_setting_groups
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=300)]
 
 
-class Call(Value):
+class MutatingCall(Value):
     """An API call that changes a resource."""
 
     service: str
@@ -36,10 +36,10 @@ class Call(Value):
 
     @property
     def permission(self) -> str:
-        return permission_for(f"{self.service}:{self.operation}")
+        return get_iam_permission(f"{self.service}:{self.operation}")
 
 
-class Task(Running, Protocol):
+class Task(RunningOperation, Protocol):
     """The interface through which the executor uses an operation. States are passed as JSON."""
 
     @property
@@ -52,13 +52,13 @@ class Task(Running, Protocol):
 
     def aimed_back(self, start: JsonObject) -> JsonObject: ...
 
-    def called(self, now: JsonObject, goal: JsonObject, token: str) -> Call: ...
+    def called(self, now: JsonObject, goal: JsonObject, token: str) -> MutatingCall: ...
 
 
 Operations = Mapping[ActionName, Callable[..., Task]]
 
 
-class Resource(Value):
+class ActionResource(Value):
     """The base class for all resources.
 
     Attributes:
@@ -101,7 +101,7 @@ class Resource(Value):
 
     @property
     def supports(self) -> tuple[ActionName, ...]:
-        has_settings = any(self.type in group.listed for group in setting_groups().values())
+        has_settings = any(self.type in group.listed for group in load_setting_groups().values())
         return (*self.operations(), "restore_setting") if has_settings else tuple(self.operations())
 
     @property
@@ -117,7 +117,7 @@ class Resource(Value):
         return self
 
 
-class WholeService(Resource):
+class WholeService(ActionResource):
     """The base class for resources that represent a whole service and have a single name in AWS."""
 
     name: Name
@@ -131,12 +131,12 @@ class WholeService(Resource):
         return self.name
 
 
-R = TypeVar("R", bound=Resource)
+R = TypeVar("R", bound=ActionResource)
 S = TypeVar("S", bound=Value)
 G = TypeVar("G", bound=Value)
 
 
-class Operation(ABC, Generic[R, S, G]):
+class AwsOperation(ABC, Generic[R, S, G]):
     """The implementation of one action for one type of resource.
 
     The action's `Means` entry in the catalogue defines which API calls the operation may make, and whether the previous
@@ -197,7 +197,7 @@ class Operation(ABC, Generic[R, S, G]):
         raise Impossible("this action cannot be undone; a person must decide what to do")
 
     @abstractmethod
-    def call(self, now: S, goal: G, token: str) -> Call:
+    def call(self, now: S, goal: G, token: str) -> MutatingCall:
         """Return the API call that takes the resource from its current state to the goal."""
 
     @abstractmethod
@@ -234,7 +234,7 @@ class Operation(ABC, Generic[R, S, G]):
         """See `way_back`."""
         return self.way_back(self._state(start)).model_dump(mode="json")
 
-    def called(self, now: JsonObject, goal: JsonObject, token: str) -> Call:
+    def called(self, now: JsonObject, goal: JsonObject, token: str) -> MutatingCall:
         """See `call`."""
         return self.call(self._state(now), self._goal(goal), token)
 
@@ -253,7 +253,7 @@ class Operation(ABC, Generic[R, S, G]):
         return self.goal_type.model_validate(document)
 
 
-def number(action: Action, name: str) -> float:
+def get_numeric_argument(action: Action, name: str) -> float:
     """Return the value of a numeric argument.
 
     Raises:
@@ -265,12 +265,12 @@ def number(action: Action, name: str) -> float:
     return float(value)
 
 
-def multiplied(value: int, action: Action) -> int:
+def multiply_by_factor(value: int, action: Action) -> int:
     """Return a value times the action's `factor`, rounded up."""
-    return math.ceil(value * number(action, "factor") - 1e-9)
+    return math.ceil(value * get_numeric_argument(action, "factor") - 1e-9)
 
 
-def within(what: str, wanted: int, now: int, lowest: int, highest: int) -> int:
+def require_within_limits(what: str, wanted: int, now: int, lowest: int, highest: int) -> int:
     """Validate the new value `wanted` for a setting whose current value is `now`, and return the new value.
 
     Raises:
@@ -297,7 +297,7 @@ def refuse_forward(action: Action) -> None:
         raise Impossible("a release is rolled forward only to undo a rollback, and none is recorded for it")
 
 
-def from_mode(action: Action, wanted: str) -> None:
+def require_action_mode(action: Action, wanted: str) -> None:
     """Reject an action unless its mode is `wanted`. The other mode is reserved for undoing the action.
 
     Raises:
@@ -307,6 +307,6 @@ def from_mode(action: Action, wanted: str) -> None:
         raise Impossible(f"{action.name} by {action.arguments['mode']!r} only undoes one, and none is recorded")
 
 
-def unknown(call: str, resource: Resource) -> NotFound:
+def build_not_found_error(call: str, resource: ActionResource) -> NotFound:
     """Return the error to raise when AWS cannot find a resource."""
     return NotFound(call, "", f"{call} does not find {resource.id}; check its name, account and region")

@@ -4,18 +4,18 @@ from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, Defect
-from incident_commander.core.texts.wording import listed, setting_value
-from incident_commander.diagnosis.anomalies.deviations import deviations_seen
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.core.texts.wording import format_aws_setting_value, join_with_and
+from incident_commander.diagnosis.anomalies.deviations import find_significant_deviations
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.cures import (
     DOUBTFUL,
     MAX_DEFECT_AGE,
     PLAUSIBLE,
     SHOWN,
-    defects_seen,
-    resource_of,
-    target_of,
+    find_cure_resource,
+    find_cure_target,
+    list_defects_with_impact,
 )
 from incident_commander.fixes.agents.preference import Rating
 
@@ -31,22 +31,24 @@ def is_still_failing(defect: Defect, cure: Cure, case: Case) -> Rating:
     alerting = set(case.incident.services)
     if failing.isdisjoint(alerting) and case.incident.began_at - defect.since > MAX_DEFECT_AGE:
         return Rating(DOUBTFUL, f"The problem in {defect.service} began more than a day before this incident.")
-    deviations = [each for each in deviations_seen(case.observations) if each.series.service in failing | alerting]
+    deviations = [
+        each for each in find_significant_deviations(case.observations) if each.series.service in failing | alerting
+    ]
     if abnormal := sorted({each.series.service for each in deviations if each.harmful_now}):
-        return Rating(SHOWN, f"The metrics of {listed(abnormal)} are still abnormal.")
+        return Rating(SHOWN, f"The metrics of {join_with_and(abnormal)} are still abnormal.")
     if any(each.harmful for each in deviations) and not any(each.ongoing for each in deviations):
-        return Rating(DOUBTFUL, f"The metrics of {listed(sorted(failing | alerting))} have returned to normal.")
+        return Rating(DOUBTFUL, f"The metrics of {join_with_and(sorted(failing | alerting))} have returned to normal.")
     return Rating(PLAUSIBLE, f"No metric shows the failure, but the defect is still there: {defect.what}")
 
 
-def would_help(defect: Defect, cure: Cure, case: Case) -> Rating:
+def score_aws_recovery(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the service would recover after the cure. This is the prediction agent's question."""
     telemetry = case.observations
-    name = target_of(cure, defect, telemetry)
+    name = find_cure_target(cure, defect, telemetry)
     if cure.action in ("restore_setting", "rollback"):
         return _undoing_would_help(defect, cure, name, case)
-    dependencies = set(call_graph(telemetry).dependencies(name)) - {defect.service, *defect.affected}
-    for other in defects_seen(telemetry):
+    dependencies = set(build_call_graph(telemetry).dependencies(name)) - {defect.service, *defect.affected}
+    for other in list_defects_with_impact(telemetry):
         if (
             other.service in dependencies
             and name in other.affected
@@ -58,11 +60,11 @@ def would_help(defect: Defect, cure: Cure, case: Case) -> Rating:
     return Rating(PLAUSIBLE, f"{name} will stay at its limit until the limit is raised or the demand falls.")
 
 
-def takes_effect(defect: Defect, cure: Cure, case: Case) -> Rating:
+def score_aws_fix_feasibility(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the cure can be applied and would stay in place. This is the resolution agent's question."""
     telemetry = case.observations
-    name = target_of(cure, defect, telemetry)
-    resource = resource_of(cure, telemetry)
+    name = find_cure_target(cure, defect, telemetry)
+    resource = find_cure_resource(cure, telemetry)
     if resource is not None and resource.is_missing:
         return Rating(0.0, f"{resource.name} no longer exists.")
     if cure.action == "rollback":
@@ -77,22 +79,22 @@ def takes_effect(defect: Defect, cure: Cure, case: Case) -> Rating:
     return Rating(SHOWN, f"The current state of {resource.name} allows this action.")
 
 
-def relieves_alerts(defect: Defect, cure: Cure, case: Case) -> Rating:
+def score_aws_alert_relief(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the cure would help the services that alert. This is the communication agent's question."""
-    name = target_of(cure, defect, case.observations)
-    return helps_alerting_services(name, {name, defect.service, *defect.affected}, case)
+    name = find_cure_target(cure, defect, case.observations)
+    return score_alert_relief(name, {name, defect.service, *defect.affected}, case)
 
 
-def helps_alerting_services(name: ServiceName, failing: set[ServiceName], case: Case) -> Rating:
+def score_alert_relief(name: ServiceName, failing: set[ServiceName], case: Case) -> Rating:
     """Score whether the alerting services are among, or depend on, the `failing` ones that a fix of `name` helps."""
-    graph = call_graph(case.observations)
+    graph = build_call_graph(case.observations)
     alerting = set(case.incident.services)
     dependents = {dependent for service in failing for dependent in graph.dependents(service)}
     if helped := sorted(alerting & (failing | dependents)):
-        return Rating(SHOWN, f"Fixing {name} would help the users of {listed(helped)}.")
+        return Rating(SHOWN, f"Fixing {name} would help the users of {join_with_and(helped)}.")
     queues = (each for each in graph.callees.get(name, ()) if case.observations.topology.kind_of(each) == "queue")
     if waiting := sorted(alerting.intersection(queues)):
-        return Rating(PLAUSIBLE, f"The messages in {listed(waiting)} are waiting for {name}.")
+        return Rating(PLAUSIBLE, f"The messages in {join_with_and(waiting)} are waiting for {name}.")
     if not any(each in graph.callees or each in graph.callers for each in alerting):
         return Rating(PLAUSIBLE, f"The dependencies of the alerting services are unknown, so they may include {name}.")
     return Rating(DOUBTFUL, f"None of the alerting services depends on {name}.")
@@ -105,7 +107,9 @@ def _undoing_would_help(defect: Defect, cure: Cure, name: str, case: Case) -> Ra
         )
     if cure.action == "rollback":
         return Rating(SHOWN, f"The release of {name} before deployment {defect.rollout} did not have this defect.")
-    return Rating(SHOWN, f"{name} should recover once {cure.setting} is {setting_value(cure.previous)} again.")
+    return Rating(
+        SHOWN, f"{name} should recover once {cure.setting} is {format_aws_setting_value(cure.previous)} again."
+    )
 
 
 def _rollback_takes_effect(defect: Defect, name: str, case: Case) -> Rating:
@@ -118,10 +122,14 @@ def _rollback_takes_effect(defect: Defect, name: str, case: Case) -> Rating:
 
 def _stays_restored(cure: Cure, value: str, name: str, case: Case) -> Rating:
     if value != cure.current:
-        return Rating(0.0, f"{cure.setting} of {name} has been changed again, and is now {setting_value(value)}.")
+        return Rating(
+            0.0, f"{cure.setting} of {name} has been changed again, and is now {format_aws_setting_value(value)}."
+        )
     scaled = cure.resource.rpartition(":")[2] if cure.setting == "desiredCount" and cure.previous.isdecimal() else ""
     for target in (each for state in case.observations.accounts for each in state.of("scalable_target")):
         maximum = target.value("MaxCapacity")
         if scaled == target.name and maximum.isdecimal() and int(maximum) < int(cure.previous):
             return Rating(DOUBTFUL, f"Auto scaling would reduce {name} to its maximum of {maximum} tasks again.")
-    return Rating(SHOWN, f"{cure.setting} of {name} is still {setting_value(value)}, and restoring it can be undone.")
+    return Rating(
+        SHOWN, f"{cure.setting} of {name} is still {format_aws_setting_value(value)}, and restoring it can be undone."
+    )

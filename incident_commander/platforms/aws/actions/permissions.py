@@ -3,18 +3,18 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from incident_commander.core.aws.permission import Permission, Statement, Where, merged
+from incident_commander.core.aws.permission import IamStatement, Permission, Where, merge_iam_statements
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.fixes.catalogue import Catalogue, Means
-from incident_commander.fixes.settings import SettingGroup, setting_groups
+from incident_commander.fixes.settings import SettingGroup, load_setting_groups
 
-from .operation import Resource
+from .operation import ActionResource
 from .operations.auto_scaling import ScalableTarget
 from .resources import AnyResource
-from .resources_file import Resources
-from .webhook import Webhook
+from .resources_file import ResourcesFile
+from .webhook import RunbookWebhook
 
 PERMISSIONS_FILE = Path(__file__).with_name("permissions.toml")
 
@@ -34,14 +34,14 @@ class _Scaling(Value):
     alarms: tuple[Permission, ...]
     targets: dict[str, tuple[Permission, ...]]
 
-    def statements(self, target: Resource, where: Where) -> Iterator[Statement]:
+    def statements(self, target: ActionResource, where: Where) -> Iterator[IamStatement]:
         alarms = where.fill("arn:{partition}:cloudwatch:{region}:{account}:alarm:*")
-        yield Statement(sid="AlarmsOfScalableTargets", actions=self.alarms, resources=(alarms,))
+        yield IamStatement(sid="AlarmsOfScalableTargets", actions=self.alarms, resources=(alarms,))
         namespace = target.names["namespace"]
         if actions := self.targets.get(namespace):
             names = {"service": namespace, "id": target.names["resource_id"].partition("/index/")[0]}
             arn = where.fill("arn:{partition}:{service}:{region}:{account}:{id}", names)
-            yield Statement(sid=_purpose("scale_out", f"{namespace}_target"), actions=actions, resources=(arn,))
+            yield IamStatement(sid=_purpose("scale_out", f"{namespace}_target"), actions=actions, resources=(arn,))
 
 
 class _File(Value):
@@ -50,12 +50,12 @@ class _File(Value):
     elsewhere: tuple[_Elsewhere, ...]
 
 
-def permissions_in(resources: Resources, account: str, catalogue: Catalogue) -> tuple[str, ...]:
+def list_action_permissions(resources: ResourcesFile, account: str, catalogue: Catalogue) -> tuple[str, ...]:
     """Return the sorted IAM permissions required for all actions on an account's resources, including dry runs."""
     needed = {
         permission
         for resource in resources.in_account(account)
-        if not isinstance(resource, Webhook)
+        if not isinstance(resource, RunbookWebhook)
         for action in resource.does
         for means in _means(action, resource, catalogue)
         for permission in means.permissions
@@ -63,7 +63,7 @@ def permissions_in(resources: Resources, account: str, catalogue: Catalogue) -> 
     return tuple(sorted(needed))
 
 
-def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> tuple[Statement, ...]:
+def build_action_statements(resources: ResourcesFile, account: str, catalogue: Catalogue) -> tuple[IamStatement, ...]:
     """Return the IAM policy statements for an account.
 
     Live actions get read and write access. Actions that are dry runs get only read access.
@@ -72,13 +72,13 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
     elsewhere = {each.action: each for each in file.elsewhere}
     there = resources.accounts[account]
     where = Where(region=there.region, account=there.id)
-    found: list[Statement] = []
+    found: list[IamStatement] = []
     for resource in resources.in_account(account):
-        if isinstance(resource, Webhook):
+        if isinstance(resource, RunbookWebhook):
             continue
         for action in resource.does:
             needed = _means(action, resource, catalogue)
-            found += (Statement(sid="SeeWhatMayBeActedOn", actions=each.reads) for each in needed)
+            found += (IamStatement(sid="SeeWhatMayBeActedOn", actions=each.reads) for each in needed)
             if action not in resources.live or action == "restore_setting":
                 continue
             (means,) = needed
@@ -87,12 +87,12 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
             changes = (means.call, *means.back, *means.also)
             for each in (elsewhere[change] for change in changes if change in elsewhere):
                 filled = tuple(where.fill(pattern) for pattern in each.resources)
-                allowed = Statement(
+                allowed = IamStatement(
                     sid=each.purpose, actions=(each.action,), resources=filled, condition=each.condition
                 )
                 found.append(allowed)
             found.append(
-                Statement(
+                IamStatement(
                     sid=_purpose(action, resource.type),
                     actions=tuple(change for change in changes if change not in elsewhere),
                     resources=_on(file.on[resource.type], resource, where),
@@ -100,25 +100,29 @@ def statements_in(resources: Resources, account: str, catalogue: Catalogue) -> t
             )
     if "restore_setting" in resources.live:
         found += _for_settings(resources.in_account(account), file.scaling, where)
-    return merged(found)
+    return merge_iam_statements(found)
 
 
 def _means(action: ActionName, resource: AnyResource, catalogue: Catalogue) -> list[Means]:
     if action == "restore_setting":
-        return [group.means for group in setting_groups().values() if _has(resource, group)]
-    return [] if isinstance(resource, Webhook) else [catalogue[action].on[resource.type]]
+        return [group.means for group in load_setting_groups().values() if _has(resource, group)]
+    return [] if isinstance(resource, RunbookWebhook) else [catalogue[action].on[resource.type]]
 
 
 def _has(resource: AnyResource, group: SettingGroup) -> bool:
     """Return whether `restore_setting` may change a group of settings on a resource."""
-    if isinstance(resource, Webhook) or resource.type not in group.listed or "restore_setting" not in resource.does:
+    if (
+        isinstance(resource, RunbookWebhook)
+        or resource.type not in group.listed
+        or "restore_setting" not in resource.does
+    ):
         return False
     return bool(group.only.get(resource.type, "*").format_map(resource.names))
 
 
-def _for_settings(listed: tuple[AnyResource, ...], scaling: _Scaling, where: Where) -> Iterator[Statement]:
+def _for_settings(listed: tuple[AnyResource, ...], scaling: _Scaling, where: Where) -> Iterator[IamStatement]:
     """Yield the statements that allow changing settings, with one statement for each group of settings."""
-    for name, group in setting_groups().items():
+    for name, group in load_setting_groups().items():
         own = [each for each in listed if _has(each, group)]
         if not own:
             continue
@@ -130,7 +134,7 @@ def _for_settings(listed: tuple[AnyResource, ...], scaling: _Scaling, where: Whe
             for key, patterns in group.condition.items()
         }
         sid, condition = _purpose("restore_setting", name), {"ArnLike": values} if values else {}
-        yield Statement(sid=sid, actions=group.means.back, resources=tuple(arns), condition=condition)
+        yield IamStatement(sid=sid, actions=group.means.back, resources=tuple(arns), condition=condition)
 
 
 def _purpose(action: ActionName, type: str) -> str:
@@ -141,7 +145,7 @@ def _purpose(action: ActionName, type: str) -> str:
     return "".join(word.capitalize() for word in f"{action}_{type}".split("_"))
 
 
-def _on(patterns: tuple[str, ...], resource: Resource, where: Where) -> tuple[str, ...]:
+def _on(patterns: tuple[str, ...], resource: ActionResource, where: Where) -> tuple[str, ...]:
     """Return the ARNs of a resource."""
     names = {name: str(value) for name, value in resource.model_dump().items() if value is not None}
     if names.get("name", "").startswith("arn:"):

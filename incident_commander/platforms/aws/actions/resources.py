@@ -11,12 +11,12 @@ from .operations.deployments import DeploymentGroup
 from .operations.ecs import EcsService
 from .operations.firewall import WafRule
 from .operations.functions import LambdaAlias, LambdaFunction
-from .operations.messages import DeadLetterQueue, EventRule
-from .operations.secrets import Secret
-from .operations.settings import LoadBalancer, Queue, Table
-from .operations.systems import Automation, Parameter
-from .operations.volumes import Volume
-from .webhook import Webhook
+from .operations.messages import DeadLetterQueue, ListedEventRule
+from .operations.secrets import ListedSecret
+from .operations.settings import ListedLoadBalancer, ListedQueue, ListedTable
+from .operations.systems import Automation, ListedParameter
+from .operations.volumes import ListedVolume
+from .webhook import RunbookWebhook
 
 AnyResource = Annotated[
     EcsService
@@ -28,16 +28,16 @@ AnyResource = Annotated[
     | AuroraCluster
     | CacheGroup
     | DeadLetterQueue
-    | EventRule
+    | ListedEventRule
     | WafRule
-    | Parameter
+    | ListedParameter
     | Automation
     | DeploymentGroup
-    | Volume
-    | Secret
-    | LoadBalancer
-    | Queue
-    | Table
-    | Webhook,
+    | ListedVolume
+    | ListedSecret
+    | ListedLoadBalancer
+    | ListedQueue
+    | ListedTable
+    | RunbookWebhook,
     Field(discriminator="type"),
 ]

@@ -13,18 +13,18 @@ from typing import Self
 from pydantic import model_validator
 
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.aws.sdk import Account
-from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.aws.sdk import AwsAccount
+from incident_commander.core.aws.sdk.listed import ListedResource
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.fixes.plan import Action, ActionName
-from incident_commander.fixes.settings import setting_named
+from incident_commander.fixes.settings import find_restorable_setting
 
-from .operation import Resource
+from .operation import ActionResource
 from .operations.firewall import WafRule
 from .resources import AnyResource
-from .webhook import Webhook
+from .webhook import RunbookWebhook
 
 _SCALED = re.compile(r"(?:service/(?P<cluster>[^/]+)/|[\w-]+[/:])(?P<name>[^/:]+)")
 """Finds the resource in the ID of a scalable target, such as `service/prod/cart` or `table/carts/index/by-id`."""
@@ -34,7 +34,7 @@ class ResourcesError(ValueError):
     """The resources file is invalid. The message gives the file, the line and the key, and says what to do."""
 
 
-class Resources(Value):
+class ResourcesFile(Value):
     """The contents of the resources file. It implements the Listing port.
 
     Attributes:
@@ -42,7 +42,7 @@ class Resources(Value):
         names: Maps names in AWS to Incident Commander's service names. Only names that differ are listed.
     """
 
-    accounts: dict[str, Account] = {}
+    accounts: dict[str, AwsAccount] = {}
     live: tuple[ActionName, ...] = ()
     names: dict[str, ServiceName] = {}
     resources: tuple[AnyResource, ...] = ()
@@ -51,7 +51,7 @@ class Resources(Value):
     def _unambiguous(self) -> Self:
         claimed: dict[tuple[ServiceName, ActionName], str] = {}
         for resource in self.resources:
-            if not isinstance(resource, Webhook):
+            if not isinstance(resource, RunbookWebhook):
                 self.account_of(resource)
             for action in resource.does:
                 other = claimed.setdefault((resource.service, action), resource.id)
@@ -65,7 +65,7 @@ class Resources(Value):
     @property
     def secrets(self) -> frozenset[str]:
         """The names of the secrets that sign webhook requests."""
-        return frozenset(each.secret for each in self.resources if isinstance(each, Webhook))
+        return frozenset(each.secret for each in self.resources if isinstance(each, RunbookWebhook))
 
     @property
     def services(self) -> dict[str, ServiceName]:
@@ -73,7 +73,7 @@ class Resources(Value):
         return {each.aws_name: each.service for each in self.resources if each.aws_name} | self.names
 
     @property
-    def listed(self) -> tuple[Listed, ...]:
+    def listed(self) -> tuple[ListedResource, ...]:
         """The resources whose names follow from the entries, each with its account."""
         found = []
         for each in self.resources:
@@ -84,7 +84,9 @@ class Resources(Value):
                 name, cluster = target["name"], target["cluster"] or ""
             if name:
                 service = self.names.get(name, each.service)
-                found.append(Listed(self.account_of(each).id, name, service, cluster, is_part=not each.aws_name))
+                found.append(
+                    ListedResource(self.account_of(each).id, name, service, cluster, is_part=not each.aws_name)
+                )
         return tuple(found)
 
     def find(self, service: ServiceName, action: ActionName) -> "AnyResource | None":
@@ -114,7 +116,7 @@ class Resources(Value):
         if cure.action == "restart" and not cure.resource.startswith("arn:"):
             return False  # The cure names a host, for which the service's listed resource stands in.
         resource = None if action.name == "restore_setting" else self.find(action.listed_target, action.name)
-        if resource is None or isinstance(resource, Webhook):
+        if resource is None or isinstance(resource, RunbookWebhook):
             return False
         account = self.account_of(resource)
         is_elsewhere = cure.resource.startswith("arn:") and f":{account.region}:{account.id}:" not in cure.resource
@@ -122,8 +124,8 @@ class Resources(Value):
 
     def _has_setting(self, resource: AnyResource, action: Action) -> bool:
         written = str(action.arguments.get("setting", ""))
-        setting = setting_named(written)
-        if setting is None or isinstance(resource, Webhook) or resource.type not in setting.group.listed:
+        setting = find_restorable_setting(written)
+        if setting is None or isinstance(resource, RunbookWebhook) or resource.type not in setting.group.listed:
             return False
         account, names = self.account_of(resource), {key: escape(value) for key, value in resource.names.items()}
         where, group = Where(region=account.region, account=account.id), setting.group
@@ -140,10 +142,10 @@ class Resources(Value):
         """Return the resources in one of the file's accounts. Webhooks do not belong to any account."""
         account = self.accounts[name]
         return tuple(
-            each for each in self.resources if not isinstance(each, Webhook) and self.account_of(each) == account
+            each for each in self.resources if not isinstance(each, RunbookWebhook) and self.account_of(each) == account
         )
 
-    def account_of(self, resource: Resource) -> Account:
+    def account_of(self, resource: ActionResource) -> AwsAccount:
         """Return the account of a resource.
 
         Raises:
@@ -164,7 +166,7 @@ class Resources(Value):
         return account
 
 
-def load_resources(path: Path) -> Resources:
+def load_resources(path: Path) -> ResourcesFile:
     """Read and validate a resources file.
 
     Raises:
@@ -172,5 +174,5 @@ def load_resources(path: Path) -> Resources:
             file, the line and the key.
     """
     return TomlFile.read(path, ResourcesError, setting="IC_RESOURCES_FILE", docs="docs/how-to/actions.md").validated(
-        Resources
+        ResourcesFile
     )

@@ -7,15 +7,15 @@ from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.fixes.catalogue import Means
 
-from .operation import Resource, Task
-from .webhook import RunWebhook, Webhook
+from .operation import ActionResource, Task
+from .webhook import RunbookWebhook, RunWebhook
 
 
 class NoSecret(ValueError):
     """A webhook's secret is missing."""
 
 
-def aws_task(resource: Resource, action: ActionName, means: Means, aws: Aws) -> Task:
+def create_aws_task(resource: ActionResource, action: ActionName, means: Means, aws: Aws) -> Task:
     """Return the AWS operation for an action on a resource.
 
     Raises:
@@ -27,7 +27,7 @@ def aws_task(resource: Resource, action: ActionName, means: Means, aws: Aws) -> 
     return operations[action](aws, resource, means)
 
 
-def webhook_task(resource: Webhook, http: httpx.AsyncClient, secrets: dict[str, SecretStr]) -> Task:
+def create_webhook_task(resource: RunbookWebhook, http: httpx.AsyncClient, secrets: dict[str, SecretStr]) -> Task:
     """Return the task that runs a webhook's runbook.
 
     Raises:

@@ -27,16 +27,16 @@ from incident_commander.core.aws.sdk import (
     Throttled,
     Unreachable,
 )
-from incident_commander.core.base import JsonObject, canonical_json
+from incident_commander.core.base import JsonObject, encode_canonical_json
 from incident_commander.core.fixes.plan import Action, ActionName
 
-from .operation import Call, Impossible, Name, Operations, Progress, Resource
+from .operation import ActionResource, Impossible, MutatingCall, Name, Operations, Progress
 
 KEY_HEADER = "Idempotency-Key"
 SIGNATURE_HEADER = "Incident-Commander-Signature"
 TOLERANCE_SECONDS = 300
 """The maximum difference between a signature's timestamp and the current time."""
-_LONGEST_ANSWER = 65_536
+_MAX_RESPONSE_BYTES = 65_536
 _TIMEOUT_SECONDS = 20.0
 _STATES = {"unknown": "untouched", "running": "working", "succeeded": "done", "failed": "failed"}
 
@@ -47,7 +47,7 @@ def _safe_url(url: str) -> str:
     return url
 
 
-class Webhook(Resource):
+class RunbookWebhook(ActionResource):
     """A custom runbook that is started by a signed webhook.
 
     `secret` is the name of a key in IC_RUNBOOK_SECRETS.
@@ -77,7 +77,7 @@ def sign(secret: SecretStr, method: str, key: str, body: bytes, at: int) -> str:
     return f"t={at},v1={_mac(secret, method, key, body, at)}"
 
 
-def verify(secret: SecretStr, method: str, key: str, body: bytes, header: str, now: float) -> None:
+def verify_webhook_signature(secret: SecretStr, method: str, key: str, body: bytes, header: str, now: float) -> None:
     """Verify the signature of a request. A receiver must call this before it processes the request.
 
     Raises:
@@ -115,7 +115,7 @@ class RunWebhook:
     reversible: ClassVar[bool] = False
     repeatable: ClassVar[bool] = True
 
-    def __init__(self, http: httpx.AsyncClient, resource: Webhook, secret: SecretStr) -> None:
+    def __init__(self, http: httpx.AsyncClient, resource: RunbookWebhook, secret: SecretStr) -> None:
         self._http = http
         self._resource = resource
         self._secret = secret
@@ -138,10 +138,10 @@ class RunWebhook:
         """Raise an error, because a runbook cannot be undone."""
         raise Impossible(f"what {self._resource.id} did cannot be undone; a person must decide what to do")
 
-    def called(self, now: JsonObject, goal: JsonObject, token: str) -> Call:
+    def called(self, now: JsonObject, goal: JsonObject, token: str) -> MutatingCall:
         """Return the request, formatted for display."""
         parameters = {**goal, "idempotency_key": token}
-        return Call(service="webhook", operation=f"POST {self._resource.url}", parameters=parameters)
+        return MutatingCall(service="webhook", operation=f"POST {self._resource.url}", parameters=parameters)
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         """Convert the webhook's status to a `Progress` value."""
@@ -152,7 +152,7 @@ class RunWebhook:
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         """Post the request."""
         body = {**goal, "service": self._resource.service, "idempotency_key": token}
-        await self._ask("POST", token, canonical_json(body))
+        await self._ask("POST", token, encode_canonical_json(body))
         return token
 
     async def _ask(self, method: str, key: str, body: bytes) -> _WebhookStatus:
@@ -167,7 +167,7 @@ class RunWebhook:
             )
             response = await self._http.send(request, stream=True, follow_redirects=False)
             try:
-                said = await _bounded(response)
+                said = await _read_limited_body(response)
             finally:
                 await response.aclose()
         except (httpx.ConnectError, httpx.ConnectTimeout, httpx.UnsupportedProtocol, httpx.InvalidURL) as error:
@@ -177,7 +177,7 @@ class RunWebhook:
                 call, "", f"{where} gave no answer: {error!r}; it will be asked again with the same key"
             ) from error
         if not response.is_success:
-            raise _refused(call, where, response.status_code, said)
+            raise _build_refusal_error(call, where, response.status_code, said)
         try:
             return _WebhookStatus.model_validate_json(said)
         except ValidationError as error:
@@ -185,16 +185,16 @@ class RunWebhook:
             raise BadAnswer(call, "", f"{where} answered {_shown(said.decode(errors='replace'))}: {wrong}") from error
 
 
-async def _bounded(response: httpx.Response) -> bytes:
+async def _read_limited_body(response: httpx.Response) -> bytes:
     said = b""
     async for chunk in response.aiter_bytes():
         said += chunk
-        if len(said) > _LONGEST_ANSWER:
+        if len(said) > _MAX_RESPONSE_BYTES:
             break
-    return said[:_LONGEST_ANSWER]
+    return said[:_MAX_RESPONSE_BYTES]
 
 
-def _refused(call: str, where: str, status: int, said: bytes) -> AwsError:
+def _build_refusal_error(call: str, where: str, status: int, said: bytes) -> AwsError:
     code, what = str(status), f"{where} answered {status}: {_shown(said.decode(errors='replace'))}"
     if status >= 500 or status == 408:
         return ServerFault(call, code, f"{what}; it will be asked again with the same key")

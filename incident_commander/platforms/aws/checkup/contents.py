@@ -10,7 +10,7 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, period_of
+from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, infer_metric_period
 
 from ..resource_types import RESOURCE_TYPES
 from ..resource_types.document import Document
@@ -23,7 +23,7 @@ _NEW_STATE = re.compile(r"\bto (?:ALARM|OK|INSUFFICIENT_DATA)\b")
 _WRONG_FORMAT = "has an unexpected format"
 
 
-def metric_timings(answers: Iterable[Document], now: datetime) -> list[MetricTiming]:
+def measure_metric_timings(answers: Iterable[Document], now: datetime) -> list[MetricTiming]:
     """Return the periods and the delay of each namespace in some answers of GetMetricData. Raises UnexpectedAnswer."""
     defined = {metrics.namespace for kind in RESOURCE_TYPES.values() for metrics in kind.metric_sets}
     by_namespace: defaultdict[str, list[list[float]]] = defaultdict(list)
@@ -36,11 +36,11 @@ def metric_timings(answers: Iterable[Document], now: datetime) -> list[MetricTim
 
 def _timing(namespace: str, series: Sequence[Sequence[float]], now: datetime) -> MetricTiming:
     # The most recent metric counts, because the others may belong to resources that are idle or gone.
-    latest_end = max(times[-1] + period_of(times) for times in series)
+    latest_end = max(times[-1] + infer_metric_period(times) for times in series)
     return MetricTiming(
         namespace=namespace,
         metrics=len(series),
-        periods_seconds=tuple(sorted(set(map(period_of, series)))),
+        periods_seconds=tuple(sorted(set(map(infer_metric_period, series)))),
         delay_seconds=max(0, round(now.timestamp() - latest_end)),
     )
 

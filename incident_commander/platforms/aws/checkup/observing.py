@@ -11,15 +11,15 @@ from botocore.model import OperationModel  # type: ignore[import-untyped]
 from pydantic import BaseModel
 
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.aws.sdk import Account, Aws, AwsError, Handlers
-from incident_commander.core.aws.sdk.shapes import Fields, field_names, is_foreign_json
+from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Handlers
+from incident_commander.core.aws.sdk.shapes import Fields, is_foreign_json, list_shape_fields
 
 from ..resource_types.document import Document, UnexpectedAnswer
 from ..telemetry.pacing import Pacer
-from ..telemetry.place import LIMITS, Place
-from ..telemetry.state.documents import as_json, evaluated
+from ..telemetry.place import LIMITS, AccountRegion
+from ..telemetry.state.documents import convert_to_json_value, evaluate_on_document
 from .contents import CONTENT_CHECKS
-from .results import Finding
+from .results import CheckupFinding
 
 A = TypeVar("A", bound=BaseModel)
 
@@ -40,7 +40,7 @@ class Observed:
     answers: int = 0
     fields: Fields = field(default_factory=Fields)
     errors: list[AwsError] = field(default_factory=list)
-    findings: list[Finding] = field(default_factory=list)
+    findings: list[CheckupFinding] = field(default_factory=list)
     documents: list[Document] = field(default_factory=list)
     field_names: set[str] = field(default_factory=set)
     error_codes: set[str] = field(default_factory=set)
@@ -63,7 +63,7 @@ class Observer:
         with self._lock:
             self.calls[error.call].errors.append(error)
 
-    def note_finding(self, call: str, finding: Finding) -> None:
+    def note_finding(self, call: str, finding: CheckupFinding) -> None:
         """Record something unexpected that is no error of AWS."""
         with self._lock:
             self.calls[call].findings.append(finding)
@@ -77,7 +77,7 @@ class Observer:
         for call, check in CONTENT_CHECKS.items():
             for document in self.calls[call].documents if call in self.calls else ():
                 try:
-                    evaluated(check, document)
+                    evaluate_on_document(check, document)
                 except UnexpectedAnswer as error:
                     self.note_error(error)
 
@@ -102,23 +102,23 @@ class Observer:
             observed.answers += 1
             if model.output_shape is None:
                 return
-            observed.field_names = observed.field_names or field_names(model.output_shape)
+            observed.field_names = observed.field_names or list_shape_fields(model.output_shape)
             observed.fields.add(parsed, model.output_shape)
             if is_foreign_json(http_response.content, model):
-                observed.findings.append(Finding(mismatch="gave an answer that cannot be parsed"))
+                observed.findings.append(CheckupFinding(mismatch="gave an answer that cannot be parsed"))
             if call in CONTENT_CHECKS:
-                data = {name: as_json(value) for name, value in {**context[_REQUEST], **parsed}.items()}
+                data = {name: convert_to_json_value(value) for name, value in {**context[_REQUEST], **parsed}.items()}
                 observed.documents.append(Document(data, Where(), call))
 
 
-class ObservedPlace(Place):
+class ObservedPlace(AccountRegion):
     """An account and region whose calls are reported to an observer."""
 
-    def __init__(self, account: Account | None, region: str, observer: Observer) -> None:
+    def __init__(self, account: AwsAccount | None, region: str, observer: Observer) -> None:
         super().__init__(account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **observer.handlers}))
         self._observer = observer
 
-    def _in_region(self, region: str) -> Place:
+    def _in_region(self, region: str) -> AccountRegion:
         return ObservedPlace(self.stated_account, region, self._observer)
 
     async def _bounded(self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float) -> A:

@@ -22,7 +22,7 @@ Mismatch = Literal[
 """What was unexpected about a call or a field. It is a fixed text, so that it can never quote an answer."""
 
 
-class Finding(Value):
+class CheckupFinding(Value):
     """Something unexpected about a call or, if `field` is set, about a field of its answer.
 
     Attributes:
@@ -55,7 +55,7 @@ class ReadCheck(Value):
 
     call: str
     outcome: Outcome
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[CheckupFinding, ...] = ()
     actions: tuple[str, ...] = ()
     error_codes: tuple[str, ...] = ()
     requests: int = 0
@@ -104,7 +104,7 @@ class AccountCheck(Value):
         return bool(passed) and not self.with_outcome("unexpected")
 
 
-def bug_report(accounts: Sequence[AccountCheck]) -> JsonObject:
+def build_checkup_bug_report(accounts: Sequence[AccountCheck]) -> JsonObject:
     """Return the results without anything that identifies an account or comes from its content.
 
     Each field is listed here by name, so that a new field of the results is not published by accident.

@@ -7,29 +7,29 @@ from contextlib import suppress
 from datetime import timedelta
 from itertools import chain, zip_longest
 
-from incident_commander.core.aws.sdk import Account, AwsError
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.sdk import AwsAccount, AwsError
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Window
 
-from ..telemetry.alarms.firing import firing_alarms
+from ..telemetry.alarms.firing import read_firing_alarms
 from ..telemetry.alarms.state_changes import AlarmHistory
-from ..telemetry.deployments import codedeploy_changes
-from ..telemetry.health import health_changes
+from ..telemetry.deployments import read_codedeploy_changes
+from ..telemetry.health import read_aws_health_issues
 from ..telemetry.inventory import InventoryCache
 from ..telemetry.logs import CloudWatchLogs
 from ..telemetry.metrics.cloudwatch import CloudWatchMetrics
 from ..telemetry.metrics.listing import Lister, WantedStatistic
-from ..telemetry.metrics.readings import Readings
-from ..telemetry.rds.findings import events
+from ..telemetry.metrics.readings import CloudWatchReadings
+from ..telemetry.rds.findings import read_rds_events
 from ..telemetry.rds.load import load_findings
 from ..telemetry.state.sampling import describe_one_of_each
 from ..telemetry.trail import Trail
 from ..telemetry.xray import ServiceGraph, XRayTraces
-from .contents import metric_timings
-from .judging import judged, judged_reads
+from .contents import measure_metric_timings
+from .judging import judge_read, judge_reads
 from .observing import ObservedPlace, Observer
-from .results import AccountCheck, Finding, MetricTiming
+from .results import AccountCheck, CheckupFinding, MetricTiming
 
 MAX_METRICS = 50
 """The number of metrics that are read, which costs USD 0.0005."""
@@ -41,7 +41,7 @@ _LAST_WEEK = timedelta(days=7)
 _METRIC_DATA = "cloudwatch:GetMetricData"
 
 
-async def check_reads(account: Account | None, region: str, readings: Readings) -> AccountCheck:
+async def check_reads(account: AwsAccount | None, region: str, readings: CloudWatchReadings) -> AccountCheck:
     """Make each kind of read in an account and region, and return the results. Nothing in the account is changed."""
     observer = Observer()
     place = ObservedPlace(account, region, observer)
@@ -51,20 +51,20 @@ async def check_reads(account: Account | None, region: str, readings: Readings) 
         await reader.read_everything()
     except AwsError as error:  # without an identity, nothing else can be read
         observer.note_error(error)
-        return AccountCheck(account=place.name, reads=(judged(error.call, observer.calls[error.call]),))
+        return AccountCheck(account=place.name, reads=(judge_read(error.call, observer.calls[error.call]),))
     finally:
         reader.close()
         place.close()
     observer.check_contents()
     timings = _timings(observer)
-    reads = judged_reads(dict(observer.calls))
+    reads = judge_reads(dict(observer.calls))
     return AccountCheck(account=place.name, reads=tuple(reads), metrics=tuple(timings), changes=reader.changes)
 
 
 class _Reader:
     """Runs the readers. Their results are not needed, because the observer sees each answer and each error."""
 
-    def __init__(self, place: ObservedPlace, observer: Observer, readings: Readings) -> None:
+    def __init__(self, place: ObservedPlace, observer: Observer, readings: CloudWatchReadings) -> None:
         self._place = place
         self._observer = observer
         self._inventory = InventoryCache(place, {}, max_details=0)
@@ -81,14 +81,14 @@ class _Reader:
         steps: dict[str, Callable[[], Awaitable[object]]] = {
             "resourcegroupstaggingapi:GetResources": self._resources,
             _METRIC_DATA: self._metric_data,
-            "cloudwatch:DescribeAlarms": lambda: firing_alarms(self._place),
+            "cloudwatch:DescribeAlarms": lambda: read_firing_alarms(self._place),
             "cloudwatch:DescribeAlarmHistory": lambda: self._history.logs(_last(_LAST_WEEK)),
             "logs:GetQueryResults": lambda: self._logs.sample(scanned),
             "xray:BatchGetTraces": lambda: self._traces.sample(scanned),
             "xray:GetServiceGraph": self._service_graph,
             "cloudtrail:LookupEvents": self._trail,
             "codedeploy:BatchGetDeployments": self._deployments,
-            "health:DescribeEventDetails": lambda: health_changes(self._place, *_seconds(_last(_LAST_HOUR))),
+            "health:DescribeEventDetails": lambda: read_aws_health_issues(self._place, *_seconds(_last(_LAST_HOUR))),
             "rds:DescribeEvents": self._database_events,
             "pi:GetResourceMetrics": self._database_load,
         }
@@ -105,7 +105,7 @@ class _Reader:
         except Exception as error:  # noqa: BLE001 - an answer that breaks a reader is what this check looks for
             detail = f"{type(error).__name__}: {error}"
             self._observer.note_finding(
-                call, Finding(mismatch="gave an answer that the code cannot handle", detail=detail)
+                call, CheckupFinding(mismatch="gave an answer that the code cannot handle", detail=detail)
             )
 
     async def _resources(self) -> None:
@@ -126,12 +126,12 @@ class _Reader:
 
     async def _deployments(self) -> None:
         names = (await self._inventory.inventory()).names
-        await codedeploy_changes(self._place, names, *_seconds(_last(_LAST_WEEK)))
+        await read_codedeploy_changes(self._place, names, *_seconds(_last(_LAST_WEEK)))
 
     async def _database_events(self) -> None:
         inventory = await self._inventory.inventory()
         if inventory.databases:
-            await events(self._place, inventory.names, _last(_LAST_WEEK))
+            await read_rds_events(self._place, inventory.names, _last(_LAST_WEEK))
 
     async def _database_load(self) -> None:
         inventory = await self._inventory.inventory()
@@ -144,7 +144,7 @@ def _timings(observer: Observer) -> list[MetricTiming]:
     observed = observer.calls.get(_METRIC_DATA)
     if observed is None or observed.errors:
         return []
-    return metric_timings(observed.documents, utc_now())
+    return measure_metric_timings(observed.documents, get_utc_now())
 
 
 def _from_all_namespaces(wanted: Sequence[WantedStatistic]) -> list[WantedStatistic]:
@@ -157,7 +157,7 @@ def _from_all_namespaces(wanted: Sequence[WantedStatistic]) -> list[WantedStatis
 
 
 def _last(period: timedelta) -> Window:
-    now = utc_now()
+    now = get_utc_now()
     return Window(start=now - period, end=now)
 
 

@@ -4,15 +4,15 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from incident_commander.core.aws.account import Edit, Resource
-from incident_commander.core.aws.api_calls import edits_text
+from incident_commander.core.aws.api_calls import describe_call_edits
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change
 
-from .change_content import edits_of, growth_of, may_be_repeated, only_sets_harmless_values
+from .change_content import list_change_edits, may_be_repeated, measure_edit_growth, sets_only_harmless_values
 from .removed_parts import removes_unused_part
 from .signatures import Signature
 from .timing import RECENT_SECONDS
-from .view import Account
+from .view import InspectedAccount
 
 _RELEASE_SECONDS = 900.0
 """How long before a problem a release is blamed. It takes some minutes to replace all instances."""
@@ -71,32 +71,34 @@ class Blamed:
         return at - self.change.at.timestamp() <= RECENT_SECONDS
 
 
-def blamed_for(signature: Signature, resources: Sequence[Resource], since: float, account: Account) -> Blamed | None:
+def find_causing_change(
+    signature: Signature, resources: Sequence[Resource], since: float, account: InspectedAccount
+) -> Blamed | None:
     """Return the change to some resources that explains a defect: a setting, else a call, else a release."""
     changes = account.changes_to(resources, since)
     if blamed := _by_setting(signature, changes, since):
-        return first_similar_edit(blamed, since, account)
+        return find_first_similar_edit(blamed, since, account)
     if blamed := _by_call(signature, changes, account):
         return blamed
-    return release_of(resources, since, account) if signature.release else None
+    return find_recent_release(resources, since, account) if signature.release else None
 
 
-def blamed_for_state(
-    signature: Signature, resources: Sequence[Resource], since: float, account: Account
+def find_change_behind_state(
+    signature: Signature, resources: Sequence[Resource], since: float, account: InspectedAccount
 ) -> Blamed | None:
     """Return the change that explains a defect, even if it was made after the signs of that defect began.
 
     A queue may back up because of a bad release, before a responder disables its trigger. The backlog then looks like
     a sign of the disabled trigger.
     """
-    blamed = blamed_for(signature, resources, since, account)
+    blamed = find_causing_change(signature, resources, since, account)
     if not signature.is_state or (blamed and blamed.edit):
         return blamed
     responses = account.responses_to(resources)
     return _by_setting(signature, responses, since) or blamed or _by_call(signature, responses, account)
 
 
-def first_similar_edit(blamed: Blamed, since: float, account: Account) -> Blamed:
+def find_first_similar_edit(blamed: Blamed, since: float, account: InspectedAccount) -> Blamed:
     """Return the first of several edits that moved a setting the same way around the start of a problem.
 
     The value before that edit is the last one that is known to be healthy.
@@ -114,7 +116,7 @@ def first_similar_edit(blamed: Blamed, since: float, account: Account) -> Blamed
     return min((blamed, *similar_edits), key=lambda each: each.change.at)
 
 
-def release_of(resources: Sequence[Resource], since: float, account: Account) -> Blamed | None:
+def find_recent_release(resources: Sequence[Resource], since: float, account: InspectedAccount) -> Blamed | None:
     """Return the release of some resources that was made shortly before a time. One before the symptoms comes first."""
     changes = account.changes_to(resources, since)
     releases = [Blamed(change, resource) for change, resource in changes if change.kind == "deploy"]
@@ -124,13 +126,13 @@ def release_of(resources: Sequence[Resource], since: float, account: Account) ->
 
 def _content_of_release(release: Change) -> str:
     """Return a clause with the settings that a release changed, or an empty string if it changed only code."""
-    edits = [edit for edit in edits_of(release) if edit.before is not None and edit.setting != "CodeSha256"]
-    return f", which changed {edits_text(edits)}" if edits else ""
+    edits = [edit for edit in list_change_edits(release) if edit.before is not None and edit.setting != "CodeSha256"]
+    return f", which changed {describe_call_edits(edits)}" if edits else ""
 
 
 def _effective_edits(changes: Iterable[tuple[Change, Resource]]) -> Iterator[Blamed]:
     for change, resource in changes:
-        for edit in edits_of(change):
+        for edit in list_change_edits(change):
             if edit.before != edit.after and not may_be_repeated(edit, change):
                 yield Blamed(change, resource, edit)
 
@@ -142,19 +144,21 @@ def _by_setting(signature: Signature, changes: Iterable[tuple[Change, Resource]]
     for blamed in _effective_edits(changes):
         if blamed.edit is None or not signature.settings.search(blamed.edit.setting):
             continue
-        growth = growth_of(blamed.edit)
+        growth = measure_edit_growth(blamed.edit)
         is_suspect = blamed.is_recent_at(since) if growth is None else (growth > 0) == signature.raised
         if is_suspect:
             return blamed
     return None
 
 
-def _by_call(signature: Signature, changes: Iterable[tuple[Change, Resource]], account: Account) -> Blamed | None:
+def _by_call(
+    signature: Signature, changes: Iterable[tuple[Change, Resource]], account: InspectedAccount
+) -> Blamed | None:
     for change, resource in changes:
         if not (change.call and signature.calls and signature.calls.search(change.call.name)):
             continue
         # A failure that AWS reports needs no change to prove it, so a doubtful one is not added to it.
-        is_doubtful = only_sets_harmless_values(change) or removes_unused_part(change, resource, account)
+        is_doubtful = sets_only_harmless_values(change) or removes_unused_part(change, resource, account)
         if not (signature.says and is_doubtful):
             return Blamed(change, resource)
     return None
@@ -162,5 +166,5 @@ def _by_call(signature: Signature, changes: Iterable[tuple[Change, Resource]], a
 
 def _moves_alike(one: Edit, other: Edit) -> bool:
     """Return whether two edits change the same setting, and not in opposite directions."""
-    product_of_growths = (growth_of(one) or 0) * (growth_of(other) or 0)
+    product_of_growths = (measure_edit_growth(one) or 0) * (measure_edit_growth(other) or 0)
     return one.setting == other.setting and product_of_growths >= 0

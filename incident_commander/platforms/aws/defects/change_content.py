@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from incident_commander.core.aws.account import Edit
-from incident_commander.core.aws.api_calls import removal_by
+from incident_commander.core.aws.api_calls import describe_call_removal
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change
 
@@ -60,14 +60,14 @@ class ChangeContent:
         return bool(self.removal or self.changed_edits)
 
 
-def risky_content(change: Change) -> ChangeContent | None:
+def find_risky_content(change: Change) -> ChangeContent | None:
     """Return what a change did that can break something, or None if it did nothing of the kind."""
     call_name = change.call.name if change.call else ""
     if _ADDING.match(call_name) or _HARMLESS.search(call_name):
         return None
-    edits = edits_of(change)
+    edits = list_change_edits(change)
     risky_edits = [edit for edit in edits if _is_risky(edit, change)]
-    removal = removal_by(change.call) if change.call else ""
+    removal = describe_call_removal(change.call) if change.call else ""
     publishes_earlier_edits = "Deployment" in call_name
     has_unknown_content = (not edits or publishes_earlier_edits) and change.kind != "deploy"
     if not (risky_edits or removal or has_unknown_content):
@@ -79,21 +79,21 @@ def risky_content(change: Change) -> ChangeContent | None:
     return ChangeContent(risky_edits, removal, bool(harmless_edits), is_whole_configuration)
 
 
-def only_sets_harmless_values(change: Change) -> bool:
+def sets_only_harmless_values(change: Change) -> bool:
     """Return whether each value of a request is harmless, unchanged, or possibly resent with a harmless one."""
-    edits = edits_of(change)
-    if not edits or (change.call and removal_by(change.call)):
+    edits = list_change_edits(change)
+    if not edits or (change.call and describe_call_removal(change.call)):
         return False
     return all(_HARMLESS.search(edit.setting) or _is_unchanged(edit) or may_be_repeated(edit, change) for edit in edits)
 
 
 def may_be_repeated(edit: Edit, change: Change) -> bool:
     """Return whether an edit's earlier value is unknown, and a harmless setting may have been the call's purpose."""
-    others = (other for other in edits_of(change) if other is not edit and not _is_unchanged(other))
+    others = (other for other in list_change_edits(change) if other is not edit and not _is_unchanged(other))
     return edit.before is None and any(_HARMLESS.search(other.setting) for other in others)
 
 
-def growth_of(edit: Edit) -> float | None:
+def measure_edit_growth(edit: Edit) -> float | None:
     """Return how much more room a number leaves, or None if it is no number or its earlier value is unknown."""
     try:
         increase = float(edit.after or "") - float(edit.before or "")
@@ -102,7 +102,7 @@ def growth_of(edit: Edit) -> float | None:
     return -increase if _BURDENS.search(edit.setting) else increase
 
 
-def edits_of(change: Change) -> Sequence[Edit]:
+def list_change_edits(change: Change) -> Sequence[Edit]:
     """Return the settings that a change is known to have set."""
     return change.call.edits if change.call else ()
 
@@ -113,7 +113,7 @@ def _is_risky(edit: Edit, change: Change) -> bool:
         return False
     if _is_unchanged(edit) or _HARMLESS.search(edit.setting) or CODE.search(edit.setting):
         return False
-    return (growth_of(edit) or 0) <= 0
+    return (measure_edit_growth(edit) or 0) <= 0
 
 
 def _is_unchanged(edit: Edit) -> bool:

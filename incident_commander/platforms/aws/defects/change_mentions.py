@@ -5,13 +5,13 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 
 from incident_commander.core.aws.account import Edit, Resource
-from incident_commander.core.aws.identifiers import mentioned_names
+from incident_commander.core.aws.identifiers import list_mentioned_names
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
 
 from .logged_errors import LoggedError
 from .named_resources import UNREAD_KIND
-from .view import Account
+from .view import InspectedAccount
 
 _MIN_NAME_CHARACTERS = 4
 """A shorter name could occur in an error by chance."""
@@ -22,16 +22,16 @@ _SUBJECT = re.compile(r"(?:Kms|Ssl|Tls|Cors|Acl)(?![a-z])")
 
 
 @dataclass(frozen=True, slots=True)
-class Mention:
+class ChangeMention:
     """A new error that names the setting or the new value of `edit`, or else the changed resource."""
 
     error: LoggedError
     edit: Edit | None = None
 
 
-def mention_of_settings(
-    edits: Sequence[Edit], resource: Resource, services: Collection[ServiceName], account: Account
-) -> Mention | None:
+def find_setting_mention(
+    edits: Sequence[Edit], resource: Resource, services: Collection[ServiceName], account: InspectedAccount
+) -> ChangeMention | None:
     """Return a new error of some services that names a changed setting or its new value."""
     # CloudTrail does not show which variables of a function were changed.
     has_known_edits = any(edit.before is not None for edit in edits)
@@ -39,24 +39,26 @@ def mention_of_settings(
     variables = [Edit(setting=name, after=value) for name, value in settings.items() if name.isupper()]
     for edit in (*edits, *variables):
         if error := _error_with(_distinctive_words(edit), services, account):
-            return Mention(error, edit)
+            return ChangeMention(error, edit)
     return None
 
 
-def mention_of_resource(
-    change: Change, resource: Resource, services: Collection[ServiceName], account: Account
-) -> Mention | None:
+def find_resource_mention(
+    change: Change, resource: Resource, services: Collection[ServiceName], account: InspectedAccount
+) -> ChangeMention | None:
     """Return a new error of some services that names the resource that a change was made to."""
     if resource.service or change.kind == "deploy":  # the name of a service occurs in errors of any cause
         return None
     names = [resource.name]
     if resource.kind == UNREAD_KIND and change.call:
-        names += mentioned_names(change.call)
+        names += list_mentioned_names(change.call)
     error = _error_with(names, services, account)
-    return Mention(error) if error else None
+    return ChangeMention(error) if error else None
 
 
-def _error_with(words: Iterable[str], services: Collection[ServiceName], account: Account) -> LoggedError | None:
+def _error_with(
+    words: Iterable[str], services: Collection[ServiceName], account: InspectedAccount
+) -> LoggedError | None:
     pattern = "|".join(rf"(?<![\w-]){re.escape(word)}(?![\w-])" for word in words)
     return account.logged_error(services, re.compile(pattern)) if pattern else None
 

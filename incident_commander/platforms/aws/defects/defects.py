@@ -11,9 +11,9 @@ from .checks import CHECKS
 from .checks.changes import changed_setting
 from .checks.refusals import refused_request
 from .checks.states import stated_failure
-from .condition import shortfall_of
+from .condition import describe_shortfall
 from .logged_errors import DETAIL
-from .view import Account
+from .view import InspectedAccount
 
 _MAX_CERTAINTY_BESIDE_DEPENDENCY = 0.45
 """The maximum certainty of a mere symptom in a service while one of its dependencies is abnormal too.
@@ -22,13 +22,13 @@ It is above `LATENT`, so that the symptom stays a suspect, and below `POSSIBLE`,
 """
 
 
-def causes_in(account: Account) -> list[DetectedDefect]:
+def find_account_causes(account: InspectedAccount) -> list[DetectedDefect]:
     """Return one defect for each cause in an account, the most certain first. Its effects are merged into it."""
     detected = _with_impact_of_changes(list(run_checks(CHECKS, account)))
     with_impact = _without_needless_changes([defect for defect in detected if not defect.is_latent], account)
     causes = _without_effects(_distinct(with_impact), account)
     side_notes = _distinct([defect for defect in detected if defect.is_latent])
-    defects = [_linked_to_alerts(_discounted(defect, account), account) for defect in (*causes, *side_notes)]
+    defects = [_linked_to_alerts(_discount_change(defect, account), account) for defect in (*causes, *side_notes)]
     return sorted(defects, key=lambda defect: -defect.certainty)
 
 
@@ -57,7 +57,7 @@ def _is_mere_change(defect: DetectedDefect) -> bool:
     return defect.check == changed_setting.__name__
 
 
-def _without_needless_changes(defects: list[DetectedDefect], account: Account) -> list[DetectedDefect]:
+def _without_needless_changes(defects: list[DetectedDefect], account: InspectedAccount) -> list[DetectedDefect]:
     """Leave out the changes that another defect describes, and those that are suspected for want of a better cause."""
     specific = [defect for defect in defects if not _is_mere_change(defect)]
     described = {each.change.reference for each in specific if each.change and not (each.rollout and each.is_symptom)}
@@ -84,7 +84,7 @@ def _is_needed(mere_change: DetectedDefect, described: set[str], near_alerts: li
     return mere_change.certainty >= CERTAIN and not described
 
 
-def _without_effects(defects: list[DetectedDefect], account: Account) -> list[DetectedDefect]:
+def _without_effects(defects: list[DetectedDefect], account: InspectedAccount) -> list[DetectedDefect]:
     """Merge each defect into the best one that explains it, starting with the weakest."""
     ranked = sorted(defects, key=lambda defect: (defect.is_symptom, -defect.certainty, defect.change is None))
     by_rank = dict(enumerate(ranked))
@@ -92,13 +92,13 @@ def _without_effects(defects: list[DetectedDefect], account: Account) -> list[De
         effect = by_rank[effect_rank]
         for rank, cause in by_rank.items():
             if rank != effect_rank and _explains(cause, effect, account, ranks_higher=rank < effect_rank):
-                by_rank[rank] = _merged(cause, effect)
+                by_rank[rank] = _merge_effect(cause, effect)
                 del by_rank[effect_rank]
                 break
     return list(by_rank.values())
 
 
-def _explains(cause: DetectedDefect, effect: DetectedDefect, account: Account, *, ranks_higher: bool) -> bool:
+def _explains(cause: DetectedDefect, effect: DetectedDefect, account: InspectedAccount, *, ranks_higher: bool) -> bool:
     if _have_same_origin(cause, effect):
         return ranks_higher
     if cause.service == effect.service:
@@ -122,7 +122,7 @@ def _min_certainty_to_explain(cause: DetectedDefect, effect: DetectedDefect) -> 
     return CERTAIN if effect.change else PROBABLE
 
 
-def _merged(cause: DetectedDefect, effect: DetectedDefect) -> DetectedDefect:
+def _merge_effect(cause: DetectedDefect, effect: DetectedDefect) -> DetectedDefect:
     """Return a defect with one that it explains. It takes over a release that it did not know about."""
     sign = Clue("account", effect.what, DETAIL, effect.since.timestamp())
     merged = replace(cause, victims=(*cause.victims, effect.service, *effect.victims), signs=(*cause.signs, sign))
@@ -144,7 +144,7 @@ def _merged(cause: DetectedDefect, effect: DetectedDefect) -> DetectedDefect:
     return replace(merged, certainty=max(cause.certainty, PROBABLE)) if cause.change and not is_vague_error else merged
 
 
-def _discounted(defect: DetectedDefect, account: Account) -> DetectedDefect:
+def _discount_change(defect: DetectedDefect, account: InspectedAccount) -> DetectedDefect:
     """Return a defect with the certainty and the start that are known without a change."""
     if defect.change is not None:
         return defect
@@ -158,16 +158,16 @@ def _discounted(defect: DetectedDefect, account: Account) -> DetectedDefect:
 
 
 def _is_short(defect: DetectedDefect) -> bool:
-    return defect.resource is not None and bool(shortfall_of(defect.resource))
+    return defect.resource is not None and bool(describe_shortfall(defect.resource))
 
 
-def _has_abnormal_dependency(service: ServiceName, account: Account) -> bool:
+def _has_abnormal_dependency(service: ServiceName, account: InspectedAccount) -> bool:
     if service in account.queues:
         return False
     return bool((account.needs(service) & account.abnormal) - account.queues - {service})
 
 
-def _linked_to_alerts(defect: DetectedDefect, account: Account) -> DetectedDefect:
+def _linked_to_alerts(defect: DetectedDefect, account: InspectedAccount) -> DetectedDefect:
     """Record which services a defect affects, and whether it explains the alerts."""
     direct = frozenset((defect.service, *defect.victims))
     affected = direct

@@ -4,20 +4,20 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.aws.account import Resource, ResourceReport
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.clues import Clue
-from incident_commander.diagnosis.words import amount
+from incident_commander.diagnosis.words import format_rounded_amount
 
 from .logged_errors import DETAIL, LoggedError
-from .reports import ReportedFailure, reported_failure
-from .signatures import Reach, Signature
+from .reports import ReportedFailure, find_reported_failure
+from .signatures import LimitComparison, Signature
 from .timing import LAG_SECONDS, LEAD_SECONDS
-from .view import Account, Points
+from .view import InspectedAccount, Points
 
 
 @dataclass(frozen=True, slots=True)
-class Evidence:
+class SignatureEvidence:
     """What shows that a resource matches a signature.
 
     Attributes:
@@ -44,9 +44,9 @@ class _ReachedLimit:
     placeholders: dict[str, str]
 
 
-def evidence_for(
-    signature: Signature, resource: Resource, part: str, reports: Sequence[Report], account: Account
-) -> Evidence | None:
+def collect_signature_evidence(
+    signature: Signature, resource: Resource, part: str, reports: Sequence[ResourceReport], account: InspectedAccount
+) -> SignatureEvidence | None:
     """Return what shows a defect, or None if the resource does not meet the signature's conditions.
 
     Args:
@@ -59,7 +59,7 @@ def evidence_for(
     limits = _reached_limits(signature, resource, part, account)
     if limits is None:
         return None
-    report = reported_failure(signature, resource, reports, account) if signature.says else None
+    report = find_reported_failure(signature, resource, reports, account) if signature.says else None
     if signature.says and not report:
         return None
 
@@ -74,7 +74,7 @@ def evidence_for(
     stated_start = _stated_start(signature, resource, account)
     if stated_start is not None:
         times.append(stated_start)
-    return Evidence(
+    return SignatureEvidence(
         report=report,
         error=error,
         impact=impact,
@@ -85,13 +85,13 @@ def evidence_for(
     )
 
 
-def _start_of_defect(times: Sequence[float], account: Account) -> float:
+def _start_of_defect(times: Sequence[float], account: InspectedAccount) -> float:
     """Return the first sign around the time of the problem, or else the first sign of all."""
     recent_times = [at for at in times if at >= account.onset - LEAD_SECONDS]
     return min(recent_times or times, default=account.onset)
 
 
-def _stated_start(signature: Signature, resource: Resource, account: Account) -> float | None:
+def _stated_start(signature: Signature, resource: Resource, account: InspectedAccount) -> float | None:
     """Return when the defect began according to a field of the resource, if that is recent."""
     if not signature.dated:
         return None
@@ -102,14 +102,14 @@ def _stated_start(signature: Signature, resource: Resource, account: Account) ->
     return at if account.onset - LEAD_SECONDS <= at <= account.now else None
 
 
-def _changed_metrics(signature: Signature, resource: Resource, part: str, account: Account) -> list[Clue]:
+def _changed_metrics(signature: Signature, resource: Resource, part: str, account: InspectedAccount) -> list[Clue]:
     must_be_new = signature.is_bare or account.began is not None
     clues = [account.rise(resource, name, part, must_be_new=must_be_new) for name in signature.rises]
     clues += [account.stop(resource, name, part) for name in signature.stops]
     return [clue for clue in clues if clue]
 
 
-def _logged_error(signature: Signature, resource: Resource, account: Account) -> LoggedError | None:
+def _logged_error(signature: Signature, resource: Resource, account: InspectedAccount) -> LoggedError | None:
     for services in _logging_services(signature, resource, account):
         for wanted in (signature.logs, signature.errors):
             error = account.logged_error(services, wanted) if wanted else None
@@ -119,7 +119,9 @@ def _logged_error(signature: Signature, resource: Resource, account: Account) ->
     return None
 
 
-def _logging_services(signature: Signature, resource: Resource, account: Account) -> list[Collection[ServiceName]]:
+def _logging_services(
+    signature: Signature, resource: Resource, account: InspectedAccount
+) -> list[Collection[ServiceName]]:
     """Return the groups of services whose logs may show a defect, in the order in which they are searched."""
     if signature.logged_by == "direct callers":
         return [[caller.service for caller in account.state.referring(resource, "calls") if caller.service]]
@@ -128,7 +130,7 @@ def _logging_services(signature: Signature, resource: Resource, account: Account
 
 
 def _reached_limits(
-    signature: Signature, resource: Resource, part: str, account: Account
+    signature: Signature, resource: Resource, part: str, account: InspectedAccount
 ) -> list[_ReachedLimit] | None:
     """Return the limits of a signature, or None unless the resource has reached all of them."""
     limits = []
@@ -140,7 +142,9 @@ def _reached_limits(
     return limits
 
 
-def _reached_limit(reach: Reach, resource: Resource, part: str, account: Account) -> _ReachedLimit | None:
+def _reached_limit(
+    reach: LimitComparison, resource: Resource, part: str, account: InspectedAccount
+) -> _ReachedLimit | None:
     """Return a limit if most of the current values have reached it."""
     limit = _limit(reach, resource, part, account)
     if limit is None:
@@ -152,14 +156,18 @@ def _reached_limit(reach: Reach, resource: Resource, part: str, account: Account
         return None
 
     worst = min(current_values) if reach.below else max(current_values)
-    what = f"{reach.used} of {part or resource.service or resource.name} is {amount(current_values[-1], '')}."
+    what = f"{reach.used} of {part or resource.service or resource.name} is {format_rounded_amount(current_values[-1], '')}."
     return _ReachedLimit(
         clue=Clue("metrics", what, DETAIL, _reached_at(reach, limit, points, account)),
-        placeholders={"used": amount(worst * reach.times, ""), "limit": amount(limit, ""), "setting": str(reach.limit)},
+        placeholders={
+            "used": format_rounded_amount(worst * reach.times, ""),
+            "limit": format_rounded_amount(limit, ""),
+            "setting": str(reach.limit),
+        },
     )
 
 
-def _limit(reach: Reach, resource: Resource, part: str, account: Account) -> float | None:
+def _limit(reach: LimitComparison, resource: Resource, part: str, account: InspectedAccount) -> float | None:
     """Return the value of a limit, or None if it is unknown or is not set."""
     if isinstance(reach.limit, float):
         return reach.limit
@@ -168,7 +176,7 @@ def _limit(reach: Reach, resource: Resource, part: str, account: Account) -> flo
     return None if is_unlimited else limit
 
 
-def _usage(reach: Reach, resource: Resource, part: str, account: Account) -> Points:
+def _usage(reach: LimitComparison, resource: Resource, part: str, account: InspectedAccount) -> Points:
     """Return the metric that is compared with a limit. A status field counts as a metric with one value."""
     if points := account.points(resource, reach.used, part):
         return points
@@ -176,7 +184,7 @@ def _usage(reach: Reach, resource: Resource, part: str, account: Account) -> Poi
     return [] if status is None else [(account.now, status)]
 
 
-def _reached_at(reach: Reach, limit: float, points: Points, account: Account) -> float | None:
+def _reached_at(reach: LimitComparison, limit: float, points: Points, account: InspectedAccount) -> float | None:
     """Return since when a metric has been at its limit, or None if only the latest reading shows it."""
     earlier_points = points[: -len(account.current_values(points))]
     last_healthy = max((at for at, value in earlier_points if not reach.is_reached(value, limit)), default=0.0)

@@ -6,8 +6,8 @@ from dataclasses import replace
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
-from incident_commander.core.telemetry import from_epoch
-from incident_commander.core.texts.wording import full_stop
+from incident_commander.core.telemetry import convert_epoch_to_utc
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
@@ -15,22 +15,22 @@ from incident_commander.diagnosis.defects.detected import (
     PROBABLE,
     PROVEN,
     DetectedDefect,
-    side_note_on_response,
+    demote_to_side_note,
 )
 
 from .blame import Blamed
 from .logged_errors import DETAIL
 from .placeholders import Placeholders
 from .signatures import Signature
-from .undoing import Undoing, restoring, undoing
-from .view import Account
+from .undoing import Undoing, plan_change_undo, plan_setting_restore
+from .view import InspectedAccount
 
 
-def defect_of(
+def build_resource_defect(
     signature: Signature,
     resource: Resource,
     service: ServiceName,
-    account: Account,
+    account: InspectedAccount,
     *,
     since: float,
     signs: Sequence[Clue] = (),
@@ -58,7 +58,7 @@ def defect_of(
         what=_description(signature, placeholders, reason),
         fix=placeholders.text(signature.fix),
         command=placeholders.command(signature.command) or placeholders.inspection(),
-        since=from_epoch(since),
+        since=convert_epoch_to_utc(since),
         certainty=min(certainty, _max_certainty(signature, blamed)),
         is_symptom=_is_symptom(signature, blamed),
         signs=tuple(signs),
@@ -69,16 +69,16 @@ def defect_of(
     if blamed:
         defect = _with_change(defect, blamed, reason)
         if account.is_response(blamed.change, blamed.resource):
-            return as_response(defect, account)
-        undo = undoing(blamed, since, account)
+            return mark_as_response(defect, account)
+        undo = plan_change_undo(blamed, since, account)
     undo = undo or _switching_on(signature, resource, defect, account)
     return _with_undoing(defect, undo, signature) if undo else defect
 
 
-def as_response(defect: DetectedDefect, account: Account) -> DetectedDefect:
+def mark_as_response(defect: DetectedDefect, account: InspectedAccount) -> DetectedDefect:
     """Return a defect about a response to the incident as a side note."""
     inspection = Placeholders(defect.resource, account, {}).inspection() if defect.resource else ""
-    return side_note_on_response(defect, inspection)
+    return demote_to_side_note(defect, inspection)
 
 
 def _default_reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:
@@ -91,9 +91,9 @@ def _default_reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:
 def _description(signature: Signature, placeholders: Placeholders, reason: str) -> str:
     what = placeholders.text(signature.what)
     if not reason:
-        return full_stop(what)
+        return add_full_stop(what)
     separator = ";" if ":" in signature.what else ":"
-    return full_stop(f"{what}{separator} {reason}")
+    return add_full_stop(f"{what}{separator} {reason}")
 
 
 def _max_certainty(signature: Signature, blamed: Blamed | None) -> float:
@@ -114,7 +114,7 @@ def _is_symptom(signature: Signature, blamed: Blamed | None) -> bool:
 
 
 def _other_cures(
-    signature: Signature, resource: Resource, values: Mapping[str, str], account: Account
+    signature: Signature, resource: Resource, values: Mapping[str, str], account: InspectedAccount
 ) -> tuple[Cure, ...]:
     """Return the cures that do not undo a change."""
     owners = (*account.state.using(resource), *account.state.referring(resource, "part"))
@@ -128,15 +128,17 @@ def _other_cures(
 
 
 def _with_change(defect: DetectedDefect, blamed: Blamed, reason: str) -> DetectedDefect:
-    change_clue = Clue("changes", full_stop(blamed.clause), DETAIL, blamed.change.at.timestamp())
+    change_clue = Clue("changes", add_full_stop(blamed.clause), DETAIL, blamed.change.at.timestamp())
     signs = defect.signs if blamed.clause == reason else (*defect.signs, change_clue)
     return replace(defect, resource=blamed.resource, change=blamed.change, signs=signs)
 
 
-def _switching_on(signature: Signature, resource: Resource, defect: DetectedDefect, account: Account) -> Undoing | None:
+def _switching_on(
+    signature: Signature, resource: Resource, defect: DetectedDefect, account: InspectedAccount
+) -> Undoing | None:
     if not signature.switch or defect.certainty < PROBABLE:
         return None
-    undo = restoring(resource, *signature.switch, account)
+    undo = plan_setting_restore(resource, *signature.switch, account)
     return replace(undo, instruction=defect.fix) if undo else None
 
 

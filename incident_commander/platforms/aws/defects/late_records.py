@@ -8,7 +8,9 @@ from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.telemetry import Change, Observations
 
 
-def late_records_of(diagnosis: Diagnosis, seen: Observations, alerted_at: Iterable[datetime]) -> LateRecords | None:
+def find_awaited_records(
+    diagnosis: Diagnosis, seen: Observations, alerted_at: Iterable[datetime]
+) -> LateRecords | None:
     """Return what a diagnosis still waits for, or None if it waits for nothing.
 
     The cause of an alert precedes it, so only the records from before the latest alert matter.

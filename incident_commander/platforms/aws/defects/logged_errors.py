@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.clues import Clue
-from incident_commander.diagnosis.meaning.errors import excerpt_of, parse_error
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.meaning.errors import extract_error_excerpt, parse_error
+from incident_commander.diagnosis.words import quote_log_message
 
 from .timing import BASELINE_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
@@ -62,7 +62,7 @@ class FrequentError:
             return None
         line_start = self.text.rfind("\n", 0, match.start()) + 1
         line = self.text[line_start:].partition("\n")[0]
-        return excerpt_of(line, match.start() - line_start, match.end() - line_start)
+        return extract_error_excerpt(line, match.start() - line_start, match.end() - line_start)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,10 +74,10 @@ class LoggedError(FrequentError):
     @property
     def clue(self) -> Clue:
         """The error as a clue, which quotes the excerpt."""
-        return Clue("logs", f"{self.service} logs {quoted(self.excerpt)}.", DETAIL, self.since)
+        return Clue("logs", f"{self.service} logs {quote_log_message(self.excerpt)}.", DETAIL, self.since)
 
 
-def frequent_errors(logs: Iterable[LogRecord], onset: float, *, has_alert: bool) -> list[FrequentError]:
+def find_frequent_errors(logs: Iterable[LogRecord], onset: float, *, has_alert: bool) -> list[FrequentError]:
     """Return each kind of line that has become frequent around the onset of a problem, the most frequent first."""
     times_by_kind: dict[tuple[ServiceName, str], list[float]] = {}
     latest_text: dict[tuple[ServiceName, str], str] = {}

@@ -3,21 +3,21 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.aws.account import Resource, ResourceReport
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure, FaultKind
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
-from incident_commander.diagnosis.words import amount
+from incident_commander.diagnosis.words import format_rounded_amount
 
-from .blame import Blamed, blamed_for_state
-from .condition import shortfall_of
-from .evidence import Evidence, evidence_for
-from .explaining import as_response, defect_of
+from .blame import Blamed, find_change_behind_state
+from .condition import describe_shortfall
+from .evidence import SignatureEvidence, collect_signature_evidence
+from .explaining import build_resource_defect, mark_as_response
 from .logged_errors import ANY_ERROR, LoggedError
 from .signatures import Signature
 from .timing import LAG_SECONDS, LEAD_SECONDS, RECENT_SECONDS
-from .view import Account, Points
+from .view import InspectedAccount, Points
 
 _INSTANCE_COUNTS = ("ConcurrentExecutions", "RunningTaskCount")
 _MIN_SCALE_OUT_FACTOR = 1.5
@@ -40,14 +40,16 @@ class _ScaleOut:
     clause: str
 
 
-def matches(signatures: Sequence[Signature], account: Account) -> Iterator[DetectedDefect]:
+def match_signatures(signatures: Sequence[Signature], account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield the defects for some signatures. Only the first one that matches explains a kind of fault or a report."""
     for resource in account.state.resources:
         if resource.is_current and not resource.is_missing:
             yield from _defects_of(resource, [each for each in signatures if each.applies_to(resource)], account)
 
 
-def blamed_service(resource: Resource, error: LoggedError | None, account: Account) -> ServiceName | None:
+def choose_blamed_service(
+    resource: Resource, error: LoggedError | None, account: InspectedAccount
+) -> ServiceName | None:
     """Return the service of a resource. Of those that share it, return the one that is most clearly affected."""
     idle_services = {user.service for user in account.state.using(resource) if user.value("desiredCount") == "0"}
 
@@ -58,7 +60,7 @@ def blamed_service(resource: Resource, error: LoggedError | None, account: Accou
     return max(account.state.users(resource), key=affectedness, default=None)
 
 
-def _defects_of(resource: Resource, signatures: Sequence[Signature], account: Account) -> list[DetectedDefect]:
+def _defects_of(resource: Resource, signatures: Sequence[Signature], account: InspectedAccount) -> list[DetectedDefect]:
     defects: list[DetectedDefect] = []
     explained_faults: set[FaultKind] = set()
     unexplained_reports = list(resource.reports)
@@ -76,7 +78,7 @@ def _defects_of(resource: Resource, signatures: Sequence[Signature], account: Ac
 
 
 def _matches_in_parts(
-    signature: Signature, resource: Resource, reports: Sequence[Report], account: Account
+    signature: Signature, resource: Resource, reports: Sequence[ResourceReport], account: InspectedAccount
 ) -> list[DetectedDefect]:
     parts = _part_names(resource) if signature.parts else [""]
     return [defect for part in parts if (defect := _match(signature, resource, part, reports, account))]
@@ -89,23 +91,23 @@ def _part_names(resource: Resource) -> list[str]:
 
 
 def _match(
-    signature: Signature, resource: Resource, part: str, reports: Sequence[Report], account: Account
+    signature: Signature, resource: Resource, part: str, reports: Sequence[ResourceReport], account: InspectedAccount
 ) -> DetectedDefect | None:
-    evidence = evidence_for(signature, resource, part, reports, account)
+    evidence = collect_signature_evidence(signature, resource, part, reports, account)
     if evidence is None:
         return None
-    service = blamed_service(resource, evidence.error, account)
+    service = choose_blamed_service(resource, evidence.error, account)
     if not service:
         return None
     # A setting that does harm when it is raised, such as a pool's size, may belong to a caller.
     suspects = _with_callers(signature, resource, account) if signature.raised else account.parts_of(resource)
-    blamed = blamed_for_state(signature, suspects, evidence.since, account)
+    blamed = find_change_behind_state(signature, suspects, evidence.since, account)
     if not _is_worth_reporting(signature, resource, evidence, blamed):
         return None
 
     certainty, since = _certainty_and_start(signature, service, evidence, blamed, account)
     scale_out = _scale_out_of_caller(signature, resource, account)
-    defect = defect_of(
+    defect = build_resource_defect(
         signature,
         resource,
         service,
@@ -121,13 +123,15 @@ def _match(
     return _unless_response(replace(defect, cures=cures), signature, resource, account)
 
 
-def _with_callers(signature: Signature, resource: Resource, account: Account) -> list[Resource]:
+def _with_callers(signature: Signature, resource: Resource, account: InspectedAccount) -> list[Resource]:
     """Return the parts of a resource and, if the defect shows in its callers, their resources."""
     callers = account.callers(resource) if signature.logged_by != "own" else []
     return [*account.parts_of(resource), *account.resources_of(callers)]
 
 
-def _is_worth_reporting(signature: Signature, resource: Resource, evidence: Evidence, blamed: Blamed | None) -> bool:
+def _is_worth_reporting(
+    signature: Signature, resource: Resource, evidence: SignatureEvidence, blamed: Blamed | None
+) -> bool:
     """Return whether a match is worth at least a side note."""
     needs_impact = signature.has_signs and (signature.is_bare or signature.needs != "nothing")
     if needs_impact and not evidence.impact:
@@ -141,7 +145,11 @@ def _is_worth_reporting(signature: Signature, resource: Resource, evidence: Evid
 
 
 def _certainty_and_start(
-    signature: Signature, service: ServiceName, evidence: Evidence, blamed: Blamed | None, account: Account
+    signature: Signature,
+    service: ServiceName,
+    evidence: SignatureEvidence,
+    blamed: Blamed | None,
+    account: InspectedAccount,
 ) -> tuple[float, float]:
     """Return how certain it is that a defect has an impact, and when the defect began."""
     if not _has_impact(signature, evidence, blamed, account):
@@ -163,14 +171,16 @@ def _certainty_and_start(
     return (certainty_of_lead if has_weak_report else PROVEN), evidence.since
 
 
-def _certainty_of_old_defect(service: ServiceName, evidence: Evidence, account: Account) -> float:
+def _certainty_of_old_defect(service: ServiceName, evidence: SignatureEvidence, account: InspectedAccount) -> float:
     """Return how certain it is that a defect explains a problem that began long after it."""
     if service in account.alerting:
         return PROBABLE
     return POSSIBLE if evidence.report and service in account.abnormal else LATENT
 
 
-def _has_impact(signature: Signature, evidence: Evidence, blamed: Blamed | None, account: Account) -> bool:
+def _has_impact(
+    signature: Signature, evidence: SignatureEvidence, blamed: Blamed | None, account: InspectedAccount
+) -> bool:
     if evidence.impact:
         return True
     if signature.is_bare:
@@ -181,7 +191,9 @@ def _has_impact(signature: Signature, evidence: Evidence, blamed: Blamed | None,
     return changed_at_onset or evidence.is_new
 
 
-def _signs(signature: Signature, service: ServiceName, evidence: Evidence, account: Account) -> list[Clue]:
+def _signs(
+    signature: Signature, service: ServiceName, evidence: SignatureEvidence, account: InspectedAccount
+) -> list[Clue]:
     """Return the clues to show. A symptom without an error of its own quotes any new error of the service."""
     signs = list(evidence.impact)
     if signature.is_symptom and not evidence.error and (error := account.logged_error([service], ANY_ERROR)):
@@ -189,17 +201,17 @@ def _signs(signature: Signature, service: ServiceName, evidence: Evidence, accou
     return signs + evidence.reached_limits
 
 
-def _placeholders(evidence: Evidence, resource: Resource, part: str) -> dict[str, str]:
+def _placeholders(evidence: SignatureEvidence, resource: Resource, part: str) -> dict[str, str]:
     return {
         "part": part,
         "report": evidence.report.clue.what if evidence.report else "",
-        "shortfall": shortfall_of(resource),
+        "shortfall": describe_shortfall(resource),
         "caller": evidence.error.service if evidence.error else "its callers",
         **evidence.limit_values,
     }
 
 
-def _scale_out_of_caller(signature: Signature, resource: Resource, account: Account) -> _ScaleOut | None:
+def _scale_out_of_caller(signature: Signature, resource: Resource, account: InspectedAccount) -> _ScaleOut | None:
     """Return the caller whose additional instances may have used up a resource's connections."""
     if signature.fault != "connection_pool_exhaustion":
         return None
@@ -210,17 +222,17 @@ def _scale_out_of_caller(signature: Signature, resource: Resource, account: Acco
     return None
 
 
-def _growth_of_instances(points: Points, account: Account) -> str:
+def _growth_of_instances(points: Points, account: InspectedAccount) -> str:
     """Return a phrase such as `from 4 to 20`, or an empty string if the count has not grown much."""
     earlier_peak = max((value for at, value in points if at < account.onset - RECENT_SECONDS), default=None)
     current_peak = max(account.current_values(points), default=0.0)
     if earlier_peak is not None and current_peak > _MIN_SCALE_OUT_FACTOR * earlier_peak:
-        return f"from {amount(earlier_peak, '')} to {amount(current_peak, '')}"
+        return f"from {format_rounded_amount(earlier_peak, '')} to {format_rounded_amount(current_peak, '')}"
     return ""
 
 
 def _cures_in_callers(
-    signature: Signature, error: LoggedError | None, scale_out: _ScaleOut | None, account: Account
+    signature: Signature, error: LoggedError | None, scale_out: _ScaleOut | None, account: InspectedAccount
 ) -> Iterator[Cure]:
     if scale_out and scale_out.resource.kind == "lambda_function":
         yield Cure(action="rate_limit", resource=scale_out.resource.id)
@@ -231,7 +243,7 @@ def _cures_in_callers(
 
 
 def _unless_response(
-    defect: DetectedDefect, signature: Signature, resource: Resource, account: Account
+    defect: DetectedDefect, signature: Signature, resource: Resource, account: InspectedAccount
 ) -> DetectedDefect:
     """Return a defect as a side note if its resource was switched off clearly after the first symptoms."""
     change = defect.change
@@ -239,11 +251,11 @@ def _unless_response(
         return replace(defect, cures=())
     is_in_cloudtrail = bool(change and change.call and change.call.name)
     if signature.is_state and not is_in_cloudtrail and _worked_during_first_symptoms(signature, resource, account):
-        return as_response(defect, account)
+        return mark_as_response(defect, account)
     return defect
 
 
-def _worked_during_first_symptoms(signature: Signature, resource: Resource, account: Account) -> bool:
+def _worked_during_first_symptoms(signature: Signature, resource: Resource, account: InspectedAccount) -> bool:
     """Return whether a resource stopped only after the problem began.
 
     Until CloudTrail reports the call that switched it off, only the resource's metrics show that.

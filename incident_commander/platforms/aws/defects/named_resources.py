@@ -9,13 +9,13 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
-from incident_commander.core.aws.account import AccountState, ApiCall, Link, Resource
-from incident_commander.core.aws.api_calls import HEALTH, object_of
-from incident_commander.core.aws.identifiers import mentioned_names, names_in, names_of
+from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Link, Resource
+from incident_commander.core.aws.api_calls import HEALTH, describe_call_object
+from incident_commander.core.aws.identifiers import extract_distinctive_names, find_resource_names, list_mentioned_names
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import AlertSignal, Change, LogRecord
 
-from .logged_errors import frequent_errors
+from .logged_errors import find_frequent_errors
 
 UNREAD_KIND = "unread"
 """The type of a resource that is known only from a change."""
@@ -29,14 +29,14 @@ _LABELS_OF_ALARM = ("alertname", "account", "region", "metric", "metric_namespac
 _ServicesByName = defaultdict[str, set[ServiceName]]
 
 
-def with_named_resources(
-    state: AccountState,
+def add_named_resources(
+    state: AccountSnapshot,
     changes: Sequence[Change],
     alerts: Sequence[AlertSignal],
     logs: Sequence[LogRecord],
     services: Collection[ServiceName],
     onset: float,
-) -> AccountState:
+) -> AccountSnapshot:
     """Return a state with the resources that were changed and that the incident's services are connected with.
 
     Args:
@@ -58,7 +58,7 @@ def with_named_resources(
             added[call.mentions[0]] = _changed_resource(call, own_service)
         for service in sorted(users):
             used_by[service].append(call.mentions[0])
-    stand_ins = [stand_in_for(service, resource_ids) for service, resource_ids in used_by.items()]
+    stand_ins = [build_stand_in_resource(service, resource_ids) for service, resource_ids in used_by.items()]
     return replace(state, resources=(*state.resources, *added.values(), *stand_ins)) if added else state
 
 
@@ -66,23 +66,25 @@ class _NamesInIncident:
     """The services that each name is connected with."""
 
     def __init__(
-        self, state: AccountState, alerts: Sequence[AlertSignal], logs: Sequence[LogRecord], onset: float
+        self, state: AccountSnapshot, alerts: Sequence[AlertSignal], logs: Sequence[LogRecord], onset: float
     ) -> None:
         self._read_services = {resource.service for resource in state.resources}
         self._watched = _by_name((alert.service, _dimension_values(alert, state)) for alert in alerts)
-        self._own = _by_name((each.service, names_of((each.id, *each.aliases))) for each in state.resources)
+        self._own = _by_name(
+            (each.service, extract_distinctive_names((each.id, *each.aliases))) for each in state.resources
+        )
         self._referred_to = _by_name(
-            (service, names_of(resource.references))
+            (service, extract_distinctive_names(resource.references))
             for resource in state.resources
             if resource.references and not resource.is_missing
             for service in state.users(resource)
         )
-        errors = frequent_errors(logs, onset, has_alert=True)
-        self._in_errors = _by_name((error.service, names_in(error.text)) for error in errors)
+        errors = find_frequent_errors(logs, onset, has_alert=True)
+        self._in_errors = _by_name((error.service, find_resource_names(error.text)) for error in errors)
 
     def watching(self, call: ApiCall) -> ServiceName | None:
         """Return the service whose alarm watches the resource that a call changed."""
-        for position, name in enumerate(mentioned_names(call)):
+        for position, name in enumerate(list_mentioned_names(call)):
             for service in sorted(self._watched[name]):
                 # A later name may be that of a cluster, which a service that was read shares with others.
                 if position == 0 or service not in self._read_services:
@@ -91,7 +93,7 @@ class _NamesInIncident:
 
     def users(self, call: ApiCall) -> set[ServiceName]:
         """Return the services that need the resource that a call changed."""
-        names = mentioned_names(call)
+        names = list_mentioned_names(call)
         # Only the changed resource itself counts here. Unrelated ones share its subnets, roles and keys.
         services = set(self._referred_to[names[0]]) if names else set()
         for name in names:
@@ -100,7 +102,7 @@ class _NamesInIncident:
 
 
 def _calls_on_unread_resources(
-    changes: Sequence[Change], state: AccountState
+    changes: Sequence[Change], state: AccountSnapshot
 ) -> list[tuple[ApiCall, ServiceName | None]]:
     """Return the successful calls that changed none of an account's known resources, the latest first.
 
@@ -117,11 +119,11 @@ def _calls_on_unread_resources(
     return calls
 
 
-def _dimension_values(alert: AlertSignal, state: AccountState) -> set[str]:
+def _dimension_values(alert: AlertSignal, state: AccountSnapshot) -> set[str]:
     labels = dict(alert.labels)
     if (labels.get("account"), labels.get("region")) != (state.account, state.region):
         return set()
-    return names_of(value for label, value in labels.items() if label not in _LABELS_OF_ALARM)
+    return extract_distinctive_names(value for label, value in labels.items() if label not in _LABELS_OF_ALARM)
 
 
 def _by_name(names_of_services: Iterable[tuple[ServiceName | None, set[str]]]) -> _ServicesByName:
@@ -136,10 +138,10 @@ def _by_name(names_of_services: Iterable[tuple[ServiceName | None, set[str]]]) -
 def _changed_resource(call: ApiCall, service: ServiceName | None) -> Resource:
     identifier = call.mentions[0]
     name = identifier.rpartition(":")[2]
-    return Resource(kind=UNREAD_KIND, noun=object_of(call), id=identifier, name=name, service=service)
+    return Resource(kind=UNREAD_KIND, noun=describe_call_object(call), id=identifier, name=name, service=service)
 
 
-def stand_in_for(service: ServiceName, used_ids: Sequence[str] = ()) -> Resource:
+def build_stand_in_resource(service: ServiceName, used_ids: Sequence[str] = ()) -> Resource:
     """Return a resource that represents a service and links it to the resources in `used_ids`."""
     links = tuple(Link(kind="uses", to=resource_id) for resource_id in used_ids)
     return Resource(

@@ -7,8 +7,8 @@ from string import Formatter
 
 from incident_commander.core.aws.account import Resource
 
-from .signatures import signatures
-from .view import Account
+from .signatures import load_defect_signatures
+from .view import InspectedAccount
 
 _REGIONAL_COMMAND = re.compile(r"aws (?!iam |health )")
 
@@ -16,7 +16,7 @@ _REGIONAL_COMMAND = re.compile(r"aws (?!iam |health )")
 class Placeholders:
     """The values of a resource, together with some given ones."""
 
-    def __init__(self, resource: Resource, account: Account, given: Mapping[str, str]) -> None:
+    def __init__(self, resource: Resource, account: InspectedAccount, given: Mapping[str, str]) -> None:
         self._resource = resource
         self._account = account
         self._given = {
@@ -53,7 +53,7 @@ class Placeholders:
 
     def inspection(self) -> str:
         """Return the command that shows the resource and changes nothing, or an empty string if there is none."""
-        return self.command(signatures().inspectors.get(self._resource.kind, ""))
+        return self.command(load_defect_signatures().inspectors.get(self._resource.kind, ""))
 
     def _value(self, name: str) -> str:
         if name in self._given:

@@ -1,6 +1,6 @@
 """Quotes what AWS reports."""
 
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.words import quote_log_message
 
 MAX_HEAD_CHARACTERS = 220
 """How much of the start of a long report is quoted."""
@@ -8,9 +8,9 @@ MAX_TAIL_CHARACTERS = 120
 """How much of its end is quoted. AWS often gives the reason last, after several ARNs."""
 
 
-def quotation(report: str) -> str:
+def quote_aws_report(report: str) -> str:
     """Return a report in quotation marks, without secrets. A long one loses its middle."""
-    text = quoted(report)
+    text = quote_log_message(report)
     if len(text) <= MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS:
         return text
     return f"{text[:MAX_HEAD_CHARACTERS]}…{text[-MAX_TAIL_CHARACTERS:]}"

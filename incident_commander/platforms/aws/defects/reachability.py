@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network, ip_network
 
-from incident_commander.core.aws.account import AccountState, Resource, Rule
+from incident_commander.core.aws.account import AccountSnapshot, NetworkRule, Resource
 
 _INTERNET = IPv4Network("0.0.0.0/0")
 _EPHEMERAL_PORT = 49152
@@ -20,7 +20,7 @@ _AUTHORIZE = "aws ec2 authorize-security-group-{way} --group-id {group} --protoc
 
 
 @dataclass(frozen=True, slots=True)
-class Block:
+class ConnectionBlocker:
     """What blocks a connection. `fix` and `command` are templates for `values`.
 
     Attributes:
@@ -44,7 +44,9 @@ class _Endpoint:
     ranges: Sequence[IPv4Network]
 
 
-def block_between(caller: Resource, target: Resource, port: int, state: AccountState) -> Block | None:
+def find_network_block(
+    caller: Resource, target: Resource, port: int, state: AccountSnapshot
+) -> ConnectionBlocker | None:
     """Return what blocks a connection from a resource in a VPC to another one, or to a host on the internet."""
     client = _endpoint(caller, state)
     server = _endpoint(target, state)
@@ -69,7 +71,7 @@ def is_outside(resource: Resource) -> bool:
     return resource.kind in HOST_KINDS and not resource.service
 
 
-def _endpoint(resource: Resource, state: AccountState) -> _Endpoint:
+def _endpoint(resource: Resource, state: AccountSnapshot) -> _Endpoint:
     subnets = state.linked(resource, "subnet")
     ranges = [_INTERNET] if is_outside(resource) else _ranges(subnets)
     return _Endpoint(groups=state.linked(resource, "security_group"), subnets=subnets, ranges=ranges)
@@ -81,7 +83,7 @@ def _admits(groups: Sequence[Resource], direction: str, port: int, peer: _Endpoi
     return any(_applies(rule, direction, port) and _may_cover(rule, peer) for rule in rules)
 
 
-def _may_cover(rule: Rule, peer: _Endpoint) -> bool:
+def _may_cover(rule: NetworkRule, peer: _Endpoint) -> bool:
     """Return whether a rule may be about a peer. If the peer's addresses are unknown, any range may."""
     is_prefix_list = rule.peer.startswith("pl-")  # its addresses are not read
     if is_prefix_list or any(group.id == rule.peer for group in peer.groups):
@@ -94,9 +96,9 @@ def _may_cover(rule: Rule, peer: _Endpoint) -> bool:
     return any(allowed.is_global if each == _INTERNET else allowed.overlaps(each) for each in peer.ranges)
 
 
-def _missing_inbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> Block:
+def _missing_inbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> ConnectionBlocker:
     group = server.groups[0]
-    return Block(
+    return ConnectionBlocker(
         resources=server.groups,
         why=f"the {group.label} has no rule that allows it",
         fix="Allow port {port} from {peer} in the security group {group}.",
@@ -105,10 +107,10 @@ def _missing_inbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> Bl
     )
 
 
-def _missing_outbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> Block:
+def _missing_outbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> ConnectionBlocker:
     group = client.groups[0]
     peer = server.groups[0].id if server.groups else str(_INTERNET)
-    return Block(
+    return ConnectionBlocker(
         resources=client.groups,
         why=f"the {group.label} has no outbound rule that allows it",
         fix="Allow port {port} to {peer} in the security group {group}.",
@@ -118,8 +120,8 @@ def _missing_outbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> B
 
 
 def _acl_blocks(
-    local: _Endpoint, remote: _Endpoint, state: AccountState, *, outbound_port: int, inbound_port: int
-) -> Iterator[Block | None]:
+    local: _Endpoint, remote: _Endpoint, state: AccountSnapshot, *, outbound_port: int, inbound_port: int
+) -> Iterator[ConnectionBlocker | None]:
     """Yield the result of each network ACL at one end of a connection. ACLs do not apply network a subnet."""
     for subnet in local.subnets:
         peers = [peer for peer in remote.ranges if peer not in _ranges([subnet])]
@@ -129,7 +131,7 @@ def _acl_blocks(
                 yield _acl_block(acl, "in", inbound_port, peer)
 
 
-def _acl_block(acl: Resource, direction: str, port: int, peer: IPv4Network) -> Block | None:
+def _acl_block(acl: Resource, direction: str, port: int, peer: IPv4Network) -> ConnectionBlocker | None:
     if not acl.is_current or not acl.rules:
         return None
     rules = (rule for rule in acl.rules if _applies(rule, direction, port) and _contains(rule, peer))
@@ -139,14 +141,14 @@ def _acl_block(acl: Resource, direction: str, port: int, peer: IPv4Network) -> B
 
     traffic = f"{direction}bound traffic on port {port}"
     if deciding_rule is None or deciding_rule.number >= _DEFAULT_ACL_RULE:
-        return Block(
+        return ConnectionBlocker(
             resources=[acl],
             why=f"no rule of the {acl.label} allows {traffic}",
             fix="Allow that traffic in the network ACL {acl}.",
             command="aws ec2 describe-network-acls --network-acl-ids {acl}",
             values={"acl": acl.id},
         )
-    return Block(
+    return ConnectionBlocker(
         resources=[acl],
         why=f"rule {deciding_rule.number} of the {acl.label} denies {traffic}",
         fix="Remove rule {rule} from the network ACL {acl}.",
@@ -155,7 +157,7 @@ def _acl_block(acl: Resource, direction: str, port: int, peer: IPv4Network) -> B
     )
 
 
-def _route_block(subnet: Resource, peer: IPv4Network, state: AccountState) -> Block | None:
+def _route_block(subnet: Resource, peer: IPv4Network, state: AccountSnapshot) -> ConnectionBlocker | None:
     table = _route_table(subnet, state)
     if table is None or not table.is_current:
         return None
@@ -163,7 +165,7 @@ def _route_block(subnet: Resource, peer: IPv4Network, state: AccountState) -> Bl
     fix, command = _route_repair(peer)
     values = {"table": table.id, "nat": _working_nat_gateway(state)}
     if route is None:
-        return Block(
+        return ConnectionBlocker(
             resources=[table],
             why=f"the {table.label} has no route to {peer}",
             fix=fix,
@@ -175,7 +177,7 @@ def _route_block(subnet: Resource, peer: IPv4Network, state: AccountState) -> Bl
     if route.allows and not (gateway and _is_gone(gateway)):
         return None
     target = f"the {gateway.label}" if gateway else route.target
-    return Block(
+    return ConnectionBlocker(
         resources=[table, gateway] if gateway else [table],
         why=f"the route to {route.peer} in the {table.label} leads to {target}, which no longer exists",
         fix=fix,
@@ -185,7 +187,7 @@ def _route_block(subnet: Resource, peer: IPv4Network, state: AccountState) -> Bl
     )
 
 
-def _route_table(subnet: Resource, state: AccountState) -> Resource | None:
+def _route_table(subnet: Resource, state: AccountSnapshot) -> Resource | None:
     """Return the route table of a subnet, or else the main one of its VPC."""
     for owner in (subnet, *state.linked(subnet, "vpc")):
         if tables := state.linked(owner, "route_table"):
@@ -206,7 +208,7 @@ def _route_repair(peer: IPv4Network) -> tuple[str, str]:
     )
 
 
-def _working_nat_gateway(state: AccountState) -> str:
+def _working_nat_gateway(state: AccountSnapshot) -> str:
     available = (gateway.id for gateway in state.of("nat_gateway") if gateway.value("State") == "available")
     return next(available, "NAT_GATEWAY_ID")
 
@@ -215,15 +217,15 @@ def _is_gone(gateway: Resource) -> bool:
     return gateway.is_missing or gateway.value("State") in ("deleted", "deleting", "failed")
 
 
-def _prefix_length(route: Rule) -> int:
+def _prefix_length(route: NetworkRule) -> int:
     return int(route.peer.partition("/")[2])
 
 
-def _applies(rule: Rule, direction: str, port: int) -> bool:
+def _applies(rule: NetworkRule, direction: str, port: int) -> bool:
     return rule.direction == direction and rule.ports[0] <= port <= rule.ports[1]
 
 
-def _contains(rule: Rule, peer: IPv4Network) -> bool:
+def _contains(rule: NetworkRule, peer: IPv4Network) -> bool:
     return (network := _range(rule.peer)) is not None and peer.subnet_of(network)
 
 

@@ -9,14 +9,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.aws.account import Resource, ResourceReport
 from incident_commander.diagnosis.clues import Clue
 
-from .condition import condition_of
-from .quoting import quotation
-from .signatures import Signature, signatures
+from .condition import assess_resource_condition
+from .quoting import quote_aws_report
+from .signatures import Signature, load_defect_signatures
 from .timing import CURRENT_SECONDS, LEAD_SECONDS, MAX_REPORT_AGE_SECONDS
-from .view import Account
+from .view import InspectedAccount
 
 _MIN_RECURRENCES = 3
 """A failure that has happened this often is a loop, even if the resource looks healthy between two rounds."""
@@ -38,18 +38,18 @@ class ReportedFailure:
     is_lead: bool
 
 
-def reported_failure(
-    signature: Signature, resource: Resource, reports: Sequence[Report], account: Account
+def find_reported_failure(
+    signature: Signature, resource: Resource, reports: Sequence[ResourceReport], account: InspectedAccount
 ) -> ReportedFailure | None:
     """Return the failure that some reports of a resource describe, or None if there is none or it has ended."""
-    condition = condition_of(resource)
+    condition = assess_resource_condition(resource)
     if signature.is_fallback and condition != "failing":
         return None
     matching = [report for report in reports if signature.describes(report)]
     # A service whose tasks keep crashing reaches a steady state between the crashes.
     if signature.after_recovery != "nothing" and _keeps_recurring(matching, account):
         return ReportedFailure(_quotation(signature, matching, account), is_lead=False)
-    if present := about_the_present(resource, matching, account):
+    if present := select_current_reports(resource, matching, account):
         return ReportedFailure(_quotation(signature, present, account), is_lead=False)
 
     unresolved = _since_last_recovery(resource, matching)
@@ -60,19 +60,21 @@ def reported_failure(
     return None
 
 
-def about_the_present(resource: Resource, reports: Sequence[Report], account: Account) -> list[Report]:
+def select_current_reports(
+    resource: Resource, reports: Sequence[ResourceReport], account: InspectedAccount
+) -> list[ResourceReport]:
     """Return the reports of one failure that describe the present. A report without a time is part of the state."""
     unresolved = _since_last_recovery(resource, reports)
-    condition = condition_of(resource)
+    condition = assess_resource_condition(resource)
     is_part_of_state = any(report.at is None for report in unresolved)
     is_uncontradicted = condition == "unknown" and _reach_the_problem(unresolved, account)
     lasts = condition == "failing" or is_part_of_state or is_uncontradicted or _keeps_recurring(unresolved, account)
     return unresolved if lasts else []
 
 
-def _since_last_recovery(resource: Resource, reports: Sequence[Report]) -> list[Report]:
+def _since_last_recovery(resource: Resource, reports: Sequence[ResourceReport]) -> list[ResourceReport]:
     """Return the reports that no later event of a resource says have ended."""
-    recovery = signatures().states.recovery
+    recovery = load_defect_signatures().states.recovery
     recoveries = [report.at for report in resource.reports if report.at and recovery.search(report.text)]
     if not recoveries:
         return list(reports)
@@ -80,12 +82,12 @@ def _since_last_recovery(resource: Resource, reports: Sequence[Report]) -> list[
     return [report for report in reports if report.at is None or report.at > recovered_at]
 
 
-def _reach_the_problem(reports: Sequence[Report], account: Account) -> bool:
+def _reach_the_problem(reports: Sequence[ResourceReport], account: InspectedAccount) -> bool:
     """Return whether any report was made shortly before the problem began, or later."""
     return any(at >= account.onset - MAX_REPORT_AGE_SECONDS for at in _times(reports))
 
 
-def _keeps_recurring(reports: Sequence[Report], account: Account) -> bool:
+def _keeps_recurring(reports: Sequence[ResourceReport], account: InspectedAccount) -> bool:
     """Return whether a failure has happened several times around the problem, the last time just now."""
     occurrences: list[float] = []
     for at in _times(reports):
@@ -95,20 +97,20 @@ def _keeps_recurring(reports: Sequence[Report], account: Account) -> bool:
     return len(occurrences) >= _MIN_RECURRENCES and occurrences[-1] >= account.now - CURRENT_SECONDS
 
 
-def _quotation(signature: Signature, reports: Sequence[Report], account: Account) -> Clue:
+def _quotation(signature: Signature, reports: Sequence[ResourceReport], account: InspectedAccount) -> Clue:
     """Return the latest of the most telling reports as a clue."""
 
-    def relevance(report: Report) -> tuple[bool, bool, datetime]:
-        gives_reason = not signatures().states.without_reason.search(report.text)
+    def relevance(report: ResourceReport) -> tuple[bool, bool, datetime]:
+        gives_reason = not load_defect_signatures().states.without_reason.search(report.text)
         is_preferred = report.at is None or "exited" in report.text  # the present state, or why a container ended
         return gives_reason, is_preferred, report.at or account.state.at
 
     text = _SERVICE_PREFIX.sub("", max(reports, key=relevance).text)
     strength = min(1.0, len(reports) / signature.min_reports)
-    return Clue("account", quotation(text), strength, _start_of(_times(reports), account))
+    return Clue("account", quote_aws_report(text), strength, _start_of(_times(reports), account))
 
 
-def _start_of(times: Sequence[float], account: Account) -> float | None:
+def _start_of(times: Sequence[float], account: InspectedAccount) -> float | None:
     """Return when a series of reports began. One failure long before the problem does not make it an old problem."""
     recent_times = [at for at in times if at >= account.onset - LEAD_SECONDS]
     are_mostly_old = len(times) > 2 * len(recent_times)
@@ -117,5 +119,5 @@ def _start_of(times: Sequence[float], account: Account) -> float | None:
     return recent_times[0] if recent_times else None
 
 
-def _times(reports: Sequence[Report]) -> list[float]:
+def _times(reports: Sequence[ResourceReport]) -> list[float]:
     return sorted(report.at.timestamp() for report in reports if report.at)

@@ -64,7 +64,7 @@ class ServiceError:
         return next((fault for fault, codes in _CODES_OF_FAULTS.items() if codes.search(self.code)), "bad_config")
 
 
-def service_error_in(text: str) -> ServiceError | None:
+def parse_aws_service_error(text: str) -> ServiceError | None:
     """Return the error of an AWS service that a log record quotes, or None."""
     if len(text) > 2 * MAX_TEXT_CHARACTERS:
         text = f"{text[:MAX_TEXT_CHARACTERS]}\n{text[-MAX_TEXT_CHARACTERS:]}"

@@ -8,9 +8,9 @@ from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
 
 from .checks.states import bad_state
-from .explaining import defect_of
+from .explaining import build_resource_defect
 from .signatures import Signature
-from .view import Account
+from .view import InspectedAccount
 
 _DOWN_STATES = ("stopping", "stopped", "shutting-down", "terminated")
 _NO_USABLE_TARGET = Signature(
@@ -22,7 +22,9 @@ _NO_USABLE_TARGET = Signature(
 )
 
 
-def as_lead(defect: DetectedDefect, causes: Sequence[DetectedDefect], account: Account) -> DetectedDefect:
+def promote_note_to_lead(
+    defect: DetectedDefect, causes: Sequence[DetectedDefect], account: InspectedAccount
+) -> DetectedDefect:
     """Return a side note about a missing resource as a suspect, if its user has an alarm that nothing explains."""
     is_about_missing = defect.resource is not None and defect.resource.is_missing
     is_explained = any(defect.service in cause.affected and cause.certainty >= PROBABLE for cause in causes)
@@ -31,7 +33,7 @@ def as_lead(defect: DetectedDefect, causes: Sequence[DetectedDefect], account: A
     return defect
 
 
-def as_part_of_cause(note: DetectedDefect, causes: Sequence[DetectedDefect]) -> DetectedDefect:
+def promote_merged_note(note: DetectedDefect, causes: Sequence[DetectedDefect]) -> DetectedDefect:
     """Return a side note as a defect if it was merged into a cause, as the second of two stopped instances is."""
     for cause in causes:
         if cause.service == note.service and any(sign.what == note.what for sign in cause.signs):
@@ -39,7 +41,7 @@ def as_part_of_cause(note: DetectedDefect, causes: Sequence[DetectedDefect]) -> 
     return note
 
 
-def with_unusable_balancers(defects: Sequence[DetectedDefect], account: Account) -> list[DetectedDefect]:
+def add_unusable_balancers(defects: Sequence[DetectedDefect], account: InspectedAccount) -> list[DetectedDefect]:
     """Return the defects with each load balancer that has no usable target, or with the stopped instances behind it."""
     completed = list(defects)
     for balancer in account.current("load_balancer"):
@@ -53,21 +55,21 @@ def with_unusable_balancers(defects: Sequence[DetectedDefect], account: Account)
             for defect in completed
         ]
         if all(defect.is_latent or services.isdisjoint(defect.affected) for defect in completed):
-            defect = defect_of(_NO_USABLE_TARGET, balancer, balancer.service, account, since=account.now)
+            defect = build_resource_defect(_NO_USABLE_TARGET, balancer, balancer.service, account, since=account.now)
             completed.append(
                 replace(defect, is_dated=False, check=bad_state.__name__, account=account.state.name, affected=services)
             )
     return completed
 
 
-def _may_have_usable_target(group: Resource, account: Account) -> bool:
+def _may_have_usable_target(group: Resource, account: InspectedAccount) -> bool:
     targets, unhealthy = group.value("targets"), group.value("unhealthy")
     if not (targets.isdecimal() and unhealthy.isdecimal()):  # their health was not read
         return True
     return int(targets) > max(int(unhealthy), len(_stopped_targets(group, account)))
 
 
-def _stopped_targets(group: Resource, account: Account) -> list[Resource]:
+def _stopped_targets(group: Resource, account: InspectedAccount) -> list[Resource]:
     return [target for target in account.state.linked(group, "instance") if target.value("State") in _DOWN_STATES]
 
 

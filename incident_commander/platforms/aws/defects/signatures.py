@@ -8,12 +8,12 @@ from typing import Literal
 
 from pydantic import field_validator
 
-from incident_commander.core.aws.account import Report, Resource
+from incident_commander.core.aws.account import Resource, ResourceReport
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.texts.title_limit import MAX_TITLE_WORDS
-from incident_commander.diagnosis.meaning.observation_kinds import observation_kinds
+from incident_commander.diagnosis.meaning.observation_kinds import load_observation_kinds
 
 _TITLE_PLACEHOLDERS = {
     "service": 1,
@@ -31,7 +31,7 @@ _TITLE = re.compile(r"(?:[a-z{]|AWS )[\w {},'/-]*[\w}]")
 """Matches a clause that begins in lower case or with a name, and has no quotation marks and no full stop."""
 
 
-class Reach(Value):
+class LimitComparison(Value):
     """A comparison of a metric or a status with a limit, which is a number or the name of a setting."""
 
     used: str
@@ -61,7 +61,7 @@ class Signature(Value):
     min_reports: int = 1
     after_recovery: Literal["nothing", "lead", "cause"] = "nothing"
     is_fallback: bool = False
-    reaches: tuple[Reach, ...] = ()
+    reaches: tuple[LimitComparison, ...] = ()
     logs: re.Pattern[str] | None = None
     errors: frozenset[str] = frozenset()
     rises: tuple[str, ...] = ()
@@ -99,7 +99,7 @@ class Signature(Value):
     @field_validator("errors")
     @classmethod
     def _check_errors(cls, kinds: frozenset[str]) -> frozenset[str]:
-        if unknown := kinds - observation_kinds().keys():
+        if unknown := kinds - load_observation_kinds().keys():
             raise ValueError(f"{min(unknown)!r} is not a kind of error; use one from observation_kinds.toml")
         return kinds
 
@@ -107,7 +107,7 @@ class Signature(Value):
         """Return whether the signature is about the type of a resource. A fallback is about all types."""
         return self.is_fallback or resource.kind in self.kinds
 
-    def describes(self, report: Report) -> bool:
+    def describes(self, report: ResourceReport) -> bool:
         """Return whether a report by AWS has the words that the signature looks for."""
         return self.says is not None and self.says.search(report.text) is not None
 
@@ -127,7 +127,7 @@ class Signature(Value):
         return bool(self.when) and not self.is_symptom
 
 
-class Counts(Value):
+class CountFields(Value):
     """The fields that say how many tasks or instances a resource runs, and how many it should run."""
 
     running: str
@@ -138,7 +138,7 @@ class Counts(Value):
 class States(Value):
     """The fields and words that show whether a reported failure still lasts."""
 
-    counts: dict[str, Counts]
+    counts: dict[str, CountFields]
     healthy: re.Pattern[str]
     failing: re.Pattern[str]
     recovery: re.Pattern[str]
@@ -157,6 +157,6 @@ class Signatures(Value):
 
 
 @cache
-def signatures() -> Signatures:
+def load_defect_signatures() -> Signatures:
     """Load and validate `signatures.toml`."""
     return load_toml(Path(__file__).with_name("signatures.toml"), Signatures)

@@ -5,13 +5,17 @@ from dataclasses import dataclass, replace
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.account_fields import is_known_in_full
 from incident_commander.core.diagnosis.findings import Cure
-from incident_commander.diagnosis.changes.overwriting import later_releases, overwritten_release, overwritten_setting
+from incident_commander.diagnosis.changes.overwriting import (
+    describe_overwritten_releases,
+    describe_overwritten_setting,
+    find_later_releases,
+)
 
-from .blame import Blamed, release_of
-from .change_content import edits_of
+from .blame import Blamed, find_recent_release
+from .change_content import list_change_edits
 from .placeholders import Placeholders
-from .signatures import signatures
-from .view import Account
+from .signatures import load_defect_signatures
+from .view import InspectedAccount
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,25 +34,25 @@ class Undoing:
     release: str = ""
 
 
-def undoing(blamed: Blamed, since: float, account: Account) -> Undoing | None:
+def plan_change_undo(blamed: Blamed, since: float, account: InspectedAccount) -> Undoing | None:
     """Return how to undo a change, or None if its earlier state is unknown or is already back."""
     resource = blamed.resource
     if blamed.change.kind == "deploy":
         return _rolling_back(blamed, account)
     # A function's setting reaches an alias only with a release, and only a rollback takes it back.
-    if _alias_of(resource) and (release := release_of([resource], since, account)):
+    if _alias_of(resource) and (release := find_recent_release([resource], since, account)):
         return _rolling_back(release, account)
     edit = blamed.edit
     if edit is None or edit.before is None:
         return None
-    undo = restoring(resource, edit.setting, edit.before, account)
+    undo = plan_setting_restore(resource, edit.setting, edit.before, account)
     if undo is None:
         return None
-    warning = overwritten_setting(resource, edit.setting, blamed.change, account.changes)
+    warning = describe_overwritten_setting(resource, edit.setting, blamed.change, account.changes)
     return replace(undo, instruction=f"{undo.instruction} {warning}".strip())
 
 
-def restoring(resource: Resource, setting: str, previous: str, account: Account) -> Undoing | None:
+def plan_setting_restore(resource: Resource, setting: str, previous: str, account: InspectedAccount) -> Undoing | None:
     """Return how to give a setting a value, or None if it has it, it is cut or hidden, or no command sets it."""
     part, name = _split_setting(setting)
     setter_name = f"part.{name}" if part else name
@@ -70,10 +74,10 @@ def _split_setting(setting: str) -> tuple[str, str]:
     return part, name
 
 
-def _rolling_back(release: Blamed, account: Account) -> Undoing:
+def _rolling_back(release: Blamed, account: InspectedAccount) -> Undoing:
     resource = release.resource
     alias = _alias_of(resource)
-    later = later_releases(release.change, (change for change, _ in account.changes_to([resource], account.now)))
+    later = find_later_releases(release.change, (change for change, _ in account.changes_to([resource], account.now)))
     version = _version_before(release, alias, account)
     if not version and not later:
         version = _preceding(resource, alias)
@@ -89,23 +93,23 @@ def _rolling_back(release: Blamed, account: Account) -> Undoing:
 
     if later:
         # The rollback action goes back by one release, which would restore the one that caused the defect.
-        return Undoing(cure=None, instruction=f"{instruction} {overwritten_release(later)}", command=command)
+        return Undoing(cure=None, instruction=f"{instruction} {describe_overwritten_releases(later)}", command=command)
     cure = Cure(action="rollback", resource=resource.id)
     return Undoing(cure=cure, instruction=instruction, command=command, release=release.change.reference)
 
 
-def _rollback_command(resource: Resource, alias: str, version: str, account: Account) -> str:
+def _rollback_command(resource: Resource, alias: str, version: str, account: InspectedAccount) -> str:
     template = _setter(resource, "FunctionVersion" if alias else "taskDefinition")
     values = {"value": version, "part": alias.rpartition(".")[0]}
     return Placeholders(resource, account, values).command(template)
 
 
-def _version_before(release: Blamed, alias: str, account: Account) -> str:
+def _version_before(release: Blamed, alias: str, account: InspectedAccount) -> str:
     """Return the version that an alias pointed to before a release, or an empty string if that is unknown."""
     for change, _ in reversed(account.changes_to([release.resource], account.now)):
         if change.at < release.change.at:
             continue
-        for edit in edits_of(change):
+        for edit in list_change_edits(change):
             if edit.setting == alias:
                 return edit.before or ""
     return ""
@@ -125,4 +129,4 @@ def _alias_of(resource: Resource) -> str:
 
 
 def _setter(resource: Resource, setting: str) -> str:
-    return signatures().setters.get(resource.kind, {}).get(setting, "")
+    return load_defect_signatures().setters.get(resource.kind, {}).get(setting, "")

@@ -6,18 +6,18 @@ from functools import cached_property
 from itertools import pairwise
 from statistics import mean
 
-from incident_commander.core.aws.account import AccountState, Resource
-from incident_commander.core.aws.identifiers import words_in
-from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS, period_of
+from incident_commander.core.aws.account import AccountSnapshot, Resource
+from incident_commander.core.aws.identifiers import split_identifier_words
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, MINUTE_SECONDS, infer_metric_period
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change, LogRecord
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
-from incident_commander.diagnosis.words import amount
+from incident_commander.diagnosis.words import format_rounded_amount
 
-from .condition import shortfall_of
-from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, Wanted, frequent_errors
+from .condition import describe_shortfall
+from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, Wanted, find_frequent_errors
 from .timing import BASELINE_SECONDS, CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
 Points = Sequence[tuple[float, float]]
@@ -48,7 +48,7 @@ _MIN_SHARE_OF_MAIN_ERROR = 0.25
 
 
 @dataclass(frozen=True)
-class Account:
+class InspectedAccount:
     """One account and region, as the checks see it.
 
     Attributes:
@@ -57,7 +57,7 @@ class Account:
         abnormal: The services that have an alert or harmful deviations.
     """
 
-    state: AccountState
+    state: AccountSnapshot
     logs: Sequence[LogRecord] = ()
     changes: Sequence[Change] = ()
     dependencies: Mapping[ServiceName, frozenset[ServiceName]] = field(default_factory=dict)
@@ -93,14 +93,14 @@ class Account:
         for resource in self.state.resources:
             texts += (resource.id, *resource.aliases, *resource.references, *resource.settings.values())
             texts += (report.text for report in resource.reports)
-        return frozenset(word for text in texts for word in words_in(text))
+        return frozenset(word for text in texts for word in split_identifier_words(text))
 
     def needs(self, service: ServiceName) -> frozenset[ServiceName]:
         """Return the services whose failure a service can show. A queue shows that of its senders and consumers."""
         users = []
         if service in self.queues:
             users = [name for name, called in self.dependencies.items() if service in called]
-        return frozenset(users).union(*(reached_from(each, self.dependencies) for each in (service, *users)))
+        return frozenset(users).union(*(find_reachable_services(each, self.dependencies) for each in (service, *users)))
 
     def resources_of(self, services: Collection[ServiceName]) -> list[Resource]:
         """Return the resources that belong to some services."""
@@ -144,7 +144,7 @@ class Account:
         response while its resource lacks tasks or instances.
         """
         is_early_release = change.kind == "deploy" and change.at.timestamp() <= self.onset
-        if is_early_release and shortfall_of(resource):
+        if is_early_release and describe_shortfall(resource):
             return False
         return self.first_symptoms.before(change.at.timestamp(), self.state.users(resource)) is not None
 
@@ -213,7 +213,7 @@ class Account:
         if high_times[-1] + period < min(self.onset, self.now - CURRENT_SECONDS + _MIN_HIGH_SECONDS):
             return None
         recent_times = [at for at in high_times if at >= self.onset - LEAD_SECONDS] or high_times[-1:]
-        what = f"{name} of {part or resource.service or resource.name} rose to {amount(max(high_values), '')}."
+        what = f"{name} of {part or resource.service or resource.name} rose to {format_rounded_amount(max(high_values), '')}."
         return Clue("metrics", what, DETAIL, _start_of_first_run(recent_times, period))
 
     def stop(self, resource: Resource, name: str, part: str = "") -> Clue | None:
@@ -278,11 +278,11 @@ class Account:
 
     @cached_property
     def _frequent_errors(self) -> list[FrequentError]:
-        return frequent_errors(self.logs, self.onset, has_alert=bool(self.began))
+        return find_frequent_errors(self.logs, self.onset, has_alert=bool(self.began))
 
 
 def _period(points: Points) -> int:
-    return period_of([at for at, _ in points])
+    return infer_metric_period([at for at, _ in points])
 
 
 def _max_age(period: int, delay_seconds: int) -> int:

@@ -30,33 +30,33 @@ from .resource_type import Read, ResourceType
 from .storage import dynamodb, ebs, elasticache, opensearch, rds, s3
 
 _TYPES = (
-    ecs.Service,
-    lambda_.Function,
+    ecs.EcsServiceType,
+    lambda_.LambdaFunctionType,
     lambda_.EventSourceMapping,
     load_balancing.LoadBalancer,
     load_balancing.TargetGroup,
-    acm.Certificate,
+    acm.AcmCertificate,
     waf.WebAcl,
-    waf.RuleSet,
+    waf.WafRuleSet,
     api_gateway.RestApi,
     api_gateway.HttpApi,
     api_gateway.UsagePlan,
-    sqs.Queue,
-    sns.Topic,
-    kinesis.Stream,
-    eventbridge.EventRule,
-    dynamodb.Table,
-    rds.Instance,
-    rds.Cluster,
-    rds.Proxy,
+    sqs.SqsQueueType,
+    sns.SnsTopic,
+    kinesis.KinesisStream,
+    eventbridge.EventBridgeRule,
+    dynamodb.DynamoDbTable,
+    rds.RdsDbInstance,
+    rds.RdsCluster,
+    rds.RdsProxy,
     rds.ParameterGroup,
     elasticache.Cache,
     opensearch.Domain,
-    auto_scaling.Group,
-    auto_scaling.ScalableTarget,
+    auto_scaling.AutoScalingGroupType,
+    auto_scaling.ScalableTargetType,
     launch_templates.LaunchTemplate,
-    ec2_instances.Instance,
-    ebs.Volume,
+    ec2_instances.Ec2Instance,
+    ebs.EbsVolume,
     vpc.SecurityGroup,
     vpc.Subnet,
     vpc.Vpc,
@@ -64,8 +64,8 @@ _TYPES = (
     vpc.NetworkAcl,
     vpc.NatGateway,
     iam.Role,
-    secrets_manager.Secret,
-    ssm.Parameter,
+    secrets_manager.SecretsManagerSecret,
+    ssm.SsmParameter,
     kms.Key,
     s3.Bucket,
     cloudfront.Distribution,
@@ -73,31 +73,31 @@ _TYPES = (
     route53.Record,
     route53.HealthCheck,
     step_functions.StateMachine,
-    ecr.Repository,
-    logs.LogGroup,
-    hosts.Host,  # This comes last, because its pattern matches every host name.
+    ecr.EcrRepository,
+    logs.LogGroupType,
+    hosts.HostNameType,  # This comes last, because its pattern matches every host name.
 )
 
 RESOURCE_TYPES: Mapping[str, ResourceType] = {kind.key: kind() for kind in _TYPES}
 """The types by their keys. If several match an identifier, the first one is used."""
 
 
-def all_reads() -> list[Read]:
+def list_resource_reads() -> list[Read]:
     """Return every call that lists or describes resources."""
     return [read for kind in RESOURCE_TYPES.values() for read in (*kind.listing, *kind.reads)]
 
 
-def global_types() -> list[ResourceType]:
+def list_global_types() -> list[ResourceType]:
     """Return the types whose resources belong to no region. Their metrics and alarms are in the home region."""
     return [kind for kind in RESOURCE_TYPES.values() if any(read.is_global for read in kind.listing)]
 
 
-def types_by_metrics_rank() -> list[ResourceType]:
+def list_types_by_metrics_rank() -> list[ResourceType]:
     """Return the types, starting with those whose metrics and dimensions take precedence."""
     return sorted(RESOURCE_TYPES.values(), key=lambda kind: kind.metrics_rank)
 
 
 @lru_cache
-def naming_dimensions(namespace: str) -> tuple[str, ...]:
+def list_naming_dimensions(namespace: str) -> tuple[str, ...]:
     """Return the dimensions that name a resource in a CloudWatch namespace, in the order of their precedence."""
-    return tuple(kind.dimension for kind in types_by_metrics_rank() if kind.is_named_in(namespace))
+    return tuple(kind.dimension for kind in list_types_by_metrics_rank() if kind.is_named_in(namespace))

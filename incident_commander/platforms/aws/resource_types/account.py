@@ -1,7 +1,7 @@
 """Describes the metrics, limits and log groups that belong to no type of resource."""
 
-from .metric_sets import Ratio, Set, gauge, latencies, rate
-from .resource_type import Limit
+from .metric_sets import Ratio, Set, define_gauge, define_latencies, define_rate
+from .resource_type import ResourceLimit
 
 APPLICATION_METRIC_SETS = (
     Set(
@@ -9,10 +9,10 @@ APPLICATION_METRIC_SETS = (
         dimensions=("Environment", "Service"),
         service="Service",
         metrics=(
-            rate("Latency", "request_rate", stat="SampleCount"),
-            gauge("Fault", "Average", "error_ratio", "ratio"),
-            gauge("Error", "Average", "client_error_ratio", "ratio"),
-            *latencies("Latency"),
+            define_rate("Latency", "request_rate", stat="SampleCount"),
+            define_gauge("Fault", "Average", "error_ratio", "ratio"),
+            define_gauge("Error", "Average", "client_error_ratio", "ratio"),
+            *define_latencies("Latency"),
         ),
     ),
 )
@@ -34,13 +34,13 @@ OTHER_LOG_GROUP_PREFIXES = ("/aws/apprunner/",)
 """What precedes a service's name in the log groups of the AWS services whose resources are not read."""
 
 
-def _vcpu_quota(service: str, instance_class: str) -> Limit:
+def _vcpu_quota(service: str, instance_class: str) -> ResourceLimit:
     dimensions = {"Service": service, "Type": "Resource", "Resource": "vCPU", "Class": instance_class}
-    return Limit("quota", "AWS/Usage", dimensions, {"ResourceCount": "vcpus"})
+    return ResourceLimit("quota", "AWS/Usage", dimensions, {"ResourceCount": "vcpus"})
 
 
 QUOTAS = (
-    Limit("quota", "AWS/Lambda", {}, {"ConcurrentExecutions": "concurrent_executions"}),
+    ResourceLimit("quota", "AWS/Lambda", {}, {"ConcurrentExecutions": "concurrent_executions"}),
     _vcpu_quota("EC2", "Standard/OnDemand"),
     _vcpu_quota("EC2", "Standard/Spot"),
     _vcpu_quota("EC2", "G/OnDemand"),

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Problem, Report
+from incident_commander.core.aws.account import ResourceProblem, ResourceReport
 
 from .document import Document, Json
-from .launch_templates import identifier_of
-from .metric_sets import MetricDefinition, Set, gauge
+from .launch_templates import identify_launch_template
+from .metric_sets import CloudWatchMetricDefinition, Set, define_gauge
 from .resource_type import Measures, Read, Relation, Request, ResourceType
 
 MAX_ACTIVITIES = 20
@@ -25,13 +25,13 @@ def _template_of(group: Document) -> Document:
     return group.child("LaunchTemplate") or group.child(mixed)
 
 
-def _metric_set(namespace: str, *metrics: MetricDefinition) -> Set:
+def _metric_set(namespace: str, *metrics: CloudWatchMetricDefinition) -> Set:
     return Set(
         namespace=namespace, dimensions=("AutoScalingGroupName",), service="AutoScalingGroupName", metrics=metrics
     )
 
 
-class Group(ResourceType):
+class AutoScalingGroupType(ResourceType):
     """An Auto Scaling group."""
 
     key = "auto_scaling_group"
@@ -65,14 +65,14 @@ class Group(ResourceType):
     metric_sets = (
         _metric_set(
             "AWS/EC2",
-            gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
-            gauge("StatusCheckFailed", "Sum", "failed_status_checks", "count"),
+            define_gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
+            define_gauge("StatusCheckFailed", "Sum", "failed_status_checks", "count"),
         ),
-        _metric_set("AWS/AutoScaling", gauge("GroupInServiceInstances", "Minimum", "instances", "count")),
+        _metric_set("AWS/AutoScaling", define_gauge("GroupInServiceInstances", "Minimum", "instances", "count")),
         _metric_set(
             "CWAgent",
-            gauge("mem_used_percent", "Maximum", "memory_utilization", "percent"),
-            gauge("disk_used_percent", "Maximum", "disk_utilization", "percent"),
+            define_gauge("mem_used_percent", "Maximum", "memory_utilization", "percent"),
+            define_gauge("disk_used_percent", "Maximum", "disk_utilization", "percent"),
         ),
     )
 
@@ -98,28 +98,28 @@ class Group(ResourceType):
         yield Relation("part", group.texts("TargetGroupARNs"))
         instances = sorted(group.children("Instances"), key=lambda instance: instance.text("HealthStatus") == "Healthy")
         yield Relation("part", [instance.text("InstanceId") for instance in instances])
-        yield Relation("uses", [identifier_of(_template_of(group))], through="LaunchTemplateId")
+        yield Relation("uses", [identify_launch_template(_template_of(group))], through="LaunchTemplateId")
         yield Relation("uses", group.texts("security_groups"))
         yield Relation("uses", group.text("VPCZoneIdentifier").split(","))
 
-    def reports(self, group: Document) -> Iterator[Report]:
+    def reports(self, group: Document) -> Iterator[ResourceReport]:
         activities = group.children("activities")
         for activity in activities:
             if activity.text("StatusCode") in ("Failed", "Cancelled"):
-                yield Report(text=activity.text("StatusMessage"), at=activity.time("StartTime"))
+                yield ResourceReport(text=activity.text("StatusMessage"), at=activity.time("StartTime"))
         for activity in activities:
             cause = activity.text("Cause")
             if "health check" in cause or "Spot" in cause:
-                yield Report(text=cause, at=activity.time("StartTime"))
+                yield ResourceReport(text=cause, at=activity.time("StartTime"))
         successful = (activity for activity in activities if activity.text("StatusCode") == "Successful")
         launches = [activity for activity in successful if activity.text("Description").startswith("Launching")]
         for launch in launches[:1]:  # the newest one shows that the failures before it have ended
-            yield Report(text=launch.text("Description"), at=launch.time("StartTime"))
+            yield ResourceReport(text=launch.text("Description"), at=launch.time("StartTime"))
 
-    def problems(self, group: Document) -> Iterator[Problem]:
+    def problems(self, group: Document) -> Iterator[ResourceProblem]:
         states = group.texts("Instances.LifecycleState")
         if "Pending:Wait" in states and "InService" not in states:
-            yield Problem(
+            yield ResourceProblem(
                 fault="service_down",
                 what="waits for a lifecycle hook",
                 reason="No instance is InService, and new ones are in Pending:Wait",
@@ -134,7 +134,7 @@ class Group(ResourceType):
         yield Measures("AWS/AutoScaling", dimensions, dict.fromkeys(sizes, "Maximum"), settings=sizes)
 
 
-class ScalableTarget(ResourceType):
+class ScalableTargetType(ResourceType):
     """The range within which Application Auto Scaling keeps an ECS service, a table or an index."""
 
     key = "scalable_target"

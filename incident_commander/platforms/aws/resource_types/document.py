@@ -137,7 +137,7 @@ class Document:
 
     def arn(self, api: str, resource: str) -> str:
         """Return the ARN of a resource in the same account and region."""
-        return arn_in(self.where, api, resource)
+        return build_arn(self.where, api, resource)
 
     def unexpected(self, path: str, problem: str) -> UnexpectedAnswer:
         """Return the error for a field, with a `problem` such as `is missing`."""
@@ -149,7 +149,7 @@ class Document:
         if isinstance(value, dict):
             return value.get(name)
         if isinstance(value, list):
-            return _flattened([self._step(item, name, path) for item in value])
+            return _flatten_values([self._step(item, name, path) for item in value])
         raise self.unexpected(path, "is not inside an object")
 
     def _one(self, path: str, expected: type[T], noun: str) -> T | None:
@@ -159,7 +159,7 @@ class Document:
         raise self.unexpected(path, f"is not {noun}")
 
     def _all(self, path: str, expected: type[T], noun: str) -> list[T]:
-        values = _flattened([self.value(path)])
+        values = _flatten_values([self.value(path)])
         fitting = [value for value in values if isinstance(value, expected)]
         if len(fitting) < len(values):
             raise self.unexpected(path, f"is not {noun}")
@@ -175,17 +175,17 @@ class Document:
         return f"{self.path}.{path}" if self.path else path
 
 
-def arn_in(where: Where, api: str, resource: str) -> str:
+def build_arn(where: Where, api: str, resource: str) -> str:
     """Return the ARN of a resource in an account and region."""
     return f"arn:{where.partition}:{api}:{where.region}:{where.account}:{resource}"
 
 
-def _flattened(values: list[JsonValue]) -> list[JsonValue]:
+def _flatten_values(values: list[JsonValue]) -> list[JsonValue]:
     """Return the values in nested lists, without nulls."""
     flat: list[JsonValue] = []
     for value in values:
         if isinstance(value, list):
-            flat += _flattened(value)
+            flat += _flatten_values(value)
         elif value is not None:
             flat.append(value)
     return flat

@@ -4,11 +4,11 @@ import re
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
-from incident_commander.core.aws.account import Problem, Report
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.account import ResourceProblem, ResourceReport
+from incident_commander.core.base import get_utc_now
 
 from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, joined, last_part
+from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part, join_non_empty
 
 FULL_DISK_PERCENT = 99.5
 """The usage at which a file system counts as full. Writes fail slightly before the agent reports 100."""
@@ -89,7 +89,7 @@ def _suspect_instances(answer: Document) -> Json:
     return [status.pick(Id="InstanceId") for status in (*impaired, *stopped)]
 
 
-class Instance(ResourceType):
+class Ec2Instance(ResourceType):
     """An EC2 instance. It belongs to the service of its Auto Scaling group, its target group or its tag."""
 
     key = "instance"
@@ -115,7 +115,7 @@ class Instance(ResourceType):
         Read("cloudwatch:ListMetrics", ask=_agent_metrics_request, keep=_agent_metrics, into="agent_metrics"),
         Read(
             "iam:GetInstanceProfile",
-            ask=lambda instance: {"InstanceProfileName": last_part(instance.text("IamInstanceProfile.Arn"))},
+            ask=lambda instance: {"InstanceProfileName": get_last_arn_part(instance.text("IamInstanceProfile.Arn"))},
             keep="InstanceProfile.Roles.Arn",
             into="roles",
             in_inventory=True,
@@ -167,13 +167,13 @@ class Instance(ResourceType):
         yield Relation("uses", instance.texts("SubnetId"))
         yield Relation("uses", instance.texts("roles"), through="IamInstanceProfile")
 
-    def reports(self, instance: Document) -> Iterator[Report]:
+    def reports(self, instance: Document) -> Iterator[ResourceReport]:
         for event in instance.children("checks.Events"):
             if start := event.time("NotBefore"):
                 schedule = f"{event.text('Code')} scheduled for {start:%Y-%m-%d %H:%M} UTC"
-                yield Report(text=joined(": ", schedule, event.text("Description")))
+                yield ResourceReport(text=join_non_empty(": ", schedule, event.text("Description")))
 
-    def problems(self, instance: Document) -> Iterator[Problem]:
+    def problems(self, instance: Document) -> Iterator[ResourceProblem]:
         if instance.text("State.Name") in _DOWN_STATES:
             yield from _stop(instance)
             return
@@ -211,7 +211,7 @@ def _group_of(instance: Document) -> str:
     return next((tag.text("Value") for tag in tags if tag.text("Key") == "aws:autoscaling:groupName"), "")
 
 
-def _stop(instance: Document) -> Iterator[Problem]:
+def _stop(instance: Document) -> Iterator[ResourceProblem]:
     was_chosen = _CHOSEN_STOPS.fullmatch(instance.text("StateReason.Code")) is not None
     if was_chosen and _group_of(instance):  # groups scale in, keep warm pools and replace instances
         return
@@ -221,7 +221,7 @@ def _stop(instance: Document) -> Iterator[Problem]:
     else:
         stopped_at = instance.metrics.last_reported("StatusCheckFailed")
     can_start = instance.text("State.Name").startswith("stop")
-    yield Problem(
+    yield ResourceProblem(
         fault="service_down" if was_chosen else "node_failure",
         what="is stopped" if can_start else "was terminated",
         reason=instance.text("StateReason.Message") or transition,
@@ -231,7 +231,7 @@ def _stop(instance: Document) -> Iterator[Problem]:
     )
 
 
-def _failed_checks(instance: Document) -> Iterator[Problem]:
+def _failed_checks(instance: Document) -> Iterator[ResourceProblem]:
     status = instance.first("checks")
     for check, (metric, what, fix) in _STATUS_CHECKS.items():
         breaches = instance.metrics.at_least(metric, 1)
@@ -239,18 +239,20 @@ def _failed_checks(instance: Document) -> Iterator[Problem]:
             since = status.first(f"{check}.Details").time("ImpairedSince")
             reason = f"{check} impaired" if _is_impaired(status, check) else breaches[0].text
             at = since or (breaches[0].since if breaches else None)
-            yield Problem(fault="node_failure", what=what, reason=reason, fix=fix, at=at)
+            yield ResourceProblem(fault="node_failure", what=what, reason=reason, fix=fix, at=at)
             return  # a failed system check makes the others fail too
     for breach in instance.metrics.at_least("StatusCheckFailed", 1):
         fix = "Reboot the instance. If that does not help, stop and start it, which moves it to other hardware."
-        yield Problem(fault="node_failure", what="fails a status check", reason=breach.text, fix=fix, at=breach.since)
+        yield ResourceProblem(
+            fault="node_failure", what="fails a status check", reason=breach.text, fix=fix, at=breach.since
+        )
 
 
-def _recent_events(instance: Document) -> Iterator[Problem]:
+def _recent_events(instance: Document) -> Iterator[ResourceProblem]:
     for event in instance.children("checks.Events"):
         start, description = event.time("NotBefore"), event.text("Description")
-        if start and timedelta() <= utc_now() - start <= MAX_EVENT_AGE and not description.startswith("[Canceled]"):
-            yield Problem(
+        if start and timedelta() <= get_utc_now() - start <= MAX_EVENT_AGE and not description.startswith("[Canceled]"):
+            yield ResourceProblem(
                 fault="node_failure",
                 what=f"had a scheduled {event.text('Code')} event",
                 reason=description,
@@ -260,24 +262,24 @@ def _recent_events(instance: Document) -> Iterator[Problem]:
             )
 
 
-def _full_disks(instance: Document) -> Iterator[Problem]:
+def _full_disks(instance: Document) -> Iterator[ResourceProblem]:
     metrics = instance.metrics
     full = metrics.at_least("disk_used_percent", FULL_DISK_PERCENT)
     full += metrics.at_most("LogicalDisk % Free Space", 100 - FULL_DISK_PERCENT)
     for breach in full:
         fix = "Delete files, or enlarge the volume and then its file system."
         what = f"has a full disk at {breach.part}"
-        yield Problem(fault="disk_full", what=what, reason=breach.text, fix=fix, at=breach.since)
+        yield ResourceProblem(fault="disk_full", what=what, reason=breach.text, fix=fix, at=breach.since)
     for breach in metrics.at_most("disk_inodes_free", 0):
         fix = "Delete the many small files that use up the inodes."
         what = f"has no free inodes on the disk at {breach.part}"
-        yield Problem(fault="disk_full", what=what, reason=breach.text, fix=fix, at=breach.since)
+        yield ResourceProblem(fault="disk_full", what=what, reason=breach.text, fix=fix, at=breach.since)
 
 
-def _full_memory(instance: Document) -> Iterator[Problem]:
+def _full_memory(instance: Document) -> Iterator[ResourceProblem]:
     for metric in ("mem_used_percent", "Memory % Committed Bytes In Use"):
         for breach in instance.metrics.at_least(metric, FULL_MEMORY_PERCENT):
-            yield Problem(
+            yield ResourceProblem(
                 fault="out_of_memory",
                 what="has no free memory",
                 reason=breach.text,
@@ -287,16 +289,16 @@ def _full_memory(instance: Document) -> Iterator[Problem]:
             )
 
 
-def _used_up_credits(instance: Document) -> Iterator[Problem]:
+def _used_up_credits(instance: Document) -> Iterator[ResourceProblem]:
     metrics = instance.metrics
     is_unlimited = bool(metrics.at_least("CPUSurplusCreditBalance", EMPTY_BALANCE))
     if not is_unlimited and not _group_of(instance):  # the credits of a group are checked as a whole
         for breach in metrics.at_most("CPUCreditBalance", EMPTY_BALANCE):
             fix = "Turn on unlimited mode, or move to an instance type without credits."
             what = "has used up its CPU credits"
-            yield Problem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
+            yield ResourceProblem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
     for metric in ("EBSIOBalance%", "EBSByteBalance%"):
         for breach in metrics.at_most(metric, EMPTY_BALANCE):
             fix = "Move to an instance type with more EBS bandwidth, or reduce the disk I/O."
             what = "has used up its EBS burst credits"
-            yield Problem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
+            yield ResourceProblem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)

@@ -6,7 +6,7 @@ from .document import Document
 from .resource_type import ResourceType
 
 
-class Repository(ResourceType):
+class EcrRepository(ResourceType):
     """An image repository. Its state is not read, but a change to it is attached to the services that use it."""
 
     key = "repository"

@@ -4,12 +4,22 @@ import re
 from collections.abc import Iterator
 from datetime import timedelta
 
-from incident_commander.core.aws.account import Report
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.account import ResourceReport
+from incident_commander.core.base import get_utc_now
 
 from .document import Document, Json
-from .metric_sets import Set, gauge
-from .resource_type import Measures, Read, Relation, Request, ResourceType, Revision, joined, last_part, revision_before
+from .metric_sets import Set, define_gauge
+from .resource_type import (
+    Measures,
+    Read,
+    Relation,
+    Request,
+    ResourceRevision,
+    ResourceType,
+    compute_previous_revision,
+    get_last_arn_part,
+    join_non_empty,
+)
 
 MAX_SERVICES_PER_CALL = 10
 """The limit of DescribeServices."""
@@ -45,10 +55,10 @@ def _replaced_definition(service: Document) -> Request:
 def _preceding_definition(service: Document) -> Request:
     """Ask for the previous revision of the task definition, if a recent deployment has already finished."""
     deployed_at = service.first("deployments").time("createdAt")
-    is_recent = deployed_at is not None and utc_now() - deployed_at < MAX_DEPLOYMENT_AGE
+    is_recent = deployed_at is not None and get_utc_now() - deployed_at < MAX_DEPLOYMENT_AGE
     if service.child("replaced") or not is_recent:
         return {"taskDefinition": None}
-    return {"taskDefinition": revision_before(service.text("taskDefinition"))}
+    return {"taskDefinition": compute_previous_revision(service.text("taskDefinition"))}
 
 
 def _tasks_of(service: Document) -> Request:
@@ -60,7 +70,7 @@ def _tasks_with_secrets(service: Document) -> Request | list[Request]:
     return _tasks_of(service) if service.children("definition.containerDefinitions.secrets") else []
 
 
-class Service(ResourceType):
+class EcsServiceType(ResourceType):
     """An ECS service."""
 
     key = "ecs_service"
@@ -134,8 +144,8 @@ class Service(ResourceType):
             dimensions=("ClusterName", "ServiceName"),
             service="ServiceName",
             metrics=(
-                gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
-                gauge("MemoryUtilization", "Maximum", "memory_utilization", "percent"),
+                define_gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
+                define_gauge("MemoryUtilization", "Maximum", "memory_utilization", "percent"),
             ),
         ),
         Set(
@@ -143,8 +153,8 @@ class Service(ResourceType):
             dimensions=("ClusterName", "ServiceName"),
             service="ServiceName",
             metrics=(
-                gauge("RunningTaskCount", "Minimum", "instances", "count"),
-                gauge("RestartCount", "Sum", "restarts", "count"),
+                define_gauge("RunningTaskCount", "Minimum", "instances", "count"),
+                define_gauge("RestartCount", "Sum", "restarts", "count"),
             ),
         ),
     )
@@ -179,8 +189,10 @@ class Service(ResourceType):
     def revised_settings(self, service: Document) -> Json:
         return _task_settings(service.child("definition"))
 
-    def revisions(self, service: Document) -> Iterator[Revision]:
-        yield Revision(_task_settings(_previous_definition(service)), service.first("deployments").time("createdAt"))
+    def revisions(self, service: Document) -> Iterator[ResourceRevision]:
+        yield ResourceRevision(
+            _task_settings(_previous_definition(service)), service.first("deployments").time("createdAt")
+        )
 
     def status(self, service: Document) -> Json:
         deployment = service.first("deployments")
@@ -188,8 +200,9 @@ class Service(ResourceType):
         return {
             **service.pick("status", "runningCount"),
             "cluster": _cluster(service) or None,
-            "taskDefinition": last_part(service.text("taskDefinition")) or None,
-            "previousTaskDefinition": last_part(_previous_definition(service).text("taskDefinitionArn")) or None,
+            "taskDefinition": get_last_arn_part(service.text("taskDefinition")) or None,
+            "previousTaskDefinition": get_last_arn_part(_previous_definition(service).text("taskDefinitionArn"))
+            or None,
             **deployment.pick("rolloutState", deployment="id"),
             "port": _port(service),
             "oldestTask": min((task.text("startedAt") for task in running if task.text("startedAt")), default=None),
@@ -210,15 +223,15 @@ class Service(ResourceType):
         yield Relation("uses", definition.texts("containerDefinitions.image"), through="image")
         yield Relation("uses", [service.arn("logs", f"log-group:{name}") for name in log_groups], "awslogs-group")
 
-    def reports(self, service: Document) -> Iterator[Report]:
+    def reports(self, service: Document) -> Iterator[ResourceReport]:
         events = service.children("events")
         # ECS does not repeat why tasks are missing, so that event may be an old one.
         lacks_tasks = (service.number("runningCount") or 0) < (service.number("desiredCount") or 0)
         for event in events if lacks_tasks else events[:MAX_EVENTS]:
-            yield Report(text=event.text("message"), at=event.time("createdAt"))
+            yield ResourceReport(text=event.text("message"), at=event.time("createdAt"))
         for deployment in service.children("deployments"):
             if deployment.text("rolloutState") == "FAILED":
-                yield Report(text=deployment.text("rolloutStateReason"), at=deployment.time("updatedAt"))
+                yield ResourceReport(text=deployment.text("rolloutStateReason"), at=deployment.time("updatedAt"))
         for task in service.children("tasks"):
             reason = task.text("stoppedReason")
             if reason and not reason.startswith("Scaling activity"):
@@ -242,7 +255,7 @@ class Service(ResourceType):
 
 
 def _cluster(service: Document) -> str:
-    return last_part(service.text("clusterArn"))
+    return get_last_arn_part(service.text("clusterArn"))
 
 
 def _previous_definition(service: Document) -> Document:
@@ -266,11 +279,11 @@ def _task_settings(definition: Document) -> Json:
     return [definition.pick(*_TASK_SETTINGS), containers]
 
 
-def _why_stopped(task: Document) -> Report:
+def _why_stopped(task: Document) -> ResourceReport:
     exits = [
         f"container {container.text('name')} exited with code {container.number('exitCode')}"
         for container in task.children("containers")
         if container.number("exitCode")
     ]
-    text = joined("; ", task.text("stoppedReason"), *task.texts("containers.reason"), *exits)
-    return Report(text=text, at=task.time("stoppedAt") or task.time("stoppingAt") or task.time("createdAt"))
+    text = join_non_empty("; ", task.text("stoppedReason"), *task.texts("containers.reason"), *exits)
+    return ResourceReport(text=text, at=task.time("stoppedAt") or task.time("stoppingAt") or task.time("createdAt"))

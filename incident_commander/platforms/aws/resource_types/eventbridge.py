@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .resource_type import Measures, Read, Relation, Request, ResourceType, last_part
+from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part
 
 DEFAULT_BUS = "default"
 
@@ -26,7 +26,7 @@ def _custom_bus(rule: Document) -> dict[str, str]:
     return {"EventBusName": bus} if bus not in ("", DEFAULT_BUS) else {}
 
 
-class EventRule(ResourceType):
+class EventBridgeRule(ResourceType):
     """An EventBridge rule."""
 
     key = "event_rule"
@@ -62,7 +62,7 @@ class EventRule(ResourceType):
         return rule.required("Arn")
 
     def name(self, rule: Document) -> str:
-        return last_part(self.id(rule))
+        return get_last_arn_part(self.id(rule))
 
     def settings(self, rule: Document) -> Json:
         return rule.pick("State", "ScheduleExpression", "EventPattern")

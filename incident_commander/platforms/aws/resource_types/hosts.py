@@ -6,7 +6,7 @@ from .document import Document
 from .resource_type import ResourceType
 
 
-class Host(ResourceType):
+class HostNameType(ResourceType):
     """A host name. It is known so that a change to its DNS record is attached to the services that call it."""
 
     key = "host"

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .resource_type import Read, Request, ResourceType, last_part
+from .resource_type import Read, Request, ResourceType, get_last_arn_part
 
 MAX_POLICIES = 4
 """The number of a role's inline policies, and of its attached ones, that are read. Each costs one or two calls."""
@@ -78,4 +78,4 @@ class Role(ResourceType):
         for policy in role.children("inline"):
             yield policy.text("PolicyName"), policy.parsed("PolicyDocument")
         for policy in role.children("managed"):
-            yield last_part(policy.text("PolicyArn")), policy.parsed("PolicyDocument")
+            yield get_last_arn_part(policy.text("PolicyArn")), policy.parsed("PolicyDocument")

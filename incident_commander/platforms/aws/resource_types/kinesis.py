@@ -4,18 +4,18 @@ import re
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .metric_sets import Set, gauge, rate
-from .resource_type import Measures, Read, Relation, ResourceType, arn_pattern
+from .metric_sets import Set, define_gauge, define_rate
+from .resource_type import Measures, Read, Relation, ResourceType, compile_arn_pattern
 
 
-class Stream(ResourceType):
+class KinesisStream(ResourceType):
     """A Kinesis data stream."""
 
     key = "stream"
     noun = "stream"
     api = "kinesis"
     role = "queue"
-    pattern = arn_pattern("kinesis", "stream/(?P<StreamName>[^/]+).*")
+    pattern = compile_arn_pattern("kinesis", "stream/(?P<StreamName>[^/]+).*")
     variable = re.compile("STREAM")
     dimension = "StreamName"
     tag_class = "other"
@@ -45,8 +45,8 @@ class Stream(ResourceType):
             dimensions=("StreamName",),
             service="StreamName",
             metrics=(
-                gauge("GetRecords.IteratorAgeMilliseconds", "Maximum", "iterator_age_ms", "ms"),
-                rate("WriteProvisionedThroughputExceeded", "throttled_requests_per_second"),
+                define_gauge("GetRecords.IteratorAgeMilliseconds", "Maximum", "iterator_age_ms", "ms"),
+                define_rate("WriteProvisionedThroughputExceeded", "throttled_requests_per_second"),
             ),
         ),
     )

@@ -2,17 +2,17 @@
 
 from incident_commander.core.aws.permission import Where
 
-from .document import Document, Json, arn_in
-from .resource_type import Read, ResourceType, arn_pattern
+from .document import Document, Json, build_arn
+from .resource_type import Read, ResourceType, compile_arn_pattern
 
 
-def customer_key(key: str, where: Where) -> str:
+def resolve_customer_key(key: str, where: Where) -> str:
     """Return the ARN of a key that is given by its ID, alias or ARN, or an empty string if AWS manages the key."""
     if not key or "alias/aws/" in key:
         return ""
     if key.startswith("arn:"):
         return key
-    return arn_in(where, "kms", key if key.startswith("alias/") else f"key/{key}")
+    return build_arn(where, "kms", key if key.startswith("alias/") else f"key/{key}")
 
 
 class Key(ResourceType):
@@ -21,7 +21,7 @@ class Key(ResourceType):
     key = "key"
     noun = "KMS key"
     api = "kms"
-    pattern = arn_pattern("kms", "(?:key/)?(?P<KeyId>.+)")
+    pattern = compile_arn_pattern("kms", "(?:key/)?(?P<KeyId>.+)")
 
     reads = (
         Read(

@@ -4,12 +4,21 @@ import json
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Report
-from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.account import ResourceReport
+from incident_commander.core.aws.account_fields import normalise_aws_identifier
 
 from .document import Document, Json
-from .metric_sets import Set, gauge, latencies, rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, Revision, arn_pattern, revision_before
+from .metric_sets import Set, define_gauge, define_latencies, define_rate
+from .resource_type import (
+    Measures,
+    Read,
+    Relation,
+    Request,
+    ResourceRevision,
+    ResourceType,
+    compile_arn_pattern,
+    compute_previous_revision,
+)
 
 MAX_ALIAS_POLICIES = 2
 """The number of aliases whose resource policies are read. Each costs a call."""
@@ -21,7 +30,7 @@ def _by_name(function: Document) -> Request:
 
 def _live_and_previous_version(function: Document) -> list[Request]:
     live = function.first("aliases").text("FunctionVersion")
-    return [{**_by_name(function), "Qualifier": version} for version in (live, revision_before(live))]
+    return [{**_by_name(function), "Qualifier": version} for version in (live, compute_previous_revision(live))]
 
 
 def _function_and_aliases(function: Document) -> list[Request]:
@@ -29,7 +38,7 @@ def _function_and_aliases(function: Document) -> list[Request]:
     return [{"FunctionName": name} for name in (function.text("FunctionName"), *aliases)]
 
 
-class Function(ResourceType):
+class LambdaFunctionType(ResourceType):
     """A Lambda function."""
 
     key = "lambda_function"
@@ -37,7 +46,7 @@ class Function(ResourceType):
     api = "lambda"
     role = "api"
     essential_as = "the Lambda functions"
-    pattern = arn_pattern("lambda", "function:(?P<FunctionName>.+)")
+    pattern = compile_arn_pattern("lambda", "function:(?P<FunctionName>.+)")
     name_pattern = re.compile(r"^arn:[^:]*:lambda:[^:]*:[^:]*:(?:function:)?([^:]*)")
     variable = re.compile("FUNCTION|LAMBDA")
     dimension = "FunctionName"
@@ -76,12 +85,12 @@ class Function(ResourceType):
             dimensions=("FunctionName",),
             service="FunctionName",
             metrics=(
-                rate("Invocations", "request_rate"),
-                rate("Errors", "_errors"),
-                *latencies("Duration"),
-                rate("Throttles", "throttled_requests_per_second"),
-                gauge("ConcurrentExecutions", "Maximum", "concurrent_executions", "count"),
-                gauge("IteratorAge", "Maximum", "iterator_age_ms", "ms"),
+                define_rate("Invocations", "request_rate"),
+                define_rate("Errors", "_errors"),
+                *define_latencies("Duration"),
+                define_rate("Throttles", "throttled_requests_per_second"),
+                define_gauge("ConcurrentExecutions", "Maximum", "concurrent_executions", "count"),
+                define_gauge("IteratorAge", "Maximum", "iterator_age_ms", "ms"),
             ),
         ),
     )
@@ -109,9 +118,9 @@ class Function(ResourceType):
         )
         return [code, surroundings]
 
-    def revisions(self, function: Document) -> Iterator[Revision]:
+    def revisions(self, function: Document) -> Iterator[ResourceRevision]:
         for version in function.children("versions"):
-            yield Revision(self.revised_settings(version), function.time("LastModified"))
+            yield ResourceRevision(self.revised_settings(version), function.time("LastModified"))
 
     def status(self, function: Document) -> Json:
         return {**function.pick("State", "StateReason"), "wasPolicyRead": function.was_read("policies")}
@@ -123,11 +132,11 @@ class Function(ResourceType):
         yield Relation("uses", function.texts("VpcConfig.SubnetIds"), through="SubnetIds")
         yield Relation("dead_letters", function.texts("DeadLetterConfig.TargetArn"))
 
-    def reports(self, function: Document) -> Iterator[Report]:
+    def reports(self, function: Document) -> Iterator[ResourceReport]:
         if function.text("State") != "Active":
-            yield Report(text=function.text("StateReason"))
+            yield ResourceReport(text=function.text("StateReason"))
         if function.text("LastUpdateStatus") == "Failed":
-            yield Report(text=function.text("LastUpdateStatusReason"))
+            yield ResourceReport(text=function.text("LastUpdateStatusReason"))
 
     def policies(self, function: Document) -> Iterator[tuple[str, Document]]:
         for policy in function.children("policies"):
@@ -181,9 +190,9 @@ class EventSourceMapping(ResourceType):
         yield Relation("consumes", mapping.texts("EventSourceArn"))
         yield Relation("dead_letters", mapping.texts("DestinationConfig.OnFailure.Destination"))
 
-    def reports(self, mapping: Document) -> Iterator[Report]:
+    def reports(self, mapping: Document) -> Iterator[ResourceReport]:
         if (result := mapping.text("LastProcessingResult")).startswith("PROBLEM"):
-            yield Report(text=result)
+            yield ResourceReport(text=result)
 
 
 def _alias_settings(alias: Document) -> Json:
@@ -194,4 +203,4 @@ def _alias_settings(alias: Document) -> Json:
 
 def _name_in(arn: str) -> str:
     """Return the name of a function, or of the queue, stream or table that it reads."""
-    return re.split("[:/]", canonical(arn))[-1]
+    return re.split("[:/]", normalise_aws_identifier(arn))[-1]

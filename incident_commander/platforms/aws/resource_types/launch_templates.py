@@ -3,15 +3,23 @@
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Problem
+from incident_commander.core.aws.account import ResourceProblem
 
 from .document import Document, Json
-from .resource_type import Read, Relation, Request, ResourceType, Revision, digest, revision_before
+from .resource_type import (
+    Read,
+    Relation,
+    Request,
+    ResourceRevision,
+    ResourceType,
+    compute_previous_revision,
+    compute_short_digest,
+)
 
 _UNUSABLE_IMAGE_STATES = ("deregistered", "disabled", "invalid", "failed", "error")
 
 
-def identifier_of(specification: Document) -> str:
+def identify_launch_template(specification: Document) -> str:
     """Return the identifier of the version of a template that a group launches, or an empty string if it has none."""
     template_id = specification.text("LaunchTemplateId")
     version = specification.text("Version") or "$Default"
@@ -24,7 +32,7 @@ def _version(template: Document, version: str) -> Request:
 
 def _preceding_version(template: Document) -> Request:
     number = template.first("version").number("VersionNumber")
-    return _version(template, revision_before(str(number)))
+    return _version(template, compute_previous_revision(str(number)))
 
 
 def _without_secrets(answer: Document) -> Json:
@@ -39,7 +47,7 @@ def _without_secrets(answer: Document) -> Json:
             **data.child("MetadataOptions").pick("HttpPutResponseHopLimit"),
             "IamInstanceProfile": data.text("IamInstanceProfile.Arn") or data.value("IamInstanceProfile.Name"),
             "SecurityGroupIds": sorted(data.texts("SecurityGroupIds") + data.texts("NetworkInterfaces.Groups")),
-            "UserData": digest(data.text("UserData")),
+            "UserData": compute_short_digest(data.text("UserData")),
         }
         versions.append({**version.pick("VersionNumber", "CreateTime"), "Settings": settings})
     return versions
@@ -98,19 +106,21 @@ class LaunchTemplate(ResourceType):
     def revised_settings(self, template: Document) -> Json:
         return self.settings(template)
 
-    def revisions(self, template: Document) -> Iterator[Revision]:
-        yield Revision(template.first("preceding").value("Settings"), template.first("version").time("CreateTime"))
+    def revisions(self, template: Document) -> Iterator[ResourceRevision]:
+        yield ResourceRevision(
+            template.first("preceding").value("Settings"), template.first("version").time("CreateTime")
+        )
 
     def relations(self, template: Document) -> Iterator[Relation]:
         yield Relation("uses", template.texts("version.Settings.SecurityGroupIds"), through="SecurityGroupIds")
         yield Relation("uses", template.texts("version.Settings.KmsKeyId"), through="KmsKeyId")
 
-    def problems(self, template: Document) -> Iterator[Problem]:
+    def problems(self, template: Document) -> Iterator[ResourceProblem]:
         image = template.first("images")
         state = image.text("State")
         if template.was_read("images") and (not image or state in _UNUSABLE_IMAGE_STATES):
             condition = f"is in the state {state}" if image else "does not exist or is no longer shared"
-            yield Problem(
+            yield ResourceProblem(
                 fault="unschedulable",
                 what=f"refers to the image {_image_of(template)}, which {condition}",
                 reason=image.text("StateReason.Message"),

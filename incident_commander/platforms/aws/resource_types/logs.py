@@ -6,7 +6,7 @@ from .document import Document
 from .resource_type import ResourceType
 
 
-class LogGroup(ResourceType):
+class LogGroupType(ResourceType):
     """A log group. Its state is not read, but a change to it is attached to the services that use it."""
 
     key = "log_group"

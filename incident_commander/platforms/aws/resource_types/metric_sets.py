@@ -15,7 +15,7 @@ Unit = Literal["ms", "ratio", "percent", "count", "per_second", "bytes", "bytes_
 Combine = Literal["sum", "mean", "max"]
 
 
-class MetricDefinition(Value):
+class CloudWatchMetricDefinition(Value):
     """One statistic of a CloudWatch metric, and the internal metric that it is converted to.
 
     Attributes:
@@ -47,7 +47,7 @@ class Set(Value):
     namespace: str = Field(min_length=1)
     dimensions: tuple[str, ...] = Field(min_length=1)
     service: str
-    metrics: tuple[MetricDefinition, ...] = Field(min_length=1)
+    metrics: tuple[CloudWatchMetricDefinition, ...] = Field(min_length=1)
 
     @model_validator(mode="after")
     def _named(self) -> Self:
@@ -66,16 +66,18 @@ class Ratio(Value):
     whole: tuple[str, ...] = Field(min_length=1)
 
 
-def rate(name: str, metric: str, stat: str = "Sum") -> MetricDefinition:
+def define_rate(name: str, metric: str, stat: str = "Sum") -> CloudWatchMetricDefinition:
     """Return the definition of a count that is read as a rate. A `metric` that starts with _ is only for ratios."""
-    return MetricDefinition(name=name, stat=stat, metric=metric, unit="per_second", rate=True)
+    return CloudWatchMetricDefinition(name=name, stat=stat, metric=metric, unit="per_second", rate=True)
 
 
-def gauge(name: str, stat: str, metric: str, unit: Unit, times: float = 1.0) -> MetricDefinition:
+def define_gauge(name: str, stat: str, metric: str, unit: Unit, times: float = 1.0) -> CloudWatchMetricDefinition:
     """Return the definition of a metric that is read as it is. `times` converts it to `unit`."""
-    return MetricDefinition(name=name, stat=stat, metric=metric, unit=unit, times=times)
+    return CloudWatchMetricDefinition(name=name, stat=stat, metric=metric, unit=unit, times=times)
 
 
-def latencies(name: str, times: float = 1.0) -> tuple[MetricDefinition, ...]:
+def define_latencies(name: str, times: float = 1.0) -> tuple[CloudWatchMetricDefinition, ...]:
     """Return the definitions of the median and the 99th percentile of a duration. `times` converts it to ms."""
-    return gauge(name, "p50", "latency_p50_ms", "ms", times), gauge(name, "p99", "latency_p99_ms", "ms", times)
+    return define_gauge(name, "p50", "latency_p50_ms", "ms", times), define_gauge(
+        name, "p99", "latency_p99_ms", "ms", times
+    )

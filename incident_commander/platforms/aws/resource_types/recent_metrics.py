@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import takewhile
 
-from incident_commander.core.aws.account import Measure
-from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, period_of
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.aws.account import ResourceMetric
+from incident_commander.core.aws.metric_periods import MAX_DELAY_SECONDS, infer_metric_period
+from incident_commander.core.telemetry import convert_epoch_to_utc
 
 MIN_BREACH_SECONDS = 120
 """How long a metric must be beyond a limit, because one minute may be a spike."""
@@ -41,7 +41,7 @@ class RecentMetrics:
         end: The end of the period that was read, in seconds since the epoch.
     """
 
-    measures: Sequence[Measure] = ()
+    measures: Sequence[ResourceMetric] = ()
     end: float = 0.0
 
     def at_least(self, metric: str, limit: float) -> list[Breach]:
@@ -56,7 +56,7 @@ class RecentMetrics:
         """Return when the last period ended for which a metric has a value, or None if it has none."""
         for measure in self.measures:
             if measure.name == metric and measure.points:
-                return from_epoch(measure.points[-1][0] + _period(measure))
+                return convert_epoch_to_utc(measure.points[-1][0] + _period(measure))
         return None
 
     def _breaches(self, metric: str, excess: Callable[[float], float]) -> Iterator[Breach]:
@@ -66,7 +66,7 @@ class RecentMetrics:
                 part = measure.name.removesuffix(metric).removesuffix(".")
                 yield Breach(metric, part, measure.points[-1][1], since)
 
-    def _start_of_breach(self, measure: Measure, excess: Callable[[float], float]) -> datetime | None:
+    def _start_of_breach(self, measure: ResourceMetric, excess: Callable[[float], float]) -> datetime | None:
         period = _period(measure)
         newest_first = list(takewhile(lambda point: excess(point[1]) >= 0, reversed(measure.points)))
         if len(newest_first) * period < MIN_BREACH_SECONDS:
@@ -74,8 +74,8 @@ class RecentMetrics:
         newest_at, newest_value = newest_first[0]
         if self.end - newest_at > 2 * period + MAX_DELAY_SECONDS:  # its next value is overdue
             return None
-        return from_epoch(min(at for at, value in newest_first if excess(value) >= excess(newest_value)))
+        return convert_epoch_to_utc(min(at for at, value in newest_first if excess(value) >= excess(newest_value)))
 
 
-def _period(measure: Measure) -> int:
-    return period_of([at for at, _ in measure.points])
+def _period(measure: ResourceMetric) -> int:
+    return infer_metric_period([at for at, _ in measure.points])

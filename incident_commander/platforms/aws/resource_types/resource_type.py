@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import ClassVar, Literal
 
-from incident_commander.core.aws.account import LinkKind, Problem, Report, Resource, Rule
+from incident_commander.core.aws.account import LinkKind, NetworkRule, Resource, ResourceProblem, ResourceReport
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.diagnosis.risk import RiskKind
 from incident_commander.core.telemetry import ServiceKind
@@ -85,7 +85,7 @@ class Relation:
 
 
 @dataclass(frozen=True, slots=True)
-class Revision:
+class ResourceRevision:
     """The settings in an earlier revision that AWS keeps, and the time at which it was replaced."""
 
     settings: Json
@@ -113,7 +113,7 @@ class Measures:
 
 
 @dataclass(frozen=True, slots=True)
-class Limit:
+class ResourceLimit:
     """Something that can run out, which the scan for risks watches.
 
     Attributes:
@@ -172,7 +172,7 @@ class ResourceType:
     pattern: ClassVar[re.Pattern[str] | None] = None
     """Matches the ARN, ID or host name of a resource that is not listed. The named groups become its document.
 
-    If the groups `account` and `region` show that it is somewhere else, it is not read. See `arn_pattern`.
+    If the groups `account` and `region` show that it is somewhere else, it is not read. See `compile_arn_pattern`.
     """
     name_pattern: ClassVar[re.Pattern[str] | None] = None
     """Finds the name in an ARN or a dimension as its first group, if that is not simply the last part of the ARN."""
@@ -266,7 +266,7 @@ class ResourceType:
         """Return the present value of those settings of which AWS keeps revisions."""
         return None
 
-    def revisions(self, resource: Document, /) -> Iterable[Revision]:
+    def revisions(self, resource: Document, /) -> Iterable[ResourceRevision]:
         """Return the same settings in earlier revisions, the newest first."""
         return ()
 
@@ -274,15 +274,15 @@ class ResourceType:
         """Return its links to other resources. Those in the environment variables of `settings` are added."""
         return ()
 
-    def reports(self, resource: Document, /) -> Iterable[Report]:
+    def reports(self, resource: Document, /) -> Iterable[ResourceReport]:
         """Return what AWS says about it, such as events. Reports without a text are ignored."""
         return ()
 
-    def problems(self, resource: Document, /) -> Iterable[Problem]:
+    def problems(self, resource: Document, /) -> Iterable[ResourceProblem]:
         """Return what its own state shows to be wrong with it. `resource.metrics` has those of `measures`."""
         return ()
 
-    def problems_of_used(self, resource: Document, used: Resource, /) -> Iterable[Problem]:
+    def problems_of_used(self, resource: Document, used: Resource, /) -> Iterable[ResourceProblem]:
         """Return the problems that a linked resource has only because this one needs something of it."""
         return ()
 
@@ -290,7 +290,7 @@ class ResourceType:
         """Return the name and the document of each of its IAM policies."""
         return ()
 
-    def rules(self, resource: Document, /) -> Iterable[Rule]:
+    def rules(self, resource: Document, /) -> Iterable[NetworkRule]:
         """Return its firewall rules or routes."""
         return ()
 
@@ -298,7 +298,7 @@ class ResourceType:
         """Return the CloudWatch metrics that the checks need."""
         return ()
 
-    def limits(self, resource: Document, /) -> Iterable[Limit]:
+    def limits(self, resource: Document, /) -> Iterable[ResourceLimit]:
         """Return what it can run out of. Only the reads of the inventory are in the document."""
         return ()
 
@@ -307,27 +307,27 @@ class ResourceType:
         return ()
 
 
-def arn_pattern(api: str, resource: str, field: str = "Arn") -> re.Pattern[str]:
+def compile_arn_pattern(api: str, resource: str, field: str = "Arn") -> re.Pattern[str]:
     """Return a pattern for the ARNs of a regional API. `resource` matches the last part, and `field` gets the ARN."""
     return re.compile(rf"(?P<{field}>arn:[\w-]+:{api}:(?P<region>[\w-]+):(?P<account>\d+):{resource})")
 
 
-def last_part(arn: str) -> str:
+def get_last_arn_part(arn: str) -> str:
     """Return what follows the last slash of an ARN or a URL."""
     return arn.rpartition("/")[2]
 
 
-def joined(separator: str, *texts: str) -> str:
+def join_non_empty(separator: str, *texts: str) -> str:
     """Join the texts that are not empty."""
     return separator.join(text for text in texts if text)
 
 
-def digest(text: str) -> str | None:
+def compute_short_digest(text: str) -> str | None:
     """Return a fingerprint that shows when a text changes but is too short to reveal it, or None for no text."""
     return hashlib.sha256(text.encode(errors="replace")).hexdigest()[:_DIGEST_LENGTH] if text else None
 
 
-def revision_before(revision: str) -> str:
+def compute_previous_revision(revision: str) -> str:
     """Return the predecessor of a numbered revision such as `7` or `cart:7`, or an empty string if it has none."""
     prefix, colon, number = revision.rpartition(":")
     return f"{prefix}{colon}{int(number) - 1}" if number.isdecimal() and int(number) > 1 else ""

@@ -4,19 +4,19 @@ import re
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .resource_type import Read, Relation, ResourceType, arn_pattern
+from .resource_type import Read, Relation, ResourceType, compile_arn_pattern
 
 _RANDOM_SUFFIX = re.compile(r"-\w{6}$")
 """Matches the six characters that AWS appends to the ARN of a secret. References may omit them."""
 
 
-class Secret(ResourceType):
+class SecretsManagerSecret(ResourceType):
     """A secret."""
 
     key = "secret"
     noun = "secret"
     api = "secretsmanager"
-    pattern = arn_pattern("secretsmanager", r"secret:(?P<Name>.+?)(?:-\w{6})?", field="ARN")
+    pattern = compile_arn_pattern("secretsmanager", r"secret:(?P<Name>.+?)(?:-\w{6})?", field="ARN")
     variable = re.compile("SECRET")
 
     listing = (

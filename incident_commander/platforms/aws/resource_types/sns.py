@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .resource_type import Measures, Read, Relation, ResourceType, arn_pattern
+from .resource_type import Measures, Read, Relation, ResourceType, compile_arn_pattern
 
 
 def _subscribed_resources(answer: Document) -> Json:
@@ -16,14 +16,14 @@ def _subscribed_resources(answer: Document) -> Json:
     ]
 
 
-class Topic(ResourceType):
+class SnsTopic(ResourceType):
     """An SNS topic."""
 
     key = "topic"
     noun = "topic"
     api = "sns"
     role = "queue"
-    pattern = arn_pattern("sns", "[^:]+", field="TopicArn")
+    pattern = compile_arn_pattern("sns", "[^:]+", field="TopicArn")
     variable = re.compile("TOPIC")
     dimension = "TopicName"
     tag_class = "other"

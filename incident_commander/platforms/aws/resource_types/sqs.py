@@ -4,13 +4,13 @@ import re
 from collections.abc import Iterator
 
 from .document import Document, Json
-from .kms import customer_key
-from .metric_sets import Set, gauge, rate
-from .resource_type import Measures, Read, Relation, Request, ResourceType, last_part
+from .kms import resolve_customer_key
+from .metric_sets import Set, define_gauge, define_rate
+from .resource_type import Measures, Read, Relation, Request, ResourceType, get_last_arn_part
 
 
 def _listed_queues(answer: Document) -> Json:
-    return [{"QueueName": last_part(url), "QueueUrl": url} for url in answer.texts("QueueUrls")]
+    return [{"QueueName": get_last_arn_part(url), "QueueUrl": url} for url in answer.texts("QueueUrls")]
 
 
 def _all_attributes(queue: Document) -> Request:
@@ -18,7 +18,7 @@ def _all_attributes(queue: Document) -> Request:
     return {"QueueUrl": queue.text("QueueUrl") or usual_url, "AttributeNames": ["All"]}
 
 
-class Queue(ResourceType):
+class SqsQueueType(ResourceType):
     """An SQS queue."""
 
     key = "queue"
@@ -50,9 +50,9 @@ class Queue(ResourceType):
             dimensions=("QueueName",),
             service="QueueName",
             metrics=(
-                gauge("ApproximateNumberOfMessagesVisible", "Maximum", "queue_depth", "count"),
-                gauge("ApproximateAgeOfOldestMessage", "Maximum", "oldest_message_age_seconds", "seconds"),
-                rate("NumberOfMessagesSent", "request_rate"),
+                define_gauge("ApproximateNumberOfMessagesVisible", "Maximum", "queue_depth", "count"),
+                define_gauge("ApproximateAgeOfOldestMessage", "Maximum", "oldest_message_age_seconds", "seconds"),
+                define_rate("NumberOfMessagesSent", "request_rate"),
             ),
         ),
     )
@@ -80,7 +80,9 @@ class Queue(ResourceType):
     def relations(self, queue: Document) -> Iterator[Relation]:
         yield Relation("dead_letters", queue.parsed("attributes.RedrivePolicy").texts("deadLetterTargetArn"))
         yield Relation(
-            "uses", [customer_key(queue.text("attributes.KmsMasterKeyId"), queue.where)], through="KmsMasterKeyId"
+            "uses",
+            [resolve_customer_key(queue.text("attributes.KmsMasterKeyId"), queue.where)],
+            through="KmsMasterKeyId",
         )
 
     def policies(self, queue: Document) -> Iterator[tuple[str, Document]]:

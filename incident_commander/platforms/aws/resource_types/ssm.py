@@ -1,7 +1,7 @@
 """Describes the parameters of Systems Manager. Their values are never read."""
 
 from .document import Document, Json
-from .resource_type import Read, Request, ResourceType, arn_pattern
+from .resource_type import Read, Request, ResourceType, compile_arn_pattern
 
 
 def _possible_names(parameter: Document) -> list[str]:
@@ -13,13 +13,13 @@ def _by_name(parameter: Document) -> Request:
     return {"ParameterFilters": [{"Key": "Name", "Option": "Equals", "Values": _possible_names(parameter)}]}
 
 
-class Parameter(ResourceType):
+class SsmParameter(ResourceType):
     """A parameter of Parameter Store."""
 
     key = "parameter"
     noun = "parameter"
     api = "ssm"
-    pattern = arn_pattern("ssm", "parameter/+(?P<Path>.+)")
+    pattern = compile_arn_pattern("ssm", "parameter/+(?P<Path>.+)")
 
     # AWS filters each page after it has read it, so empty pages may precede the one with the parameter.
     reads = (

@@ -4,7 +4,7 @@ This package imports the official AWS client, which is slow to load. Import the 
 AWS.
 """
 
-from .metrics.readings import ReadingsError, load_readings
-from .source import AwsAt, AwsSource, aws_sources
+from .metrics.readings import CloudWatchReadingsError, load_readings
+from .source import AwsAt, AwsSource, create_aws_sources
 
-__all__ = ["AwsAt", "AwsSource", "ReadingsError", "aws_sources", "load_readings"]
+__all__ = ["AwsAt", "AwsSource", "CloudWatchReadingsError", "create_aws_sources", "load_readings"]

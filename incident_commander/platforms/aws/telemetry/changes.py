@@ -9,30 +9,32 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
-from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Resource
 from incident_commander.core.aws.sdk import AwsError, Denied
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Change, Gap, Incomplete, Signal, Window
 
-from .deployments import codedeploy_changes, ecs_changes, lambda_changes
-from .estate import Inventory
-from .health import health_changes
-from .history import unknown_settings, with_history
+from .deployments import list_lambda_changes, read_codedeploy_changes, read_ecs_changes
+from .estate import AwsInventory
+from .health import read_aws_health_issues
+from .history import add_change_history, list_unknown_settings
 from .inventory import InventoryCache
 from .minutes import WindowReader
-from .place import Place
+from .place import AccountRegion
 from .trail import Trail
 
 _SAME_SECONDS = 120.0
 """A Lambda function's modification and a CloudTrail event count as one change if they are at most this far apart."""
-_MOST_LOOKED_UP = 2
+_MAX_LOOKED_UP_CHANGES = 2
 """The number of changes whose earlier values are looked up in CloudTrail. Each takes up to two calls."""
 
 
 class AwsChanges(WindowReader[tuple[Change, ...]]):
     """Reads the changes in one account and region. Implements `ChangesPort`."""
 
-    def __init__(self, place: Place, inventory_cache: InventoryCache, now: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, place: AccountRegion, inventory_cache: InventoryCache, now: Callable[[], float] = time.time
+    ) -> None:
         super().__init__(place, inventory_cache, now)
         self._trail = Trail(place)
 
@@ -44,19 +46,19 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         """
         return await self._read_window(window)
 
-    async def with_earlier_values(self, state: AccountState, window: Window) -> tuple[AccountState, list[Gap]]:
+    async def with_earlier_values(self, state: AccountSnapshot, window: Window) -> tuple[AccountSnapshot, list[Gap]]:
         """Return the state with the earlier values that CloudTrail has for the latest changes, and any gaps."""
         try:
             changes = await self.changes(window)
         except SourceUnavailable:
             return state, []  # whoever reads the changes reports this
-        found, left = {each.id: each for each in state.resources}, _MOST_LOOKED_UP
+        found, left = {each.id: each for each in state.resources}, _MAX_LOOKED_UP_CHANGES
         newest_first = sorted(changes, key=lambda each: each.at, reverse=True)
         for index, change in enumerate(newest_first):
             if not (changed := state.changed_by(change.call)):
                 continue
-            resource = with_history(found[changed.id], change, newest_first[index + 1 :], state)
-            if left and unknown_settings(change, resource):
+            resource = add_change_history(found[changed.id], change, newest_first[index + 1 :], state)
+            if left and list_unknown_settings(change, resource):
                 left -= 1
                 try:
                     resource = await self._with_older_calls(resource, change, state)
@@ -65,11 +67,11 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             found[resource.id] = resource
         return replace(state, resources=tuple(found.values())), []
 
-    async def _with_older_calls(self, resource: Resource, change: Change, state: AccountState) -> Resource:
+    async def _with_older_calls(self, resource: Resource, change: Change, state: AccountSnapshot) -> Resource:
         """Return a resource with what CloudTrail's calls from before the window say about a change's settings."""
         for name in ("", resource.name):
-            if unknown_settings(change, resource):
-                resource = with_history(resource, change, await self._trail.before(change, name), state)
+            if list_unknown_settings(change, resource):
+                resource = add_change_history(resource, change, await self._trail.before(change, name), state)
         return resource
 
     async def _read(self, start: int, end: int) -> tuple[Change, ...]:
@@ -96,24 +98,24 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         async def trail(*, is_global: bool) -> list[Change]:
             found, missing = await self._trail.changes(start, end, is_global=is_global)
             gaps.extend(missing)
-            return [_named(each, inventory) for each in found]
+            return [_add_service_name(each, inventory) for each in found]
 
         async def health() -> list[Change]:
             try:
-                return await health_changes(self._place, start, end)
+                return await read_aws_health_issues(self._place, start, end)
             except AwsError as error:  # only the checks of resources use these
                 failed("account", error, "the AWS Health events")
                 return []
 
         async def functions() -> list[Change]:
-            return lambda_changes(inventory, await self._place.source("lambda"), start, end)
+            return list_lambda_changes(inventory, await self._place.source("lambda"), start, end)
 
         by_call, everywhere, issues, ecs, codedeploy, of_functions = await asyncio.gather(
             part(partial(trail, is_global=False)),
             part(partial(trail, is_global=True)),
             health(),
-            part(partial(ecs_changes, self._place, inventory, start, end)),
-            part(partial(codedeploy_changes, self._place, inventory.names, start, end)),
+            part(partial(read_ecs_changes, self._place, inventory, start, end)),
+            part(partial(read_codedeploy_changes, self._place, inventory.names, start, end)),
             part(functions),
         )
         if not answered:
@@ -124,7 +126,7 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         return Incomplete(found, once.values()) if gaps else tuple(found)
 
 
-def _named(change: Change, inventory: Inventory) -> Change:
+def _add_service_name(change: Change, inventory: AwsInventory) -> Change:
     """Return a change with the service of the resource that it changed."""
     if resource := inventory.state.changed_by(change.call):
         return change.updated({"service": resource.service})

@@ -12,14 +12,14 @@ _IN_COMMERCIAL_REGION = re.compile(r"AWS \w+ \(\d{12}, ((?!cn-)[a-z]{2}-[a-z]+-\
 """Matches the name of a source that is AWS itself. China and GovCloud have other consoles, and a mock has none."""
 
 
-def statistics_link(source: str, wanted: Iterable[WantedStatistic]) -> CloudWatchLink | None:
+def build_statistics_link(source: str, wanted: Iterable[WantedStatistic]) -> CloudWatchLink | None:
     """Return the link to some statistics. `source` is the result of `Place.source`."""
     if (place := _IN_COMMERCIAL_REGION.fullmatch(source)) is None:
         return None
     return CloudWatchLink(place[1], tuple(map(_statistic, wanted))[:_MAX_STATISTICS])
 
 
-def log_group_link(source: str, group: str) -> LogsInsightsLink | None:
+def build_log_group_link(source: str, group: str) -> LogsInsightsLink | None:
     """Return the link to a log group. `source` is the result of `Place.source`."""
     place = _IN_COMMERCIAL_REGION.fullmatch(source)
     return LogsInsightsLink(place[1], group) if place else None

@@ -6,22 +6,22 @@ from datetime import UTC, datetime
 
 from incident_commander.core.aws.account import ApiCall
 from incident_commander.core.aws.sdk import Camel, Denied
-from incident_commander.core.telemetry import Change, ReleaseStep, steps_from
+from incident_commander.core.telemetry import Change, ReleaseStep, build_release_steps
 
-from .estate import Deployment, EcsService, Inventory
-from .names import Names
-from .place import Place
+from .estate import AwsInventory, DescribedEcsService, EcsDeployment
+from .names import AwsServiceNames
+from .place import AccountRegion
 
 _DESCRIBED = 10
 _A_BATCH = 25
-MOST_DEPLOYMENTS = 100
-MOST_SERVICES = 50
+MAX_DEPLOYMENTS = 100
+MAX_SERVICES = 50
 """The number of ECS services that are asked for their deployments. For others, CloudTrail reports deployments later."""
-_MOST_WITH_STEPS = 5
+_MAX_DEPLOYMENTS_WITH_STEPS = 5
 
 
 class _Services(Camel):
-    services: tuple[EcsService, ...] = ()
+    services: tuple[DescribedEcsService, ...] = ()
 
 
 class _TaskArns(Camel):
@@ -72,7 +72,7 @@ class _Infos(Camel):
     deployments_info: tuple[_Info, ...] = ()
 
 
-async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) -> list[Change]:
+async def read_ecs_changes(place: AccountRegion, inventory: AwsInventory, start: int, end: int) -> list[Change]:
     """Return the ECS deployments and task sets that started in a time span.
 
     Raises:
@@ -80,7 +80,7 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
     """
     source = await place.source("ecs")
     by_cluster: dict[str, list[str]] = {}
-    for service in sorted(inventory.services, key=_last_deployed, reverse=True)[:MOST_SERVICES]:
+    for service in sorted(inventory.services, key=_last_deployed, reverse=True)[:MAX_SERVICES]:
         by_cluster.setdefault(service.cluster_arn, []).append(service.service_name)
     asked = [
         {"cluster": cluster, "services": services[first : first + _DESCRIBED]}
@@ -96,7 +96,9 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
         if deployment.created_at is not None and start <= deployment.created_at.timestamp() < end
     ]
     recent.sort(key=lambda each: each[2], reverse=True)
-    steps = await asyncio.gather(*(_steps(place, service, each) for service, each, _ in recent[:_MOST_WITH_STEPS]))
+    steps = await asyncio.gather(
+        *(_steps(place, service, each) for service, each, _ in recent[:_MAX_DEPLOYMENTS_WITH_STEPS])
+    )
     return [
         Change(
             at=at,
@@ -107,7 +109,9 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
             if deployment in service.task_sets
             else f"deployment {deployment.rollout_state.lower().replace('_', ' ')}".rstrip(),
             author="ECS",
-            detail=_joined(deployment.task_definition.rpartition("/")[2], deployment.rollout_state_reason),
+            detail=_join_with_semicolons(
+                deployment.task_definition.rpartition("/")[2], deployment.rollout_state_reason
+            ),
             source=source,
             steps=steps[number] if number < len(steps) else (),
         )
@@ -115,11 +119,13 @@ async def ecs_changes(place: Place, inventory: Inventory, start: int, end: int) 
     ]
 
 
-def _last_deployed(service: EcsService) -> float:
+def _last_deployed(service: DescribedEcsService) -> float:
     return max((each.created_at.timestamp() for each in service.deployments if each.created_at), default=0.0)
 
 
-async def _steps(place: Place, service: EcsService, deployment: Deployment) -> tuple[ReleaseStep, ...]:
+async def _steps(
+    place: AccountRegion, service: DescribedEcsService, deployment: EcsDeployment
+) -> tuple[ReleaseStep, ...]:
     """Return the start times of the running tasks in a deployment or task set. Tasks are matched by `startedBy`."""
     if not deployment.running_count:
         return ()
@@ -131,10 +137,12 @@ async def _steps(place: Place, service: EcsService, deployment: Deployment) -> t
         found = await place.read(_Tasks, "ecs", "DescribeTasks", {**cluster, "tasks": list(listed.task_arns)})
     except Denied:
         return ()  # these two permissions are optional: without them, the deployment has only its own time
-    return steps_from((task.started_at, task.task_arn.rpartition("/")[2]) for task in found.tasks if task.started_at)
+    return build_release_steps(
+        (task.started_at, task.task_arn.rpartition("/")[2]) for task in found.tasks if task.started_at
+    )
 
 
-async def codedeploy_changes(place: Place, names: Names, start: int, end: int) -> list[Change]:
+async def read_codedeploy_changes(place: AccountRegion, names: AwsServiceNames, start: int, end: int) -> list[Change]:
     """Return the CodeDeploy deployments that were created in a time span.
 
     Raises:
@@ -142,7 +150,7 @@ async def codedeploy_changes(place: Place, names: Names, start: int, end: int) -
     """
     source = await place.source("codedeploy")
     spanned = {"start": datetime.fromtimestamp(start, UTC), "end": datetime.fromtimestamp(end, UTC)}
-    asked = {"createTimeRange": spanned, "PaginationConfig": {"MaxItems": MOST_DEPLOYMENTS}}
+    asked = {"createTimeRange": spanned, "PaginationConfig": {"MaxItems": MAX_DEPLOYMENTS}}
     ids = (await place.read_all(_Listed, "codedeploy", "ListDeployments", asked)).deployments
     some = [list(ids[first : first + _A_BATCH]) for first in range(0, len(ids), _A_BATCH)]
     answers = await asyncio.gather(
@@ -151,7 +159,7 @@ async def codedeploy_changes(place: Place, names: Names, start: int, end: int) -
     return [change for answer in answers for change in _told(answer.deployments_info, names, source)]
 
 
-def lambda_changes(inventory: Inventory, source: str, start: int, end: int) -> list[Change]:
+def list_lambda_changes(inventory: AwsInventory, source: str, start: int, end: int) -> list[Change]:
     """Return a change for each function that was last modified in a time span. AWS does not report what changed."""
     return [
         Change(
@@ -169,7 +177,7 @@ def lambda_changes(inventory: Inventory, source: str, start: int, end: int) -> l
     ]
 
 
-def _told(infos: Sequence[_Info], names: Names, source: str) -> list[Change]:
+def _told(infos: Sequence[_Info], names: AwsServiceNames, source: str) -> list[Change]:
     return [
         Change(
             at=info.create_time,
@@ -178,7 +186,7 @@ def _told(infos: Sequence[_Info], names: Names, source: str) -> list[Change]:
             reference=info.deployment_id,
             summary=f"deployment {info.status.lower()}",
             author=f"CodeDeploy, {info.creator or 'deployment group ' + info.deployment_group_name}",
-            detail=_joined(
+            detail=_join_with_semicolons(
                 info.revision.git_hub_location.commit_id or info.revision.s3_location.key,
                 info.error_information.message,
             ),
@@ -189,5 +197,5 @@ def _told(infos: Sequence[_Info], names: Names, source: str) -> list[Change]:
     ]
 
 
-def _joined(*texts: str) -> str:
+def _join_with_semicolons(*texts: str) -> str:
     return "; ".join(text for text in texts if text)

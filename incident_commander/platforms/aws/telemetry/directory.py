@@ -7,10 +7,10 @@ from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
 
-from .estate import Inventory
-from .names import Names
-from .naming import PRODUCTION_WORDS, Draft, Member, Stated, draft_of
-from .place import Place
+from .estate import AwsInventory
+from .names import AwsServiceNames
+from .naming import PRODUCTION_WORDS, NamingDraft, ServiceResource, StatedNames, draft_service_names
+from .place import AccountRegion
 
 FIRST_WAIT_SECONDS = 15.0
 """How long the first inventory of an account waits for those of the others. It is a little longer than one call."""
@@ -19,28 +19,28 @@ _Site = tuple[str, str, str]
 """Where a service runs: its environment, its cluster and its account."""
 
 
-class Directory:
+class AwsServiceDirectory:
     """Gives the resources of all accounts and regions their service names."""
 
-    def __init__(self, stated: Stated) -> None:
+    def __init__(self, stated: StatedNames) -> None:
         self._stated = stated
-        self._unread: dict[Place, tuple[Callable[[], Awaitable[object]], asyncio.Event]] = {}
+        self._unread: dict[AccountRegion, tuple[Callable[[], Awaitable[object]], asyncio.Event]] = {}
         self._reading: list[asyncio.Future[object]] = []
-        self._drafts: dict[tuple[str, str], Draft] = {}
-        self._names: dict[tuple[str, str], Names] = {}
+        self._drafts: dict[tuple[str, str], NamingDraft] = {}
+        self._names: dict[tuple[str, str], AwsServiceNames] = {}
 
-    def join(self, place: Place, read: Callable[[], Awaitable[object]]) -> None:
+    def join(self, place: AccountRegion, read: Callable[[], Awaitable[object]]) -> None:
         """Add an account and region. `read` returns its inventory, and calls `names` if it can be read."""
         self._unread[place] = read, asyncio.Event()
 
     async def names(
         self,
-        place: Place,
-        inventory: Inventory,
+        place: AccountRegion,
+        inventory: AwsInventory,
         logical_ids: Mapping[str, str],
         rest_apis: Mapping[str, str],
         arns: Iterable[str] = (),
-    ) -> Names:
+    ) -> AwsServiceNames:
         """Return the names for an inventory that has just been read.
 
         Args:
@@ -49,14 +49,16 @@ class Directory:
             arns: Further resources, such as queues and tables without tags.
         """
         key = await place.account(), place.region
-        draft = await asyncio.to_thread(draft_of, key[0], inventory, self._stated, logical_ids, rest_apis, arns)
+        draft = await asyncio.to_thread(
+            draft_service_names, key[0], inventory, self._stated, logical_ids, rest_apis, arns
+        )
         if inventory.gaps and key in self._drafts:  # a failed call must not free a name for another account
             draft = replace(draft, members={**self._drafts[key].members, **draft.members})
         self._drafts[key], self._names = draft, {}
         await self._others_read(place)
         return self._resolved(key)
 
-    async def _others_read(self, place: Place) -> None:
+    async def _others_read(self, place: AccountRegion) -> None:
         if place in self._unread:
             self._unread.pop(place)[1].set()
         if not (waiting := tuple(self._unread.values())):
@@ -71,21 +73,21 @@ class Directory:
         finally:
             timer.cancel()
 
-    def _at(self, account: str, region: str) -> Names | None:
+    def _at(self, account: str, region: str) -> AwsServiceNames | None:
         return self._resolved((account, region)) if (account, region) in self._drafts else None
 
-    def _resolved(self, key: tuple[str, str]) -> Names:
+    def _resolved(self, key: tuple[str, str]) -> AwsServiceNames:
         if key not in self._names:
             self._names[key] = replace(self._apart(key[0], self._drafts[key]), place=key, elsewhere=self._at)
         return self._names[key]
 
-    def _apart(self, account: str, draft: Draft) -> Names:
+    def _apart(self, account: str, draft: NamingDraft) -> AwsServiceNames:
         listed = (each for each in self._stated.listed if not each.is_part and each.account != account)
         read = [each for other in self._drafts.values() for each in other.members.values()]
         seen = {(each.name, each.account) for each in read if each.is_listed}
         unseen = (each for each in listed if (each.service, each.account) not in seen)
-        namesakes: dict[str, list[Member]] = {}
-        for each in (*read, *(Member(each.service, each.account, is_listed=True) for each in unseen)):
+        namesakes: dict[str, list[ServiceResource]] = {}
+        for each in (*read, *(ServiceResource(each.service, each.account, is_listed=True) for each in unseen)):
             namesakes.setdefault(each.name, []).append(each)
         services = {key: self._name(each, namesakes[each.name], namesakes) for key, each in draft.members.items()}
         groups: dict[ServiceName, str] = {}
@@ -104,7 +106,9 @@ class Directory:
             groups=groups,
         )
 
-    def _name(self, member: Member, namesakes: Sequence[Member], taken: Container[str]) -> ServiceName:
+    def _name(
+        self, member: ServiceResource, namesakes: Sequence[ServiceResource], taken: Container[str]
+    ) -> ServiceName:
         """Return a service's name, with a suffix if it has a namesake that is not less entitled to the name."""
         if len(namesakes) == 1 or member.is_listed:
             return member.name
@@ -117,7 +121,7 @@ class Directory:
         whole = "-".join(filter(None, (member.name, *own)))
         return ServiceName(next((name for name in names if name not in taken), whole))
 
-    def _site(self, member: Member, namesakes: Sequence[Member]) -> _Site:
+    def _site(self, member: ServiceResource, namesakes: Sequence[ServiceResource]) -> _Site:
         """Return where a service runs. Without a tag, it is in the only environment of its account's namesakes."""
         known = {each.environment for each in namesakes if each.account == member.account} - {""}
         environment = member.environment or (min(known) if len(known) == 1 and not member.cluster else "")

@@ -6,17 +6,17 @@ from datetime import datetime
 
 from pydantic import BaseModel, Field
 
-from incident_commander.core.aws.account import AccountState, ManagedBy
+from incident_commander.core.aws.account import AccountSnapshot, ManagedBy
 from incident_commander.core.aws.sdk import Camel, Pascal
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Gap
 
 from ..resource_types.document import UnexpectedAnswer
-from .names import Names
-from .state.survey import Survey
+from .names import AwsServiceNames
+from .state.survey import AccountSurvey
 
 
-class Deployment(Camel):
+class EcsDeployment(Camel):
     """A deployment or task set of an ECS service. If CodeDeploy started it, `external_id` is the CodeDeploy ID."""
 
     id: str = ""
@@ -34,18 +34,18 @@ class _Balancer(Camel):
     target_group_arn: str = ""
 
 
-class EcsService(Camel):
+class DescribedEcsService(Camel):
     """An ECS service."""
 
     service_name: str
     cluster_arn: str = ""
     task_definition: str = ""
     load_balancers: tuple[_Balancer, ...] = ()
-    deployments: tuple[Deployment, ...] = ()
-    task_sets: tuple[Deployment, ...] = ()
+    deployments: tuple[EcsDeployment, ...] = ()
+    task_sets: tuple[EcsDeployment, ...] = ()
 
 
-class Function(Pascal):
+class DescribedFunction(Pascal):
     """A Lambda function. AWS returns its `LastModified` time as a string with a UTC offset."""
 
     function_name: str
@@ -53,14 +53,14 @@ class Function(Pascal):
     version: str = ""
 
 
-class LoadBalancer(Pascal):
+class DescribedLoadBalancer(Pascal):
     """A load balancer."""
 
     load_balancer_arn: str
     load_balancer_name: str
 
 
-class TargetGroup(Pascal):
+class DescribedTargetGroup(Pascal):
     """A target group, and the load balancers in front of it."""
 
     target_group_name: str
@@ -94,7 +94,7 @@ class CacheCluster(Pascal):
 
 
 @dataclass(frozen=True, slots=True)
-class Inventory:
+class AwsInventory:
     """The resources that could be read.
 
     Attributes:
@@ -107,17 +107,17 @@ class Inventory:
         managers: The tool that manages each resource, keyed by the resource's ID.
     """
 
-    names: Names = field(default_factory=Names)
-    services: tuple[EcsService, ...] = ()
-    functions: tuple[Function, ...] = ()
-    load_balancers: tuple[LoadBalancer, ...] = ()
-    target_groups: tuple[TargetGroup, ...] = ()
+    names: AwsServiceNames = field(default_factory=AwsServiceNames)
+    services: tuple[DescribedEcsService, ...] = ()
+    functions: tuple[DescribedFunction, ...] = ()
+    load_balancers: tuple[DescribedLoadBalancer, ...] = ()
+    target_groups: tuple[DescribedTargetGroup, ...] = ()
     databases: tuple[DbInstance, ...] = ()
     caches: tuple[CacheCluster, ...] = ()
     tagged: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     gaps: tuple[Gap, ...] = ()
-    state: AccountState = field(default_factory=lambda: AccountState("", "", utc_now()))
-    survey: Survey | None = None
+    state: AccountSnapshot = field(default_factory=lambda: AccountSnapshot("", "", get_utc_now()))
+    survey: AccountSurvey | None = None
     state_gaps: tuple[Gap, ...] = ()
     unexpected_answers: tuple[UnexpectedAnswer, ...] = ()
     managers: Mapping[str, ManagedBy] = field(default_factory=dict)

@@ -4,16 +4,16 @@ from datetime import datetime
 
 from pydantic import BaseModel
 
-from incident_commander.core.aws.api_calls import health_change
+from incident_commander.core.aws.api_calls import convert_health_event
 from incident_commander.core.aws.sdk import Camel, Rejected
-from incident_commander.core.telemetry import Change, from_epoch
+from incident_commander.core.telemetry import Change, convert_epoch_to_utc
 
-from .place import Place
+from .place import AccountRegion
 
-_MOST_EVENTS = 10
+_MAX_EVENTS = 10
 
 
-async def health_changes(place: Place, start: int, end: int) -> list[Change]:
+async def read_aws_health_issues(place: AccountRegion, start: int, end: int) -> list[Change]:
     """Return the open issues that began before `end`. Without a support plan there are none.
 
     Raises:
@@ -26,15 +26,15 @@ async def health_changes(place: Place, start: int, end: int) -> list[Change]:
         if error.code == "SubscriptionRequiredException":
             return []
         raise
-    if not (arns := [each.arn for each in found.events if each.start_time.timestamp() < end][:_MOST_EVENTS]):
+    if not (arns := [each.arn for each in found.events if each.start_time.timestamp() < end][:_MAX_EVENTS]):
         return []
     details = await place.home().read(_Details, "health", "DescribeEventDetails", {"eventArns": arns})
     source = await place.source("health")
     return [
-        health_change(
+        convert_health_event(
             each.event.model_dump(mode="json", by_alias=True),
             each.event_description.latest_description,
-            max(each.event.start_time, from_epoch(start)),
+            max(each.event.start_time, convert_epoch_to_utc(start)),
         ).updated({"source": source})
         for each in details.successful_set
     ]

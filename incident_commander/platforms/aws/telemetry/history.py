@@ -2,16 +2,18 @@
 
 from collections.abc import Iterable, Iterator
 
-from incident_commander.core.aws.account import AccountState, Edit, ManagedBy, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Edit, ManagedBy, Resource
 from incident_commander.core.telemetry import Change
 
 
-def unknown_settings(change: Change, resource: Resource) -> list[str]:
+def list_unknown_settings(change: Change, resource: Resource) -> list[str]:
     """Return the settings of a change whose earlier values are unknown."""
     return [name for name, value in _values(change, resource) if resource.edit_by(name, value, change.at) is None]
 
 
-def with_history(resource: Resource, change: Change, earlier: Iterable[Change], state: AccountState) -> Resource:
+def add_change_history(
+    resource: Resource, change: Change, earlier: Iterable[Change], state: AccountSnapshot
+) -> Resource:
     """Return a resource with the values that a change replaced, and with the tool that earlier calls came from.
 
     Args:

@@ -8,42 +8,42 @@ from typing import TypeVar
 
 from pydantic import BaseModel, Field, ValidationError
 
-from incident_commander.core.aws.account import AccountState
+from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import AwsError, Pascal
-from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.telemetry import Gap
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..resource_types import RESOURCE_TYPES
 from ..resource_types.document import UnexpectedAnswer
-from .directory import Directory
-from .earlier.from_survey import inventory_readings
+from .directory import AwsServiceDirectory
+from .earlier.from_survey import list_inventory_readings
 from .earlier.readings import EarlierReadings
 from .estate import (
+    AwsInventory,
     CacheCluster,
     DbInstance,
-    EcsService,
-    Function,
-    Inventory,
-    LoadBalancer,
-    TargetGroup,
+    DescribedEcsService,
+    DescribedFunction,
+    DescribedLoadBalancer,
+    DescribedTargetGroup,
 )
-from .managers import StackResource, managers_in
-from .names import Names, named_by_tags
-from .naming import Stated
-from .place import Place
-from .state.calls import LISTING_SECONDS, MAX_LISTED, Calls
-from .state.conversion import resources_in
-from .state.documents import Entry
-from .state.listing import surveyed
-from .state.survey import Survey
+from .managers import StackResource, find_resource_managers
+from .names import AwsServiceNames, find_service_in_tags
+from .naming import StatedNames
+from .place import AccountRegion
+from .state.calls import LISTING_SECONDS, MAX_LISTED, CallRound
+from .state.conversion import convert_survey_resources
+from .state.documents import ResourceEntry
+from .state.listing import survey_resources
+from .state.survey import AccountSurvey
 
 KNOWN_SECONDS = 300.0
 """How long the inventory is cached."""
-MOST_DETAILS = 300
+MAX_DETAIL_CALLS = 300
 """The maximum number of calls that describe single resources in one refresh. The next refresh continues with others."""
-_MOST_TAGGED = 10_000
+_MAX_TAGGED_RESOURCES = 10_000
 _STACKS = 25
 
 T = TypeVar("T")
@@ -64,21 +64,21 @@ class InventoryCache:
 
     def __init__(
         self,
-        place: Place,
+        place: AccountRegion,
         given: Mapping[str, ServiceName],
-        directory: Directory | None = None,
+        directory: AwsServiceDirectory | None = None,
         max_details: int | None = None,
     ) -> None:
-        self._max_details = MOST_DETAILS if max_details is None else max_details
+        self._max_details = MAX_DETAIL_CALLS if max_details is None else max_details
         self._place = place
         self._given = given
         self.earlier = EarlierReadings()
-        self._survey: Survey | None = None
-        self._directory = directory or Directory(Stated(given))
+        self._survey: AccountSurvey | None = None
+        self._directory = directory or AwsServiceDirectory(StatedNames(given))
         self._directory.join(place, self.inventory)
-        self._cache = TtlCache[None, Inventory](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        self._cache = TtlCache[None, AwsInventory](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
 
-    async def inventory(self) -> Inventory:
+    async def inventory(self) -> AwsInventory:
         """Return the resources. Anything that cannot be read is reported as a gap instead of raising an error."""
         return await self._cache.get(None, self._read)
 
@@ -90,12 +90,12 @@ class InventoryCache:
         """Cancel running reads."""
         self._cache.close()
 
-    async def _read(self) -> Inventory:
+    async def _read(self) -> AwsInventory:
         place = self._place
         try:
             where = Where(account=await place.account(), region=place.region)
         except AwsError as error:  # then nothing else can be read either
-            return Inventory(names=Names(given=self._given), gaps=(place.gap("topology", error),))
+            return AwsInventory(names=AwsServiceNames(given=self._given), gaps=(place.gap("topology", error),))
         gaps: list[Gap] = []
 
         async def part(read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
@@ -105,16 +105,16 @@ class InventoryCache:
                 gaps.append(place.gap("topology", error, what))
                 return ()
 
-        began_at = utc_now()
-        calls = Calls(place, where, self._max_details)
+        began_at = get_utc_now()
+        calls = CallRound(place, where, self._max_details)
         reading_tags = asyncio.ensure_future(part(self._tags, "the tags"))
 
         async def arns_of_services() -> list[str]:
-            return [each.resource_arn for each in await reading_tags if named_by_tags(each.by_key)]
+            return [each.resource_arn for each in await reading_tags if find_service_in_tags(each.by_key)]
 
         tagged_arns = asyncio.ensure_future(arns_of_services())
         survey, tagged, stacked, _ = await asyncio.gather(
-            surveyed(self._survey or Survey(where), calls, tagged_arns),
+            survey_resources(self._survey or AccountSurvey(where), calls, tagged_arns),
             reading_tags,
             part(self._stacked, "the CloudFormation stacks"),
             tagged_arns,
@@ -122,24 +122,24 @@ class InventoryCache:
         self._survey = survey
         gaps += _topology_gaps(calls, place)
         tags = {each.resource_arn: each.by_key for each in tagged}
-        found = replace(await asyncio.to_thread(_typed, survey), tagged=tags, gaps=tuple(gaps))
+        found = replace(await asyncio.to_thread(_build_inventory, survey), tagged=tags, gaps=tuple(gaps))
         logical_ids = {each.physical_resource_id: each.logical_resource_id for each in stacked}
         apis = {str(each.item.get("id")): each.name for each in survey.of("rest_api")}
         other_services = [id for id, entry in survey.entries.items() if _is_named_by_arn(entry)]
         names = await self._directory.names(place, found, logical_ids, apis, other_services)
         state = await asyncio.to_thread(_state, survey, names)
         listed_at = {kind.key: began_at for kind in RESOURCE_TYPES.values() if kind.listing in calls.complete}
-        readings = await asyncio.to_thread(inventory_readings, state, survey)
-        await self.earlier.remember(f"{where.account}/{where.region}", readings, listed_at, utc_now())
+        readings = await asyncio.to_thread(list_inventory_readings, state, survey)
+        await self.earlier.remember(f"{where.account}/{where.region}", readings, listed_at, get_utc_now())
         names = _with_joined_parts(names, state)
-        managers = await asyncio.to_thread(managers_in, state, tags, stacked)
+        managers = await asyncio.to_thread(find_resource_managers, state, tags, stacked)
         calls.note_errors(survey.entries.values())
         state_gaps = tuple(calls.gaps("account"))
         found = replace(found, unexpected_answers=tuple(calls.unexpected_answers.values()))
         return replace(found, names=names, state=state, survey=survey, state_gaps=state_gaps, managers=managers)
 
     async def _all(self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
-        sizes: dict[str, object] = {"MaxItems": _MOST_TAGGED, **({"PageSize": page} if page else {})}
+        sizes: dict[str, object] = {"MaxItems": _MAX_TAGGED_RESOURCES, **({"PageSize": page} if page else {})}
         return await self._place.read_all(answer, service, operation, {"PaginationConfig": sizes}, LISTING_SECONDS)
 
     async def _tags(self) -> tuple["_TaggedResource", ...]:
@@ -160,7 +160,7 @@ class InventoryCache:
         return tuple(chain.from_iterable(each.stack_resources for each in found))
 
 
-def _topology_gaps(calls: Calls, place: Place) -> list[Gap]:
+def _topology_gaps(calls: CallRound, place: AccountRegion) -> list[Gap]:
     """Return the gaps for the listings without which the topology is incomplete, and remove their failures."""
     gaps = []
     for kind in RESOURCE_TYPES.values():
@@ -172,41 +172,43 @@ def _topology_gaps(calls: Calls, place: Place) -> list[Gap]:
     return gaps
 
 
-def _is_named_by_arn(entry: Entry) -> bool:
-    """Return whether a resource is a service that `_typed` does not return, as it does the essential ones."""
+def _is_named_by_arn(entry: ResourceEntry) -> bool:
+    """Return whether a resource is a service that `_build_inventory` does not return, as it does the essential ones."""
     return entry.is_listed and entry.kind.tag_class is not None and not entry.kind.essential_as
 
 
-def _state(survey: Survey, names: Names) -> AccountState:
+def _state(survey: AccountSurvey, names: AwsServiceNames) -> AccountSnapshot:
     links = {id: survey.links(id) for id in list(survey.entries)}
     links |= {id: () for id in survey.entries if id not in links}
-    return AccountState(survey.where.account, survey.where.region, utc_now(), resources_in(survey, links, names))
+    return AccountSnapshot(
+        survey.where.account, survey.where.region, get_utc_now(), convert_survey_resources(survey, links, names)
+    )
 
 
-def _with_joined_parts(names: Names, state: AccountState) -> Names:
+def _with_joined_parts(names: AwsServiceNames, state: AccountSnapshot) -> AwsServiceNames:
     """Return names that also know the service that each instance or similar part has from its owner."""
     parts = (resource for resource in state.resources if RESOURCE_TYPES[resource.kind].joins_service)
     joined = {part.name: part.service for part in parts if part.service and part.service != part.name}
     return replace(names, tagged={**names.tagged, **joined})
 
 
-def _typed(survey: Survey) -> Inventory:
+def _build_inventory(survey: AccountSurvey) -> AwsInventory:
     """Return the resources that the readers of metrics, logs and changes need."""
 
     def of(key: str, model: type[A]) -> tuple[A, ...]:
-        return tuple(item for entry in survey.of(key) if (item := _validated(entry, model)) is not None)
+        return tuple(item for entry in survey.of(key) if (item := _validate_entry(entry, model)) is not None)
 
-    return Inventory(
-        services=of("ecs_service", EcsService),
-        functions=of("lambda_function", Function),
-        load_balancers=of("load_balancer", LoadBalancer),
-        target_groups=of("target_group", TargetGroup),
+    return AwsInventory(
+        services=of("ecs_service", DescribedEcsService),
+        functions=of("lambda_function", DescribedFunction),
+        load_balancers=of("load_balancer", DescribedLoadBalancer),
+        target_groups=of("target_group", DescribedTargetGroup),
         databases=of("db_instance", DbInstance),
         caches=of("cache", CacheCluster),
     )
 
 
-def _validated(entry: Entry, model: type[A]) -> A | None:
+def _validate_entry(entry: ResourceEntry, model: type[A]) -> A | None:
     """Return a listed resource as a model. If it does not fit, note the field in the entry and return None."""
     try:
         return model.model_validate(entry.item)

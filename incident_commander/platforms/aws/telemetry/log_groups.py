@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
 
-from .estate import Inventory
-from .names import log_group_owner
+from .estate import AwsInventory
+from .names import parse_log_group_owner
 
 _NOT_READ = re.compile(
     r"^/aws/(?:ecs/containerinsights|containerinsights|codebuild|vpc|vpc-flow|cloudtrail|ssm|events|sagemaker/labeling)"
@@ -18,7 +18,7 @@ _MADE_UP = re.compile(r"[^/]+$")
 
 
 @dataclass(frozen=True, slots=True)
-class LogGroup:
+class CloudWatchLogGroup:
     """A log group that is read.
 
     Attributes:
@@ -35,36 +35,36 @@ class LogGroup:
         return self.writers.get(stream.partition("/")[0], self.service)
 
 
-def chosen(names: Iterable[str], inventory: Inventory) -> tuple[LogGroup, ...]:
+def choose_log_groups(names: Iterable[str], inventory: AwsInventory) -> tuple[CloudWatchLogGroup, ...]:
     """Return the log groups to read, starting with those of known services."""
     streams = _streams(inventory)
-    known: list[LogGroup] = []
-    others: list[LogGroup] = []
+    known: list[CloudWatchLogGroup] = []
+    others: list[CloudWatchLogGroup] = []
     for name in names:
         writers = streams.get(name, {})
-        owner = log_group_owner(name)
+        owner = parse_log_group_owner(name)
         if name in inventory.names.given or name in inventory.names.tagged:
-            known.append(LogGroup(name, inventory.names.of(name), {}))
+            known.append(CloudWatchLogGroup(name, inventory.names.of(name), {}))
         elif writers:
             services = list(dict.fromkeys(writers.values()))
-            known.append(LogGroup(name, services[0], writers if len(services) > 1 else {}))
+            known.append(CloudWatchLogGroup(name, services[0], writers if len(services) > 1 else {}))
         elif owner:
-            known.append(LogGroup(name, inventory.names.of(owner), {}))
+            known.append(CloudWatchLogGroup(name, inventory.names.of(owner), {}))
         elif not _NOT_READ.search(name):
             last = _MADE_UP.search(name.rstrip("/"))
-            others.append(LogGroup(name, inventory.names.of(last[0] if last else name), {}))
+            others.append(CloudWatchLogGroup(name, inventory.names.of(last[0] if last else name), {}))
     return (*known, *others)
 
 
-def _streams(inventory: Inventory) -> dict[str, dict[str, ServiceName]]:
+def _streams(inventory: AwsInventory) -> dict[str, dict[str, ServiceName]]:
     """Return the service that writes each stream, keyed by log group and stream prefix."""
     found: dict[str, dict[str, ServiceName]] = {}
-    for group, prefix, service in _configured(inventory):
+    for group, prefix, service in _list_configured_streams(inventory):
         found.setdefault(group, {}).setdefault(prefix, service)
     return found
 
 
-def _configured(inventory: Inventory) -> Iterator[tuple[str, str, ServiceName]]:
+def _list_configured_streams(inventory: AwsInventory) -> Iterator[tuple[str, str, ServiceName]]:
     for entry in inventory.survey.entries.values() if inventory.survey else ():
         for group, prefix in entry.all(entry.kind.log_streams):
             yield group, prefix, inventory.names.of(entry.text(entry.kind.service) or entry.name)

@@ -16,39 +16,39 @@ from pydantic import BaseModel, Field
 from incident_commander.core.aws.sdk import AwsError, Camel, Denied, Rejected
 from incident_commander.core.aws.sdk.answers import AwsResponse
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
+from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, mark_logs_as_sample
 from incident_commander.telemetry.log_parsing import search_words
 from incident_commander.telemetry.log_parsing.lines import read_line
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from .console import log_group_link
+from .console import build_log_group_link
 from .inventory import KNOWN_SECONDS, InventoryCache
-from .log_groups import LogGroup, chosen
-from .minutes import WindowReader, time_or_none
-from .place import Place
+from .log_groups import CloudWatchLogGroup, choose_log_groups
+from .minutes import WindowReader, convert_unix_seconds
+from .place import AccountRegion
 
-MOST_GROUPS = 150
+MAX_LOG_GROUPS = 150
 """The maximum number of log groups that are read. One Logs Insights query accepts up to 50."""
-MOST_LINES = 3000
+MAX_LINES_PER_QUERY = 3000
 """The maximum number of lines that one query returns."""
 QUERY_SECONDS = 20.0
-FILTERED_GROUPS = 20
+MAX_FILTERED_GROUPS = 20
 """The maximum number of log groups that are read individually when Logs Insights is denied."""
-FILTERED_LINES = 1000
+MAX_FILTERED_LINES = 1000
 """The maximum number of lines that one FilterLogEvents search of a log group returns."""
 LATEST_SECONDS = 20 * 60
 """The number of seconds at the end of the window that are read first in each log group."""
 MAX_SAMPLED_GROUPS = 3
 """The number of log groups that `doctor --aws` searches. AWS charges for the data in them."""
 
-_AT_ONCE = 50
+_MAX_GROUPS_PER_QUERY = 50
 _FIRST_LOOK, _LOOK_LONGER = 0.3, 1.6
 _LOCK_WAIT = r"still waiting for \w+Lock"
 """PostgreSQL logs this below the level of a warning, and RDS exports it."""
 QUERY = f"""fields @timestamp, @log, @logStream, @message
 | filter @message like /{search_words.PATTERN}|{_LOCK_WAIT}/
 | sort @timestamp desc
-| limit {MOST_LINES}"""
+| limit {MAX_LINES_PER_QUERY}"""
 _IN_ANY_CASE = ("error", "exception", "fatal", "fail", "warn", "severe", "timeout", "traceback")
 PATTERN = " ".join(
     f'?"{term}"' if not term.isalpha() else f"?{term}"
@@ -66,7 +66,9 @@ PATTERN = " ".join(
 class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
     """Reads the CloudWatch logs of one account and region. Implements `LogsPort`."""
 
-    def __init__(self, place: Place, inventory_cache: InventoryCache, now: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, place: AccountRegion, inventory_cache: InventoryCache, now: Callable[[], float] = time.time
+    ) -> None:
         super().__init__(place, inventory_cache, now)
         self._groups = TtlCache[None, "_Groups"](KNOWN_SECONDS)
 
@@ -101,10 +103,10 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             await self._page(groups[0], start, end, source, [])
             await self._query(groups, start, end, source, [])
 
-    async def _readable(self, listed: "_Groups") -> tuple[LogGroup, ...]:
+    async def _readable(self, listed: "_Groups") -> tuple[CloudWatchLogGroup, ...]:
         # Logs Insights cannot query the class DELIVERY, and one such group would fail its whole batch.
         names = (each.log_group_name for each in listed.log_groups if each.log_group_class != "DELIVERY")
-        return chosen(names, await self._inventory.inventory())
+        return choose_log_groups(names, await self._inventory.inventory())
 
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
         try:
@@ -114,18 +116,18 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             raise SourceUnavailable(self._place.gap("logs", error)) from error
         groups = await self._readable(listed)
         gaps: list[Gap] = []
-        if len(groups) > MOST_GROUPS:
-            reason = f"{self._place.name} has {len(groups):,} log groups, and {MOST_GROUPS} are read"
+        if len(groups) > MAX_LOG_GROUPS:
+            reason = f"{self._place.name} has {len(groups):,} log groups, and {MAX_LOG_GROUPS} are read"
             gaps.append(
                 Gap(signal="logs", reason=reason, remedy=("tag the log groups of your services with service=NAME"))
             )
-        groups = groups[:MOST_GROUPS]
+        groups = groups[:MAX_LOG_GROUPS]
         if not groups or end <= start:
             return Incomplete((), gaps) if gaps else ()
         found: list[LogRecord] = []
         answered = 0
         failed: AwsError | None = None
-        some = [groups[first : first + _AT_ONCE] for first in range(0, len(groups), _AT_ONCE)]
+        some = [groups[first : first + _MAX_GROUPS_PER_QUERY] for first in range(0, len(groups), _MAX_GROUPS_PER_QUERY)]
         answers = await asyncio.gather(
             *(self._query(each, start, end, source, gaps) for each in some), return_exceptions=True
         )
@@ -148,7 +150,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         return Incomplete(records, gaps) if gaps else tuple(records)
 
     async def _query(
-        self, groups: Sequence[LogGroup], start: int, end: int, source: str, gaps: list[Gap]
+        self, groups: Sequence[CloudWatchLogGroup], start: int, end: int, source: str, gaps: list[Gap]
     ) -> tuple[list[LogRecord], bool]:
         """Return the lines that Logs Insights found within the time limit, and whether the query completed."""
         asked = {"logGroupNames": [each.name for each in groups], "startTime": start, "endTime": end}
@@ -175,7 +177,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         by_name = {each.name: each for each in groups}
         records = await asyncio.to_thread(_records, answer.results, by_name, source)
         is_complete = answer.status == "Complete"
-        return records if is_complete and matched <= len(answer.results) else as_sample(records), is_complete
+        return records if is_complete and matched <= len(answer.results) else mark_logs_as_sample(records), is_complete
 
     async def _stop(self, query: str) -> None:
         """Stop a query so that AWS scans no more data. Errors are ignored."""
@@ -183,31 +185,35 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             await self._place.read(AwsResponse, "logs", "StopQuery", {"queryId": query})
 
     async def _filtered(
-        self, groups: Sequence[LogGroup], start: int, end: int, source: str, gaps: list[Gap]
+        self, groups: Sequence[CloudWatchLogGroup], start: int, end: int, source: str, gaps: list[Gap]
     ) -> list[LogRecord]:
         """Read each log group separately, starting with the most recent part of the window."""
         latest = max(start, end - LATEST_SECONDS)
-        if len(groups) > FILTERED_GROUPS:
-            reason = f"{self._place.name}: without Logs Insights {FILTERED_GROUPS} of {len(groups)} log groups are read"
+        if len(groups) > MAX_FILTERED_GROUPS:
+            reason = (
+                f"{self._place.name}: without Logs Insights {MAX_FILTERED_GROUPS} of {len(groups)} log groups are read"
+            )
             gaps.append(Gap(signal="logs", reason=reason, remedy="allow logs:StartQuery and logs:GetQueryResults"))
 
-        async def of(group: LogGroup) -> list[LogRecord]:
+        async def of(group: CloudWatchLogGroup) -> list[LogRecord]:
             found: list[LogRecord] = []
             for first, last in ((latest, end), (start, latest)):
                 if last > first:
                     found += await self._page(group, first, last, source, gaps)
             return found
 
-        read = await asyncio.gather(*(of(group) for group in groups[:FILTERED_GROUPS]))
+        read = await asyncio.gather(*(of(group) for group in groups[:MAX_FILTERED_GROUPS]))
         return [record for each in read for record in each]
 
-    async def _page(self, group: LogGroup, first: int, last: int, source: str, gaps: list[Gap]) -> list[LogRecord]:
+    async def _page(
+        self, group: CloudWatchLogGroup, first: int, last: int, source: str, gaps: list[Gap]
+    ) -> list[LogRecord]:
         asked = {
             "logGroupName": group.name,
             "startTime": first * 1000,
             "endTime": last * 1000,
             "filterPattern": PATTERN,
-            "PaginationConfig": {"MaxItems": FILTERED_LINES},
+            "PaginationConfig": {"MaxItems": MAX_FILTERED_LINES},
         }
         try:
             answer = await self._place.read_all(_Events, "logs", "FilterLogEvents", asked)
@@ -216,23 +222,25 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             return []
         if answer.next_token:
             reason = (
-                f"{self._place.name}: {group.name} has more than {FILTERED_LINES:,} errors and warnings; "
+                f"{self._place.name}: {group.name} has more than {MAX_FILTERED_LINES:,} errors and warnings; "
                 "the rest is not read"
             )
             gaps.append(Gap(signal="logs", reason=reason, remedy="allow logs:StartQuery and logs:GetQueryResults"))
         records = [
             _line(each.message, at, group, each.log_stream_name, source)
             for each in answer.events
-            if (at := time_or_none(each.timestamp / 1000)) is not None
+            if (at := convert_unix_seconds(each.timestamp / 1000)) is not None
         ]
-        return as_sample(records) if answer.next_token else records
+        return mark_logs_as_sample(records) if answer.next_token else records
 
 
-def _records(rows: Sequence[Sequence["_Field"]], groups: Mapping[str, LogGroup], source: str) -> list[LogRecord]:
+def _records(
+    rows: Sequence[Sequence["_Field"]], groups: Mapping[str, CloudWatchLogGroup], source: str
+) -> list[LogRecord]:
     return [record for row in rows if (record := _record(row, groups, source)) is not None]
 
 
-def _record(row: Sequence["_Field"], groups: Mapping[str, LogGroup], source: str) -> LogRecord | None:
+def _record(row: Sequence["_Field"], groups: Mapping[str, CloudWatchLogGroup], source: str) -> LogRecord | None:
     """Convert a result row to a log record. Return None if a required field is missing."""
     fields = {each.field: each.value for each in row}
     group = groups.get(fields.get("@log", "").partition(":")[2])
@@ -245,8 +253,8 @@ def _record(row: Sequence["_Field"], groups: Mapping[str, LogGroup], source: str
     return _line(fields["@message"], at, group, fields.get("@logStream", ""), source)
 
 
-def _line(message: str, at: datetime, group: LogGroup, stream: str, source: str) -> LogRecord:
-    return replace(read_line(message, at, group.writer(stream), source), link=log_group_link(source, group.name))
+def _line(message: str, at: datetime, group: CloudWatchLogGroup, stream: str, source: str) -> LogRecord:
+    return replace(read_line(message, at, group.writer(stream), source), link=build_log_group_link(source, group.name))
 
 
 class _Group(Camel):

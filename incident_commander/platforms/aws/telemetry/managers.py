@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterable, Mapping
 
-from incident_commander.core.aws.account import AccountState, ManagedBy
-from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.account import AccountSnapshot, ManagedBy
+from incident_commander.core.aws.account_fields import normalise_aws_identifier
 from incident_commander.core.aws.sdk import Pascal
-from incident_commander.core.texts.wording import one_line
+from incident_commander.core.texts.wording import format_as_one_line
 
 _STACK_TAG = "aws:cloudformation:stack-name"
 _TERRAFORM_TAG = re.compile(
@@ -25,15 +25,15 @@ class StackResource(Pascal):
     stack_name: str = ""
 
 
-def managers_in(
-    state: AccountState, tags: Mapping[str, Mapping[str, str]], stacked: Iterable[StackResource]
+def find_resource_managers(
+    state: AccountSnapshot, tags: Mapping[str, Mapping[str, str]], stacked: Iterable[StackResource]
 ) -> dict[str, ManagedBy]:
     """Return the tool that manages each resource, keyed by the resource's ID. `tags` is keyed by ARN."""
     named = [(arn, manager) for arn, own in tags.items() if (manager := _by_tags(own))]
     for each in stacked:
         # The physical ID is an ARN, a URL, or a name that is unique only within its API.
         api = each.resource_type.removeprefix("AWS::").partition("::")[0].lower()
-        identifiers = canonical(each.physical_resource_id), f"{api}:{each.physical_resource_id}"
+        identifiers = normalise_aws_identifier(each.physical_resource_id), f"{api}:{each.physical_resource_id}"
         named += [(identifier, _stack(each.stack_name)) for identifier in identifiers]
     return {found.id: manager for identifier, manager in named if (found := state.find(identifier))}
 
@@ -46,4 +46,6 @@ def _by_tags(tags: Mapping[str, str]) -> ManagedBy | None:
 
 
 def _stack(name: str) -> ManagedBy:
-    return ManagedBy(tool="CloudFormation", through=f"stack {one_line(name, _MAX_NAME_LENGTH)}" if name else "")
+    return ManagedBy(
+        tool="CloudFormation", through=f"stack {format_as_one_line(name, _MAX_NAME_LENGTH)}" if name else ""
+    )

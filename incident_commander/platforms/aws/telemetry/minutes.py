@@ -6,11 +6,11 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Generic, TypeVar
 
-from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from .inventory import InventoryCache
-from .place import Place
+from .place import AccountRegion
 
 T = TypeVar("T")
 
@@ -26,7 +26,9 @@ class WindowReader(ABC, Generic[T]):
         now: A function that returns the current time in Unix seconds. No data after that time is read.
     """
 
-    def __init__(self, place: Place, inventory_cache: InventoryCache, now: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, place: AccountRegion, inventory_cache: InventoryCache, now: Callable[[], float] = time.time
+    ) -> None:
         self._place = place
         self._inventory = inventory_cache
         self._now = now
@@ -46,9 +48,9 @@ class WindowReader(ABC, Generic[T]):
         """Read the data between `start` and `end`, which are Unix seconds."""
 
 
-def time_or_none(seconds: float) -> datetime | None:
+def convert_unix_seconds(seconds: float) -> datetime | None:
     """Convert Unix seconds to a time. Return None if they are out of range."""
     try:
-        return from_epoch(seconds)
+        return convert_epoch_to_utc(seconds)
     except (ValueError, OverflowError, OSError):
         return None

@@ -33,7 +33,7 @@ _ADDRESS = re.compile(
 
 
 @dataclass(frozen=True, slots=True)
-class Names:
+class AwsServiceNames:
     """The known service names.
 
     Attributes:
@@ -58,7 +58,9 @@ class Names:
     renamed: Mapping[str, ServiceName] = field(default_factory=dict)
     groups: Mapping[ServiceName, str] = field(default_factory=dict)
     place: tuple[str, str] | None = None
-    elsewhere: Callable[[str, str], "Names | None"] = field(default=lambda account, region: None, compare=False)
+    elsewhere: Callable[[str, str], "AwsServiceNames | None"] = field(
+        default=lambda account, region: None, compare=False
+    )
 
     def of(self, own: str, cluster: str = "") -> ServiceName:
         """Return the name of the service that a resource belongs to.
@@ -70,8 +72,8 @@ class Names:
         if own not in self.given and (address := _ADDRESS.fullmatch(own)):
             place = address["account"] or address["queue_account"], address["region"] or address["queue_region"]
             names = (self.elsewhere(*place) if place != self.place else None) or self
-            return names.of(own_name(own), cluster_of(own))
-        in_cluster = f"{own_name(cluster)}/{own}"
+            return names.of(parse_resource_name(own), parse_ecs_cluster(own))
+        in_cluster = f"{parse_resource_name(cluster)}/{own}"
         key = in_cluster if in_cluster in self.services else self.stand_for.get(own, own)
         if key in self.services:
             return self.services[key]
@@ -89,7 +91,7 @@ class Names:
         return ServiceName(own)
 
 
-def own_name(arn: str) -> str:
+def parse_resource_name(arn: str) -> str:
     """Return the name that AWS displays for an ARN, a URL or a dimension. Other text is returned unchanged."""
     if arn.startswith(("http://", "https://")):
         return arn.rstrip("/").rpartition("/")[2]
@@ -102,13 +104,13 @@ def own_name(arn: str) -> str:
     return re.split(r"[:/]", parts[5])[-1]
 
 
-def cluster_of(arn: str) -> str:
+def parse_ecs_cluster(arn: str) -> str:
     """Return the cluster in the ARN of an ECS service, or an empty string for any other text."""
     found = _ECS_SERVICE.fullmatch(arn)
     return found[1] if found else ""
 
 
-def log_group_owner(log_group: str) -> str:
+def parse_log_group_owner(log_group: str) -> str:
     """Return the name of the resource for which AWS created a log group, or an empty string for any other group."""
     for prefix in _LOG_GROUP_PREFIXES:
         if log_group.startswith(prefix):
@@ -116,7 +118,7 @@ def log_group_owner(log_group: str) -> str:
     return ""
 
 
-def named_by_tags(tags: Mapping[str, str]) -> ServiceName | None:
+def find_service_in_tags(tags: Mapping[str, str]) -> ServiceName | None:
     """Return the service name in a resource's tags, or None if there is none."""
     lowered = {key.lower(): value.strip() for key, value in tags.items()}
     return next((ServiceName(lowered[key]) for key in TAGS if lowered.get(key)), None)

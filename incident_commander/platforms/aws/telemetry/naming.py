@@ -8,14 +8,22 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.aws.sdk.listed import ListedResource
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import PRODUCTION
 
 from ..resource_types import RESOURCE_TYPES
-from ..resource_types.storage.elasticache import cache_group
-from .estate import Inventory
-from .names import LOGICAL_ID, TAGS, Names, cluster_of, log_group_owner, named_by_tags, own_name
+from ..resource_types.storage.elasticache import derive_replication_group
+from .estate import AwsInventory
+from .names import (
+    LOGICAL_ID,
+    TAGS,
+    AwsServiceNames,
+    find_service_in_tags,
+    parse_ecs_cluster,
+    parse_log_group_owner,
+    parse_resource_name,
+)
 
 ENVIRONMENT_TAGS = ("environment", "env", "stage", "deployment_environment", "deployment.environment")
 PRODUCTION_WORDS = ("production", "prod", "prd", "live")
@@ -27,7 +35,7 @@ _RANKS = {"code": 0, "entry": 1, "store": 1, "other": 2, "targets": 3}
 
 
 @dataclass(frozen=True, slots=True)
-class Member:
+class ServiceResource:
     """A resource that is a service.
 
     Attributes:
@@ -46,7 +54,7 @@ class Member:
 
 
 @dataclass(frozen=True, slots=True)
-class Draft:
+class NamingDraft:
     """The names within one account and region.
 
     Attributes:
@@ -54,13 +62,13 @@ class Draft:
         supporting: The key of the member that each tagged supporting resource belongs to.
     """
 
-    names: Names
-    members: Mapping[str, Member]
+    names: AwsServiceNames
+    members: Mapping[str, ServiceResource]
     supporting: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Stated:
+class StatedNames:
     """The names that people have written down.
 
     Attributes:
@@ -70,7 +78,7 @@ class Stated:
     """
 
     given: Mapping[str, ServiceName] = field(default_factory=dict)
-    listed: Sequence[Listed] = ()
+    listed: Sequence[ListedResource] = ()
     services: frozenset[str] = frozenset()
     labels: Mapping[str, str] = field(default_factory=dict)
 
@@ -85,7 +93,7 @@ class _Found:
 
     @property
     def tag(self) -> str:
-        return named_by_tags(self.tags) or ""
+        return find_service_in_tags(self.tags) or ""
 
     @property
     def environment(self) -> str:
@@ -93,27 +101,29 @@ class _Found:
         return PRODUCTION if value in PRODUCTION_WORDS else value
 
 
-def draft_of(
+def draft_service_names(
     account: str,
-    inventory: Inventory,
-    stated: Stated,
+    inventory: AwsInventory,
+    stated: StatedNames,
     logical_ids: Mapping[str, str],
     rest_apis: Mapping[str, str],
     arns: Iterable[str],
-) -> Draft:
+) -> NamingDraft:
     """Name the resources of an inventory. See `Directory.names` for the arguments."""
     counts = Counter(each.service_name for each in inventory.services)
     shared = {name for name, count in counts.items() if count > 1}
     stand_for = _parts(inventory, shared) | dict(rest_apis)
     found, others = _found(inventory, arns, shared, stand_for, rest_apis)
-    logical = {own_name(physical): name for physical, name in logical_ids.items()}
-    logical |= {own_name(arn): tags[LOGICAL_ID] for arn, tags in inventory.tagged.items() if LOGICAL_ID in tags}
+    logical = {parse_resource_name(physical): name for physical, name in logical_ids.items()}
+    logical |= {
+        parse_resource_name(arn): tags[LOGICAL_ID] for arn, tags in inventory.tagged.items() if LOGICAL_ID in tags
+    }
     given, listed = _given(account, stated, found)
-    untagged = Names(logical=logical)
+    untagged = AwsServiceNames(logical=logical)
     naming = _Naming(found, {key: untagged.of(each.own) for key, each in found.items()}, given)
     tagged, supporting = naming.of_supporting(others)
     members = {key: naming.member(key, account, stated.services, listed) for key in found}
-    return Draft(Names(given, tagged, logical, stand_for), members, supporting)
+    return NamingDraft(AwsServiceNames(given, tagged, logical, stand_for), members, supporting)
 
 
 class _Naming:
@@ -138,14 +148,14 @@ class _Naming:
         self._holders = self._holders_of_tags()
         self._name_counts = Counter((name, resources[key].environment) for key, name in untagged_names.items())
 
-    def member(self, key: str, account: str, stated_services: frozenset[str], listed: set[str]) -> Member:
+    def member(self, key: str, account: str, stated_services: frozenset[str], listed: set[str]) -> ServiceResource:
         """Return the service that a resource is. `listed` has the keys of those in the resources file."""
         resource = self._resources[key]
         key = self._owner(key)
         name = self._given.get(key) or self._name(key, resource, stated_services)
         sharing = [each for each in self._by_tag.get(resource.tag, {}).values() if each.type != "targets"]
         is_grouped = name != resource.tag or len(sharing) > 1
-        return Member(
+        return ServiceResource(
             name=ServiceName(name),
             account=account,
             environment=resource.environment,
@@ -201,7 +211,7 @@ class _Naming:
         return resource.own if resource.tag and is_ambiguous else name
 
     def _is_log_group_of_member(self, resource: _Found) -> bool:
-        return log_group_owner(resource.own) in self._by_tag.get(resource.tag, ())
+        return parse_log_group_owner(resource.own) in self._by_tag.get(resource.tag, ())
 
 
 def _by_tag(resources: Mapping[str, _Found]) -> dict[str, dict[str, _Found]]:
@@ -213,28 +223,34 @@ def _by_tag(resources: Mapping[str, _Found]) -> dict[str, dict[str, _Found]]:
     return by_tag
 
 
-def _parts(inventory: Inventory, shared: set[str]) -> dict[str, str]:
+def _parts(inventory: AwsInventory, shared: set[str]) -> dict[str, str]:
     """Return the resource that each cache node, Aurora instance and target group is part of."""
     parts = {
-        each.cache_cluster_id: each.replication_group_id or cache_group(each.cache_cluster_id)
+        each.cache_cluster_id: each.replication_group_id or derive_replication_group(each.cache_cluster_id)
         for each in inventory.caches
     }
     parts |= {each.id: each.cluster for each in inventory.databases if each.cluster}
     for service in inventory.services:
         name = service.service_name
-        key = f"{own_name(service.cluster_arn)}/{name}" if name in shared else name
-        parts |= {own_name(each.target_group_arn): key for each in service.load_balancers if each.target_group_arn}
+        key = f"{parse_resource_name(service.cluster_arn)}/{name}" if name in shared else name
+        parts |= {
+            parse_resource_name(each.target_group_arn): key for each in service.load_balancers if each.target_group_arn
+        }
     return parts
 
 
 def _found(
-    inventory: Inventory, arns: Iterable[str], shared: set[str], parts: Mapping[str, str], rest_apis: Mapping[str, str]
+    inventory: AwsInventory,
+    arns: Iterable[str],
+    shared: set[str],
+    parts: Mapping[str, str],
+    rest_apis: Mapping[str, str],
 ) -> tuple[dict[str, _Found], list[_Found]]:
     """Return the resources that are services by their keys, and the supporting resources that have tags."""
     found: dict[str, _Found] = {}
     others: list[_Found] = []
-    described = (_described(arn, inventory.tagged.get(arn, {})) for arn in (*inventory.tagged, *arns))
-    for each in (*described, *_listed(inventory, parts, rest_apis)):
+    described = (_identify_resource(arn, inventory.tagged.get(arn, {})) for arn in (*inventory.tagged, *arns))
+    for each in (*described, *_list_inventory_resources(inventory, parts, rest_apis)):
         if each.own in rest_apis:
             each = replace(each, own=rest_apis[each.own], is_rest_api=True)
         elif not each.type:
@@ -250,16 +266,25 @@ def _found(
     return {key: each for key, each in found.items() if each.type != "targets" or key not in shared}, others
 
 
-def _described(arn: str, tags: Mapping[str, str]) -> _Found:
+def _identify_resource(arn: str, tags: Mapping[str, str]) -> _Found:
     parts = arn.split(":", 5)
     path = f"{parts[2]}:{parts[5]}" if len(parts) == 6 else ""
     type = next((tag_class for pattern, tag_class in _TAG_CLASSES if pattern.fullmatch(path)), "")
-    return _Found(own_name(arn), cluster_of(arn), type, {key.lower(): text.strip() for key, text in tags.items()})
+    return _Found(
+        parse_resource_name(arn),
+        parse_ecs_cluster(arn),
+        type,
+        {key.lower(): text.strip() for key, text in tags.items()},
+    )
 
 
-def _listed(inventory: Inventory, parts: Mapping[str, str], rest_apis: Mapping[str, str]) -> Iterator[_Found]:
+def _list_inventory_resources(
+    inventory: AwsInventory, parts: Mapping[str, str], rest_apis: Mapping[str, str]
+) -> Iterator[_Found]:
     """Yield the resources of the inventory, because the list of tags omits those that have none."""
-    yield from (_Found(each.service_name, own_name(each.cluster_arn), "code", {}) for each in inventory.services)
+    yield from (
+        _Found(each.service_name, parse_resource_name(each.cluster_arn), "code", {}) for each in inventory.services
+    )
     for type, names in (
         ("code", [each.function_name for each in inventory.functions]),
         ("entry", [*(each.load_balancer_name for each in inventory.load_balancers), *rest_apis]),
@@ -270,14 +295,14 @@ def _listed(inventory: Inventory, parts: Mapping[str, str], rest_apis: Mapping[s
         yield from (_Found(name, "", type, {}) for name in names)
 
 
-def _given(account: str, stated: Stated, found: Mapping[str, _Found]) -> tuple[dict[str, ServiceName], set[str]]:
+def _given(account: str, stated: StatedNames, found: Mapping[str, _Found]) -> tuple[dict[str, ServiceName], set[str]]:
     """Return the names that the resources file gives in this account, and the keys of the resources that it lists."""
     entries = {(each.name, each.service) for each in stated.listed if not each.is_part}
     given = {name: service for name, service in stated.given.items() if (name, service) not in entries}
     given = {key: given[each.own] for key, each in found.items() if each.own in given} | given
     listed = set()
     for entry in (each for each in stated.listed if each.account == account):
-        in_cluster = f"{own_name(entry.cluster)}/{entry.name}"
+        in_cluster = f"{parse_resource_name(entry.cluster)}/{entry.name}"
         key = in_cluster if in_cluster in found else entry.name
         # An entry for a part, such as a table's capacity, has effect only while the resource keeps the name of its tag.
         if not entry.is_part or (key not in given and key in found and found[key].tag == entry.service):

@@ -1,11 +1,11 @@
 """Lists the IAM permissions that are needed to read an account. All of them are read-only."""
 
-from incident_commander.core.aws.permission import Statement
+from incident_commander.core.aws.permission import IamStatement
 
-from ..resource_types import all_reads
-from .place import iam_action
+from ..resource_types import list_resource_reads
+from .place import derive_iam_action
 
-_OF_RESOURCES = {action for read in all_reads() for action in read.actions or [iam_action(read.call)]}
+_OF_RESOURCES = {action for read in list_resource_reads() for action in read.actions or [derive_iam_action(read.call)]}
 TELEMETRY_ACTIONS = {
     "cloudformation:DescribeStackResources",
     "cloudformation:DescribeStacks",
@@ -31,7 +31,7 @@ TELEMETRY_ACTIONS = {
     "xray:GetTraceSummaries",
 }
 
-READING_APIS = Statement(
+READING_APIS = IamStatement(
     sid="ReadApis",
     actions=("apigateway:GET",),
     resources=tuple(
@@ -39,7 +39,7 @@ READING_APIS = Statement(
     ),
 )
 """The policy statement for API Gateway. Its only read action would also return API keys, so it lists the paths."""
-READING = Statement(
+READING = IamStatement(
     sid="ReadTelemetry", actions=tuple(sorted((_OF_RESOURCES | TELEMETRY_ACTIONS) - {*READING_APIS.actions}))
 )
 """The policy statement for everything else. It covers all resources, because they are not known in advance."""

@@ -8,14 +8,14 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
-from incident_commander.core.aws.permission import Statement, Where, policy_document
+from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy
 from incident_commander.core.aws.sdk import (
-    Account,
     Aws,
+    AwsAccount,
+    AwsCallLimits,
     AwsError,
     BadAnswer,
     Denied,
-    Limits,
     NoAnswer,
     NoCredentials,
     ServerFault,
@@ -26,18 +26,18 @@ from incident_commander.core.ports import RAISE_LIMIT
 from incident_commander.core.telemetry import Gap, Signal
 from incident_commander.core.utilities.breaker import Breaker, BreakerOpen
 
-from ..resource_types import all_reads
+from ..resource_types import list_resource_reads
 
 A = TypeVar("A", bound=BaseModel)
 
-LIMITS = Limits(connect_seconds=3.0, read_seconds=10.0, reads=3, threads=64)
+LIMITS = AwsCallLimits(connect_seconds=3.0, read_seconds=10.0, reads=3, threads=64)
 CALL_SECONDS = 12.0
 """The time limit for a call, including retries. A timeout counts as a failure in the service's circuit breaker."""
 PAGES_SECONDS = 25.0
 """The time limit for reading all pages of a response."""
 
-_AT_ONCE = 50
-_AT_ONCE_OF: Mapping[str, int] = {
+_MAX_CONCURRENT_CALLS = 50
+_MAX_CONCURRENT_BY_OPERATION: Mapping[str, int] = {
     "cloudtrail:LookupEvents": 1,
     "logs:FilterLogEvents": 3,
     "logs:StartQuery": 4,
@@ -53,11 +53,11 @@ _AT_ONCE_OF: Mapping[str, int] = {
 """The concurrency limits for operations with a low AWS quota. LookupEvents, for example, allows two calls a second."""
 _PERMISSIONS: Mapping[str, str] = {"elbv2": "elasticloadbalancing", "resourcegroupstaggingapi": "tag"}
 """Maps a service's name in the official AWS client to its IAM prefix, for services where the two differ."""
-_ACTIONS: Mapping[str, str] = {read.call: read.actions[0] for read in all_reads() if read.actions}
+_ACTIONS: Mapping[str, str] = {read.call: read.actions[0] for read in list_resource_reads() if read.actions}
 """The IAM action of each call for which a type of resource states one."""
 
 
-def iam_action(call: str) -> str:
+def derive_iam_action(call: str) -> str:
     """Return the IAM action that allows a read-only call, which is written as `service:Operation`."""
     if call in _ACTIONS:
         return _ACTIONS[call]
@@ -66,7 +66,7 @@ def iam_action(call: str) -> str:
     return "apigateway:GET" if is_gateway else f"{_PERMISSIONS.get(service, service)}{colon}{operation}"
 
 
-class Place:
+class AccountRegion:
     """One AWS account in one region.
 
     Args:
@@ -76,7 +76,7 @@ class Place:
 
     def __init__(
         self,
-        account: Account | None,
+        account: AwsAccount | None,
         region: str,
         aws: Aws | None = None,
         call_seconds: float = CALL_SECONDS,
@@ -92,20 +92,20 @@ class Place:
         self._proving = asyncio.Lock()
         self._account = ""
         self._sources: dict[str, str] = {}
-        self._home: Place | None = None
+        self._home: AccountRegion | None = None
 
-    def home(self) -> "Place":
+    def home(self) -> "AccountRegion":
         """Return the same account in the region of its global services, such as IAM. That may be this place."""
         region = Where(region=self.region).home_region
         if region != self.region and self._home is None:
             self._home = self._in_region(region)
         return self._home or self
 
-    def _in_region(self, region: str) -> "Place":
-        return Place(self._expected, region, self._aws.in_region(region), self._call_seconds)
+    def _in_region(self, region: str) -> "AccountRegion":
+        return AccountRegion(self._expected, region, self._aws.in_region(region), self._call_seconds)
 
     @property
-    def stated_account(self) -> Account | None:
+    def stated_account(self) -> AwsAccount | None:
         """The account as the resources file states it, or None for that of the process's own credentials."""
         return self._expected
 
@@ -115,14 +115,14 @@ class Place:
         return self._expected is not None and self._expected.role is not None
 
     @contextmanager
-    def limited_to(self, actions: Sequence[str]) -> Iterator["Place"]:
+    def limited_to(self, actions: Sequence[str]) -> Iterator["AccountRegion"]:
         """Yield this place with circuit breakers of its own. If it has a role, that is limited to some IAM actions."""
         if not self.has_role:
-            yield Place(self._expected, self.region, self._aws, self._call_seconds)
+            yield AccountRegion(self._expected, self.region, self._aws, self._call_seconds)
             return
-        policy = policy_document([Statement(sid="Only", actions=tuple(actions))])
+        policy = build_iam_policy([IamStatement(sid="Only", actions=tuple(actions))])
         with closing(self._aws.with_session_policy(json.dumps(policy, separators=(",", ":")))) as aws:
-            yield Place(self._expected, self.region, aws, self._call_seconds)
+            yield AccountRegion(self._expected, self.region, aws, self._call_seconds)
 
     @property
     def name(self) -> str:
@@ -199,7 +199,7 @@ class Place:
 
     def denial(self, signal: Signal, errors: Iterable[Denied]) -> Gap:
         """Return one gap that names the missing permissions of several calls."""
-        actions = ", ".join(sorted({iam_action(each.permission) for each in errors}))
+        actions = ", ".join(sorted({derive_iam_action(each.permission) for each in errors}))
         return Gap(
             signal=signal,
             reason=f"{self.name}: the state of some resources was not read, because permissions are missing",
@@ -208,7 +208,7 @@ class Place:
 
     def _remedy(self, error: AwsError) -> str:
         if isinstance(error, Denied):
-            return f"allow {iam_action(error.permission)} to these credentials ({self.name})"
+            return f"allow {derive_iam_action(error.permission)} to these credentials ({self.name})"
         if isinstance(error, NoCredentials):
             return "provide AWS credentials through the environment, a profile or a role"
         if isinstance(error, Throttled):
@@ -220,7 +220,9 @@ class Place:
     async def _bounded(self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float) -> A:
         call = f"{service}:{operation}"
         breaker = self._breakers.setdefault(service, self._new_breaker())
-        places = self._places.setdefault(call, asyncio.Semaphore(_AT_ONCE_OF.get(call, _AT_ONCE)))
+        places = self._places.setdefault(
+            call, asyncio.Semaphore(_MAX_CONCURRENT_BY_OPERATION.get(call, _MAX_CONCURRENT_CALLS))
+        )
         async with places:
             try:
                 breaker.enter()

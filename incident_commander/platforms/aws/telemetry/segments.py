@@ -12,10 +12,10 @@ from pydantic import BaseModel, Field, ValidationError
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Span
 
-from .minutes import time_or_none
-from .names import Names, own_name
+from .minutes import convert_unix_seconds
+from .names import AwsServiceNames, parse_resource_name
 
-_MOST_CHARACTERS = 500
+_MAX_MESSAGE_LENGTH = 500
 
 
 class _Response(BaseModel):
@@ -73,7 +73,9 @@ class Segment(BaseModel):
     subsegments: tuple["Segment", ...] = Field(default=())
 
 
-def spans_of(trace_id: str, documents: Iterable[str], names: Names, source: str) -> tuple[tuple[Span, ...], int]:
+def convert_xray_segments(
+    trace_id: str, documents: Iterable[str], names: AwsServiceNames, source: str
+) -> tuple[tuple[Span, ...], int]:
     """Return the spans of one trace, and the number of its documents that could not be read.
 
     If a service calls a resource that has no tracing of its own, such as a table or a queue, a span is added for that
@@ -99,11 +101,11 @@ def _walk(
     segment: Segment,
     service: ServiceName,
     parent: str | None,
-    names: Names,
+    names: AwsServiceNames,
     answered: Collection[str | None],
     source: str,
 ) -> Iterator[Span]:
-    started = time_or_none(segment.start_time)
+    started = convert_unix_seconds(segment.start_time)
     if started is None:
         return
     own = Span(
@@ -111,7 +113,7 @@ def _walk(
         span_id=segment.id,
         parent_id=parent,
         service=service,
-        name=_called(segment),
+        name=_format_call_name(segment),
         start=started,
         duration_ms=max(0.0, ((segment.end_time or segment.start_time) - segment.start_time) * 1000),
         error=segment.fault or segment.throttle,
@@ -126,14 +128,14 @@ def _walk(
         yield from _walk(trace_id, each, service, segment.id, names, answered, source)
 
 
-def _called(segment: Segment) -> str:
+def _format_call_name(segment: Segment) -> str:
     request = segment.http.request
     if request.url:
         return f"{request.method} {urlsplit(request.url).path or '/'}".strip()
     return f"{segment.name} {segment.aws.operation}".strip()
 
 
-def _callee(segment: Segment, names: Names) -> ServiceName | None:
+def _callee(segment: Segment, names: AwsServiceNames) -> ServiceName | None:
     """Return the service that a subsegment calls, or None if the subsegment is internal to its service."""
     aws = segment.aws
     if segment.sql.url:
@@ -141,7 +143,7 @@ def _callee(segment: Segment, names: Names) -> ServiceName | None:
         return names.of(host.partition(".")[0])
     called = aws.table_name or aws.queue_url or aws.topic_arn or aws.function_name or aws.bucket_name
     if called:
-        return names.of(own_name(called))
+        return names.of(parse_resource_name(called))
     if segment.namespace == "remote":
         return names.of(segment.name)
     return None
@@ -153,4 +155,4 @@ def _attributes(segment: Segment) -> Iterator[tuple[str, str]]:
     cause = segment.cause
     if not isinstance(cause, str) and cause.exceptions:
         said = "; ".join(f"{e.type}: {e.message}" for e in cause.exceptions[:3])
-        yield "exception.message", said[:_MOST_CHARACTERS]
+        yield "exception.message", said[:_MAX_MESSAGE_LENGTH]

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.aws.account import AccountState
-from incident_commander.core.aws.sdk import Account, Aws, AwsError, Handlers, NoCredentials
+from incident_commander.core.aws.account import AccountSnapshot
+from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Handlers, NoCredentials
 from incident_commander.core.aws.sdk.answers import AwsResponse
-from incident_commander.core.aws.sdk.listed import Listed
+from incident_commander.core.aws.sdk.listed import ListedResource
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.store import Database
@@ -26,36 +26,36 @@ from incident_commander.core.telemetry import (
     Suspect,
     Topology,
     Window,
-    gaps_of,
+    get_result_gaps,
 )
 from incident_commander.telemetry.merging import MergedLogs
 from incident_commander.telemetry.source import LastSeen, SourceState, State
 
 from ..checkup.results import AccountCheck
 from ..checkup.trial_reads import check_reads
-from ..resource_types import global_types
-from .alarms.firing import FiringAlarm, firing_alarms, global_alarms
+from ..resource_types import list_global_types
+from .alarms.firing import FiringAlarm, read_firing_alarms, read_global_alarms
 from .alarms.signals import AlarmSignals
 from .alarms.state_changes import AlarmHistory
 from .changes import AwsChanges
-from .directory import Directory
+from .directory import AwsServiceDirectory
 from .inventory import InventoryCache
 from .logs import CloudWatchLogs
 from .lookups.account import AccountLookups
 from .metrics.cloudwatch import CloudWatchMetrics
-from .metrics.dimensions import service_of_alarm
+from .metrics.dimensions import find_alarm_service
 from .metrics.discovery import CloudWatchDiscovery
 from .metrics.listing import Lister
-from .metrics.readings import Readings, load_readings
-from .names import Names
-from .naming import Stated
+from .metrics.readings import CloudWatchReadings, load_readings
+from .names import AwsServiceNames
+from .naming import StatedNames
 from .pacing import Pacer
-from .place import LIMITS, Place
+from .place import LIMITS, AccountRegion
 from .rds import RdsFindings
 from .scan.scanning import AwsScan
 from .state.reader import AwsState
-from .topology import AwsTopology, with_names
-from .unsupported_types import unsupported_types
+from .topology import AwsTopology, add_topology_names
+from .unsupported_types import count_unsupported_types
 from .xray import ServiceGraph, XRayTraces
 
 T = TypeVar("T")
@@ -71,33 +71,35 @@ class AwsAt:
         services: Service names, keyed by AWS resource name.
         metrics: A user-supplied file of CloudWatch metric definitions.
         handlers: The botocore event handlers to pass to each `Aws` client.
-        listed, stated, labels: See `listed`, `services` and `labels` of `Stated`.
+        listed, stated, labels: See `listed`, `services` and `labels` of `StatedNames`.
     """
 
-    accounts: tuple[Account, ...] = ()
+    accounts: tuple[AwsAccount, ...] = ()
     regions: tuple[str, ...] = ()
     services: Mapping[str, ServiceName] = field(default_factory=dict)
     metrics: Path | None = None
     handlers: Handlers | None = None
-    listed: tuple[Listed, ...] = ()
+    listed: tuple[ListedResource, ...] = ()
     stated: frozenset[str] = frozenset()
     labels: Mapping[str, str] = field(default_factory=dict)
 
 
-def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
+def create_aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     """Create a source for each account and region, without making a network call.
 
     Raises:
         SourceMisconfigured: The metrics file is not valid.
     """
     readings = load_readings(at.metrics)
-    places: list[tuple[Account | None, str]] = [(account, account.region) for account in at.accounts]
+    places: list[tuple[AwsAccount | None, str]] = [(account, account.region) for account in at.accounts]
     # An account without a role uses the process' own credentials, like the regions, and is not read twice.
     own = {account.region for account in at.accounts if account.role is None}
     places += [(None, region) for region in dict.fromkeys(at.regions) if region not in own]
-    found, directory = [], Directory(Stated(at.services, at.listed, at.stated, at.labels))
+    found, directory = [], AwsServiceDirectory(StatedNames(at.services, at.listed, at.stated, at.labels))
     for account, region in places:
-        place = Place(account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **(at.handlers or {})}))
+        place = AccountRegion(
+            account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **(at.handlers or {})})
+        )
         found.append(AwsSource(place, InventoryCache(place, at.services, directory), readings))
     return tuple(found)
 
@@ -105,13 +107,13 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
 class AwsSource(AwsScan):
     """The metrics, logs, traces, changes and topology of one AWS account and region. Implements `Source`."""
 
-    def __init__(self, place: Place, inventory_cache: InventoryCache, readings: Readings) -> None:
+    def __init__(self, place: AccountRegion, inventory_cache: InventoryCache, readings: CloudWatchReadings) -> None:
         lister = Lister(place, readings)
         metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
         logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
         traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
         super().__init__(place, inventory_cache, AwsState(place, inventory_cache, changes))
-        self._named: tuple[Topology, Names, Topology] | None = None
+        self._named: tuple[Topology, AwsServiceNames, Topology] | None = None
         self._metrics = metrics
         self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
         databases = RdsFindings(place, inventory_cache)
@@ -160,10 +162,10 @@ class AwsSource(AwsScan):
         """Return the services and the calls between them."""
         topology, names = await self._noted("topology", self._topology.topology()), await self.names()
         if self._named is None or self._named[0] is not topology or self._named[1] is not names:
-            self._named = topology, names, with_names(topology, names)
+            self._named = topology, names, add_topology_names(topology, names)
         return self._named[2]
 
-    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountSnapshot, ...]:
         """Return the state of the resources of some services and their neighbours, or of all if `services` is None."""
         return await self._state.resources(services, window)
 
@@ -182,7 +184,7 @@ class AwsSource(AwsScan):
         else:
             await self.topology()
 
-    async def names(self) -> Names:
+    async def names(self) -> AwsServiceNames:
         """Return the service names of the resources."""
         return (await self._inventory.inventory()).names
 
@@ -198,18 +200,18 @@ class AwsSource(AwsScan):
 
     async def firing_alarms(self) -> tuple[FiringAlarm, ...]:
         """Return the alarms that are firing now. Raises SourceUnavailable."""
-        return await firing_alarms(self._place)
+        return await read_firing_alarms(self._place)
 
     async def global_alarms(self) -> tuple[FiringAlarm, ...]:
         """Return the firing alarms of the account's global resources, if it has any. Raises SourceUnavailable."""
         state = (await self._inventory.inventory()).state
-        has_global_resources = any(state.of(*(kind.key for kind in global_types())))
-        return await global_alarms(self._place) if has_global_resources else ()
+        has_global_resources = any(state.of(*(kind.key for kind in list_global_types())))
+        return await read_global_alarms(self._place) if has_global_resources else ()
 
     async def service_watched_by(self, alarm: FiringAlarm) -> ServiceName | None:
         """Return the service of the resource that an alarm watches, even if the alarm is in another region."""
         inventory = await self._inventory.inventory()
-        return next((service_of_alarm(metric, None, inventory) for metric in alarm.metrics), None)
+        return next((find_alarm_service(metric, None, inventory) for metric in alarm.metrics), None)
 
     async def credentials_gap(self) -> Gap | None:
         """Return a gap if the credentials are missing or invalid, so that every read would fail in the same way."""
@@ -227,7 +229,7 @@ class AwsSource(AwsScan):
             watched += [each.metric for alarm in (await self._lister.listing()).alarms for each in alarm.metrics]
         except AwsError as error:
             gaps.append(self._place.gap("alerts", error, "the alarms that are not firing"))
-        return unsupported_types(await self._inventory.inventory(), watched)
+        return count_unsupported_types(await self._inventory.inventory(), watched)
 
     async def check_reads(self) -> AccountCheck:
         """Make each kind of read with a client of its own, and check the answers."""
@@ -272,7 +274,7 @@ class AwsSource(AwsScan):
         except SourceUnavailable as error:
             self._note(signal, error.gaps)
             raise
-        self._note(signal, gaps_of(found))
+        self._note(signal, get_result_gaps(found))
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import AccountState, Resource
-from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.account import AccountSnapshot, Resource
+from incident_commander.core.aws.account_fields import normalise_aws_identifier
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
@@ -12,15 +12,15 @@ from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..resource_types import RESOURCE_TYPES
 from .inventory import KNOWN_SECONDS, InventoryCache
-from .names import Names
-from .place import Place
+from .names import AwsServiceNames
+from .place import AccountRegion
 from .xray import ServiceGraph
 
 
 class AwsTopology:
     """Reads the call graph of the services in one account and region. Implements `TopologyPort`."""
 
-    def __init__(self, place: Place, inventory_cache: InventoryCache, graph: ServiceGraph) -> None:
+    def __init__(self, place: AccountRegion, inventory_cache: InventoryCache, graph: ServiceGraph) -> None:
         self._place = place
         self._inventory = inventory_cache
         self._graph = graph
@@ -68,7 +68,7 @@ class AwsTopology:
             raise SourceUnavailable(*dict.fromkeys(gaps))
         if inventory.services or inventory.functions or inventory.load_balancers:
             asked.append(f"{self._place.name}: ECS, ELB, Lambda")
-        allowed = {(each.service, ServiceName(each.value)): each for each in _allowed(state)}
+        allowed = {(each.service, ServiceName(each.value)): each for each in _infer_allowed_calls(state)}
         inferred = {call: why for call, why in allowed.items() if call not in calls and set(call) <= roles.keys()}
         return Topology(
             services=tuple(Service(name=name, kind=kind) for name, kind in roles.items()),
@@ -79,14 +79,14 @@ class AwsTopology:
         )
 
 
-def _role(resource: Resource, state: AccountState) -> ServiceKind:
+def _role(resource: Resource, state: AccountSnapshot) -> ServiceKind:
     role = RESOURCE_TYPES[resource.kind].role or "api"
     if role == "worker" and state.linked(resource, "target_group"):
         return "api"
     return "worker" if state.linked(resource, "event_source_mapping") else role
 
 
-def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
+def _calls(state: AccountSnapshot) -> Iterator[tuple[ServiceName, ServiceName]]:
     """Yield the (caller, dependency) pairs. A consumer counts as a caller of its queue and of the dead-letter queue."""
     for resource in state.resources:
         for link in resource.links:
@@ -97,13 +97,15 @@ def _calls(state: AccountState) -> Iterator[tuple[ServiceName, ServiceName]]:
                     yield (other.service, caller) if link.kind == "delivers" else (caller, other.service)
 
 
-def _allowed(state: AccountState) -> Iterator[Inference]:
+def _infer_allowed_calls(state: AccountSnapshot) -> Iterator[Inference]:
     """Yield the calls that a policy or a security group allows to one service in particular."""
     for each in state.of("role", "security_group"):
         if len(users := state.users(each)) != 1:
             continue
         named = (name for grant in each.grants if grant.allows for name in grant.resources)
-        for other in filter(None, (state.find(canonical(name.removesuffix("*").removesuffix(":"))) for name in named)):
+        for other in filter(
+            None, (state.find(normalise_aws_identifier(name.removesuffix("*").removesuffix(":"))) for name in named)
+        ):
             if other.service:
                 reason = f"The role {each.name} of {users[0]} allows actions on {other.name}."
                 yield Inference(service=users[0], about="call", value=other.service, reason=reason)
@@ -113,7 +115,7 @@ def _allowed(state: AccountState) -> Iterator[Inference]:
                 yield Inference(service=callers[0], about="call", value=users[0], reason=reason)
 
 
-def with_names(topology: Topology, names: Names) -> Topology:
+def add_topology_names(topology: Topology, names: AwsServiceNames) -> Topology:
     """Return an account's topology with the groups of its services and the names that its alarms need."""
     if names.place is None:
         return topology

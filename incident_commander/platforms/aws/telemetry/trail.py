@@ -6,23 +6,23 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from incident_commander.core.aws.api_calls import change_of, known_calls
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record, load_known_api_calls
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject
-from incident_commander.core.telemetry import Change, Gap, Window, from_epoch
+from incident_commander.core.telemetry import Change, Gap, Window, convert_epoch_to_utc
 
-from .place import Place
+from .place import AccountRegion
 
-MOST_EVENTS = 500
+MAX_EVENTS = 500
 """The maximum number of events to read, newest first. CloudTrail returns 50 per call and allows two calls a second."""
-_A_PAGE, _MOST_GLOBAL_EVENTS = 50, 150
+_A_PAGE, _MAX_GLOBAL_EVENTS = 50, 150
 _KEPT = timedelta(days=90)
 
 
 class Trail:
     """Reads the CloudTrail events of one account and region, and those of its global services, such as IAM."""
 
-    def __init__(self, place: Place) -> None:
+    def __init__(self, place: AccountRegion) -> None:
         self._place = place
         self._exact_names: dict[str, str] = {}
 
@@ -40,18 +40,22 @@ class Trail:
         place = self._place.home() if is_global else self._place
         if is_global and place is self._place:
             return [], []
-        max_events = _MOST_GLOBAL_EVENTS if is_global else MOST_EVENTS
-        latest = await _look_up(place, "ReadOnly", "false", from_epoch(start), from_epoch(end), max_events)
+        max_events = _MAX_GLOBAL_EVENTS if is_global else MAX_EVENTS
+        latest = await _look_up(
+            place, "ReadOnly", "false", convert_epoch_to_utc(start), convert_epoch_to_utc(end), max_events
+        )
         events = list(latest.events)
         gaps = []
         if latest.next_token and events:
             oldest = min(each.event_time for each in events)
             for name in _important_calls(place, is_global=is_global):
-                events += (await _look_up(place, "EventName", name, from_epoch(start), oldest, _A_PAGE)).events
+                events += (
+                    await _look_up(place, "EventName", name, convert_epoch_to_utc(start), oldest, _A_PAGE)
+                ).events
             reason = f"{place.name}: before {oldest:%H:%M} UTC, only the most important CloudTrail events were read"
             gaps.append(Gap(signal="changes", reason=reason, remedy="send CloudTrail events through EventBridge"))
         if is_global:
-            events = [event for event in events if event.source in known_calls().global_sources]
+            events = [event for event in events if event.source in load_known_api_calls().global_sources]
         distinct_events = {event.event_id or id(event): event for event in events}
         changes = self._changes(distinct_events.values(), await self._place.source("cloudtrail"))
         # A call that fails again and again counts once.
@@ -78,14 +82,14 @@ class Trail:
 
     def _changes(self, events: Iterable["_Event"], source: str) -> Iterator[Change]:
         for event in events:
-            if (change := change_of(event.record, event.event_time)) and change.call:
+            if (change := convert_cloudtrail_record(event.record, event.event_time)) and change.call:
                 self._exact_names[change.call.name] = event.event_name
                 yield change.updated({"author": event.username or change.author, "source": source})
 
 
-def _important_calls(place: Place, *, is_global: bool) -> Iterator[str]:
+def _important_calls(place: AccountRegion, *, is_global: bool) -> Iterator[str]:
     """Yield the names of the important calls that a region records, or only those of the global services."""
-    known = known_calls()
+    known = load_known_api_calls()
     for call in known.important:
         source, _, name = call.partition(":")
         is_wanted = place is place.home() if source in known.global_sources else not is_global
@@ -93,7 +97,7 @@ def _important_calls(place: Place, *, is_global: bool) -> Iterator[str]:
             yield name
 
 
-async def _look_up(place: Place, key: str, value: str, start: datetime, end: datetime, most: int) -> "_Events":
+async def _look_up(place: AccountRegion, key: str, value: str, start: datetime, end: datetime, most: int) -> "_Events":
     asked = {
         "LookupAttributes": [{"AttributeKey": key, "AttributeValue": value}],
         "StartTime": start,

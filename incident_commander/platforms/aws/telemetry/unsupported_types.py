@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from functools import cache
 
 from ..resource_types import RESOURCE_TYPES
-from .estate import Inventory
-from .metrics.metric_identity import Metric
-from .names import own_name
+from .estate import AwsInventory
+from .metrics.metric_identity import MetricIdentity
+from .names import parse_resource_name
 from .permissions import READING
 
 _AWS_NAMESPACE = "AWS/"
@@ -17,7 +17,7 @@ _TYPE_IN_ARN = re.compile(r"/?([^:/]+)[:/]")
 _READING_VERB = re.compile(r"(?<=:)(?:Describe|List|Get)")
 
 
-def unsupported_types(inventory: Inventory, watched: Iterable[Metric]) -> dict[str, int]:
+def count_unsupported_types(inventory: AwsInventory, watched: Iterable[MetricIdentity]) -> dict[str, int]:
     """Return the number of resources of each unsupported type, the most frequent first.
 
     A type is written as in ARNs if its resources have tags, such as `elasticfilesystem:file-system`. If alarms watch
@@ -26,7 +26,7 @@ def unsupported_types(inventory: Inventory, watched: Iterable[Metric]) -> dict[s
     return dict((_by_tags(inventory) + _by_alarms(inventory, watched)).most_common())
 
 
-def _by_tags(inventory: Inventory) -> Counter[str]:
+def _by_tags(inventory: AwsInventory) -> Counter[str]:
     arns = [arn for arn in map(_ARN.fullmatch, inventory.tagged) if arn]
     counts = Counter(map(_type_of, arns))
     # One known resource is enough, because the tagging API also lists resources that have been deleted.
@@ -34,14 +34,14 @@ def _by_tags(inventory: Inventory) -> Counter[str]:
     return Counter({name: count for name, count in counts.items() if name not in supported and not _has_read(name)})
 
 
-def _by_alarms(inventory: Inventory, watched: Iterable[Metric]) -> Counter[str]:
+def _by_alarms(inventory: AwsInventory, watched: Iterable[MetricIdentity]) -> Counter[str]:
     known_names = {resource.name for resource in inventory.state.resources}
     naming_dimensions = {kind.dimension for kind in RESOURCE_TYPES.values()}
     resources: set[tuple[str, frozenset[tuple[str, str]]]] = set()
     for metric in watched:
         if not metric.namespace.startswith(_AWS_NAMESPACE) or _is_supported_namespace(metric.namespace):
             continue
-        names = (own_name(value) for dimension, value in metric.of.items() if dimension in naming_dimensions)
+        names = (parse_resource_name(value) for dimension, value in metric.of.items() if dimension in naming_dimensions)
         if known_names.isdisjoint(names) and not any(map(inventory.state.find, metric.of.values())):
             resources.add((metric.namespace, frozenset(metric.of.items())))
     return Counter(namespace for namespace, _ in sorted(resources, key=lambda resource: resource[0]))

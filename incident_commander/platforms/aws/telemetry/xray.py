@@ -9,16 +9,16 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import AwsError, Pascal
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window, from_epoch
+from incident_commander.core.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window, convert_epoch_to_utc
 
 from .minutes import WindowReader
-from .names import Names
-from .place import Place
-from .segments import spans_of
+from .names import AwsServiceNames
+from .place import AccountRegion
+from .segments import convert_xray_segments
 
 LATEST_SECONDS = 15 * 60
 """The number of seconds at the end of the window that are treated as the incident. Earlier traces are the baseline."""
-MOST_SUMMARIES = 300
+MAX_SUMMARIES = 300
 """The maximum number of trace summaries that are listed for each kind of trace."""
 FAILING, LATEST, EARLIER = 30, 25, 25
 """The numbers of failed, recent and earlier traces to read."""
@@ -93,7 +93,7 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
             else:
                 for trace in answer:
                     documents = [segment.document for segment in trace.segments]
-                    found, lost = await asyncio.to_thread(spans_of, trace.id, documents, names, source)
+                    found, lost = await asyncio.to_thread(convert_xray_segments, trace.id, documents, names, source)
                     spans += found
                     unreadable += lost
         if unreadable:
@@ -109,11 +109,11 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
         if end <= start:
             return ()
         asked: dict[str, object] = {
-            "StartTime": from_epoch(start),
-            "EndTime": from_epoch(end),
+            "StartTime": convert_epoch_to_utc(start),
+            "EndTime": convert_epoch_to_utc(end),
             "TimeRangeType": "Event",
             "Sampling": not only,
-            "PaginationConfig": {"MaxItems": MOST_SUMMARIES},
+            "PaginationConfig": {"MaxItems": MAX_SUMMARIES},
         }
         if only:
             asked["FilterExpression"] = only
@@ -128,18 +128,20 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
 class ServiceGraph:
     """The recent service graph of X-Ray, for one account and region."""
 
-    def __init__(self, place: Place, now: Callable[[], float] = time.time) -> None:
+    def __init__(self, place: AccountRegion, now: Callable[[], float] = time.time) -> None:
         self._place = place
         self._now = now
 
-    async def read(self, names: Names) -> tuple[tuple[Service, ...], tuple[tuple[ServiceName, ServiceName], ...]]:
+    async def read(
+        self, names: AwsServiceNames
+    ) -> tuple[tuple[Service, ...], tuple[tuple[ServiceName, ServiceName], ...]]:
         """Return the services and the calls between them.
 
         Raises:
             AwsError: The service graph cannot be read.
         """
         end = int(self._now())
-        asked = {"StartTime": from_epoch(end - GRAPH_SECONDS), "EndTime": from_epoch(end)}
+        asked = {"StartTime": convert_epoch_to_utc(end - GRAPH_SECONDS), "EndTime": convert_epoch_to_utc(end)}
         nodes = (await self._place.read_all(_Graph, "xray", "GetServiceGraph", asked)).services
         named = {node.reference_id: names.of(node.name) for node in nodes if node.name and node.type != "client"}
         kinds: dict[ServiceName, ServiceKind] = {}

@@ -5,15 +5,15 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from incident_commander.core.aws.lookups.calls import listed_calls, service_of
+from incident_commander.core.aws.lookups.calls import get_call_service, load_allowed_calls
 from incident_commander.core.aws.lookups.ports import AwsLookupsPort, CallBudget, LookupFailed, LookupRefused
-from incident_commander.core.aws.lookups.results import AwsLookup, Findings, LookupRequest
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.lookups.results import AwsLookup, LookupFindings, LookupRequest
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.privacy.redaction import redact_secrets
-from incident_commander.llm.converse import with_texts
-from incident_commander.llm.investigation.citations import LONGEST_LINE
+from incident_commander.llm.converse import replace_json_strings
+from incident_commander.llm.investigation.citations import MAX_LINE_LENGTH
 
-Read = Callable[[AwsLookupsPort, CallBudget], Awaitable[Findings]]
+Read = Callable[[AwsLookupsPort, CallBudget], Awaitable[LookupFindings]]
 
 GLOBAL_NAMESPACES = ("AWS/CloudFront", "AWS/Route53")
 """The metrics of global services, which CloudWatch keeps in one region."""
@@ -51,7 +51,7 @@ class RecordedLookups:
         for lookup in self.lookups:
             if lookup.answers(storable):
                 return lookup
-        raise NotRecorded([_described(lookup.request) for lookup in self.lookups])
+        raise NotRecorded([_describe_request(lookup.request) for lookup in self.lookups])
 
 
 @dataclass(slots=True)
@@ -97,8 +97,8 @@ class LiveLookups:
         try:
             findings = await read(port, self.log.budget)
         except LookupFailed as error:
-            findings = Findings(gap=str(error))
-        lookup = AwsLookup(request=storable, account=account, region=port.region, at=utc_now(), findings=findings)
+            findings = LookupFindings(gap=str(error))
+        lookup = AwsLookup(request=storable, account=account, region=port.region, at=get_utc_now(), findings=findings)
         await self.log.add(lookup)
         return lookup
 
@@ -133,17 +133,17 @@ class LiveLookups:
 
 
 def _is_global(request: LookupRequest) -> bool:
-    is_global_service = listed_calls().services[service_of(request.call)].is_global
+    is_global_service = load_allowed_calls().services[get_call_service(request.call)].is_global
     is_for_cloudfront = request.parameters.get("Scope") == "CLOUDFRONT"
     return is_global_service or is_for_cloudfront or request.parameters.get("namespace") in GLOBAL_NAMESPACES
 
 
 def _storable(request: LookupRequest) -> LookupRequest:
     """Return a request as it is stored and exported, which is without anything that looks like a secret."""
-    parameters = with_texts(request.parameters, redact_secrets)
+    parameters = replace_json_strings(request.parameters, redact_secrets)
     return request.updated({"parameters": parameters})
 
 
-def _described(request: LookupRequest) -> str:
+def _describe_request(request: LookupRequest) -> str:
     place = f" in {request.account} {request.region}" if request.account or request.region else ""
-    return f"{request.call} {json.dumps(request.parameters, sort_keys=True)}{place}"[:LONGEST_LINE]
+    return f"{request.call} {json.dumps(request.parameters, sort_keys=True)}{place}"[:MAX_LINE_LENGTH]

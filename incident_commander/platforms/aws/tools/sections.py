@@ -4,7 +4,7 @@ import re
 import textwrap
 from collections.abc import Iterator, Sequence
 
-from incident_commander.core.aws.lookups.calls import ListedCall, listed_calls
+from incident_commander.core.aws.lookups.calls import ListedCall, load_allowed_calls
 from incident_commander.core.aws.lookups.results import AwsLookup
 from incident_commander.llm.investigation.citations import Section
 
@@ -16,7 +16,7 @@ _MAX_WHOLE_LINES = 4
 """A record with more lines than this is reduced to the lines that match a search."""
 
 
-def result_section(lookup: AwsLookup, what: str, containing: str) -> Section:
+def build_result_section(lookup: AwsLookup, what: str, containing: str) -> Section:
     """Return the records of a lookup that match a search. `what` describes them in a few words."""
     findings, name = lookup.findings, f"lookup of {what} in AWS"
     origin = f"Read in {lookup.account}, {lookup.region}, at {lookup.at:%Y-%m-%d %H:%M:%S}. All times are UTC."
@@ -34,19 +34,19 @@ def result_section(lookup: AwsLookup, what: str, containing: str) -> Section:
     return Section(name, lines, notes=notes, repeats_arguments=False)
 
 
-def refusal_section(reason: str, allowed: Sequence[str] = ()) -> Section:
+def build_refusal_section(reason: str, allowed: Sequence[str] = ()) -> Section:
     """Return why a request has no result, and what the model can ask for instead."""
     return Section("no result", [reason, *allowed], is_evidence=False, is_citable=False)
 
 
-def service_lines() -> list[str]:
+def describe_lookup_services() -> list[str]:
     """Describe the services that have listed calls."""
-    return [f"{name}: {service.title}" for name, service in listed_calls().services.items()]
+    return [f"{name}: {service.title}" for name, service in load_allowed_calls().services.items()]
 
 
-def call_lines(service: str, only: str = "") -> list[str]:
+def describe_lookup_calls(service: str, only: str = "") -> list[str]:
     """Describe the calls of a service, or only one of them."""
-    listed = listed_calls()
+    listed = load_allowed_calls()
     calls = {name: call for name, call in listed.calls_of(service).items() if only in ("", name)}
     lines = ["A parameter with * is required, and one with [] is a list."]
     if filters := listed.services[service].filters:
@@ -63,7 +63,7 @@ def _matching_lines(record: str, containing: str) -> Iterator[str]:
     """Wrap a record, if it matches a search. Each further line begins with the record's first field."""
     if not _matches(record, containing):
         return
-    first, *further = _wrapped(record)
+    first, *further = _wrap_record(record)
     if len(further) >= _MAX_WHOLE_LINES:
         further = [line for line in further if _matches(line, containing)] or further
     subject = record.partition(", ")[0][:_MAX_SUBJECT_LENGTH]
@@ -71,7 +71,7 @@ def _matching_lines(record: str, containing: str) -> Iterator[str]:
     yield from (f"  ({subject}) {line}" for line in further)
 
 
-def _wrapped(record: str) -> list[str]:
+def _wrap_record(record: str) -> list[str]:
     """Split a record between its fields, so that a quotation of one field never spans two lines."""
     lines = [""]
     for field in _BETWEEN_FIELDS.split(record):

@@ -8,7 +8,7 @@ from typing import Annotated, ClassVar
 from pydantic import BaseModel, BeforeValidator, Field, JsonValue
 from pydantic_core import from_json
 
-from incident_commander.core.aws.lookups.calls import listed_calls, service_of
+from incident_commander.core.aws.lookups.calls import get_call_service, load_allowed_calls
 from incident_commander.core.aws.lookups.ports import (
     AwsLookupsPort,
     CallBudget,
@@ -16,22 +16,26 @@ from incident_commander.core.aws.lookups.ports import (
     LookupRefused,
     MetricQuery,
 )
-from incident_commander.core.aws.lookups.requests import call_named, checked_parameters, service_named
-from incident_commander.core.aws.lookups.results import READ_METRICS, Findings, LookupRequest
+from incident_commander.core.aws.lookups.requests import (
+    find_allowed_call,
+    find_allowed_service,
+    validate_call_parameters,
+)
+from incident_commander.core.aws.lookups.results import READ_METRICS, LookupFindings, LookupRequest
 from incident_commander.core.base import JsonObject
 from incident_commander.core.telemetry import Window
 from incident_commander.llm.investigation.citations import Section
-from incident_commander.llm.investigation.sizing import MOST_RESULT_BYTES
+from incident_commander.llm.investigation.sizing import MAX_TOOL_RESULT_BYTES
 from incident_commander.llm.investigation.tools import Tool
-from incident_commander.llm.prompts import request_text
+from incident_commander.llm.prompts import load_request_text
 
 from .lookups import Lookups, NotRecorded, Read
-from .metric_findings import metric_findings
-from .sections import call_lines, refusal_section, result_section, service_lines
+from .metric_findings import build_metric_findings
+from .sections import build_refusal_section, build_result_section, describe_lookup_calls, describe_lookup_services
 
 MAX_RANGE_MINUTES = 14 * 24 * 60
 """How far before the onset a metric can be read. CloudWatch keeps the values of single minutes for 15 days."""
-MAX_RESULT_BYTES = 2 * MOST_RESULT_BYTES
+MAX_RESULT_BYTES = 2 * MAX_TOOL_RESULT_BYTES
 """The size of a result that the model sees. It has room for about 20 events or 10 instances."""
 _METRICS = "CloudWatch metrics"
 _REFUSED = "This call was refused."
@@ -76,7 +80,7 @@ class AwsCall(BaseModel):
     region: _Region = ""
 
 
-def aws_tools(lookups: Lookups, window: Window, onset: datetime) -> tuple[Tool, ...]:
+def create_aws_tools(lookups: Lookups, window: Window, onset: datetime) -> tuple[Tool, ...]:
     """Return the tools. Their arguments stay masked, because AWS logs them."""
     tools = _AwsTools(lookups, window, onset)
     call = Tool.of(AwsCall.name, AwsCall, tools.call, is_external=True)
@@ -84,8 +88,8 @@ def aws_tools(lookups: Lookups, window: Window, onset: datetime) -> tuple[Tool, 
     return (
         replace(
             call,
-            description=f"{call.description} The services are {', '.join(listed_calls().services)}.",
-            advice=request_text("look_in_aws"),
+            description=f"{call.description} The services are {', '.join(load_allowed_calls().services)}.",
+            advice=load_request_text("look_in_aws"),
             summarise=_call_summary,
             max_result_bytes=MAX_RESULT_BYTES,
         ),
@@ -94,10 +98,10 @@ def aws_tools(lookups: Lookups, window: Window, onset: datetime) -> tuple[Tool, 
 
 
 def _call_summary(arguments: JsonObject) -> str:
-    name = call_named(str(arguments.get("call")))
+    name = find_allowed_call(str(arguments.get("call")))
     if name is None:
         return "Asked which AWS calls are allowed"
-    return f"Looked up {listed_calls().calls[name].what} in AWS"
+    return f"Looked up {load_allowed_calls().calls[name].what} in AWS"
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,27 +111,29 @@ class _AwsTools:
     onset: datetime
 
     async def call(self, given: AwsCall) -> Section:
-        name = call_named(given.call)
+        name = find_allowed_call(given.call)
         if name is None:
             return _allowed_instead(given.call)
         try:
-            parameters = checked_parameters(name, given.parameters)
+            parameters = validate_call_parameters(name, given.parameters)
         except LookupRefused as refusal:
-            return refusal_section(f"{_REFUSED} {refusal}", call_lines(service_of(name), only=name))
+            return build_refusal_section(
+                f"{_REFUSED} {refusal}", describe_lookup_calls(get_call_service(name), only=name)
+            )
 
-        async def read(port: AwsLookupsPort, budget: CallBudget) -> Findings:
+        async def read(port: AwsLookupsPort, budget: CallBudget) -> LookupFindings:
             return await port.call(name, parameters, budget)
 
         request = LookupRequest(call=name, parameters=parameters, account=given.account, region=given.region)
-        return await self._result(request, read, listed_calls().calls[name].what, given.containing)
+        return await self._result(request, read, load_allowed_calls().calls[name].what, given.containing)
 
     async def metrics(self, given: CloudWatchQuery) -> Section:
         start = min(self.window.start, self.onset - timedelta(minutes=given.minutes))
         window = Window(start=start, end=self.window.end)
         query = MetricQuery(given.namespace, given.metric, given.dimensions, given.statistic, window)
 
-        async def read(port: AwsLookupsPort, budget: CallBudget) -> Findings:
-            return await asyncio.to_thread(metric_findings, await port.metrics(query, budget), self.onset)
+        async def read(port: AwsLookupsPort, budget: CallBudget) -> LookupFindings:
+            return await asyncio.to_thread(build_metric_findings, await port.metrics(query, budget), self.onset)
 
         parameters = given.model_dump(exclude_defaults=True, exclude={"containing", "account", "region"})
         request = LookupRequest(call=READ_METRICS, parameters=parameters, account=given.account, region=given.region)
@@ -137,22 +143,25 @@ class _AwsTools:
         try:
             lookup = await self.lookups.look_up(request, read)
         except NotRecorded as error:
-            return refusal_section(f"{error} The case has only these:", error.recorded)
+            return build_refusal_section(f"{error} The case has only these:", error.recorded)
         except LookupRefused as refusal:
-            return refusal_section(f"{_REFUSED} {refusal}")
+            return build_refusal_section(f"{_REFUSED} {refusal}")
         except LookupFailed as error:
-            return refusal_section(str(error))
-        return result_section(lookup, what, containing)
+            return build_refusal_section(str(error))
+        return build_result_section(lookup, what, containing)
 
 
 def _allowed_instead(text: str) -> Section:
     """Return the calls of the service that a text begins with, or else all services."""
-    service = service_named(text)
+    service = find_allowed_service(text)
     if service is None:
-        lines, reason = service_lines(), "Only these services can be called. Give one as `call` to list its calls."
+        lines, reason = (
+            describe_lookup_services(),
+            "Only these services can be called. Give one as `call` to list its calls.",
+        )
     else:
-        lines, reason = call_lines(service), f"Only these calls of {service} are allowed."
+        lines, reason = describe_lookup_calls(service), f"Only these calls of {service} are allowed."
     asks_for_list = not text.strip() or (service is not None and not text.partition(":")[2])
     if not asks_for_list:
         reason = f"{_REFUSED} {reason}"
-    return replace(refusal_section(reason, lines), name="allowed calls")
+    return replace(build_refusal_section(reason, lines), name="allowed calls")

@@ -8,13 +8,20 @@ from incident_commander.core.fixes.plan import Action, Ended, Receipt
 from incident_commander.core.hosts import HostAction
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock
 from incident_commander.core.store import Database
-from incident_commander.core.texts.wording import action_text, full_stop
+from incident_commander.core.texts.wording import add_full_stop, describe_action
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.journal import POLL, JournalExecutor, Prepared, Progress, Running, token_of
-from incident_commander.fixes.policy.kill_switch import kill_switch, stopped_by
+from incident_commander.fixes.journal import (
+    POLL,
+    JournalExecutor,
+    Prepared,
+    Progress,
+    RunningOperation,
+    derive_idempotency_token,
+)
+from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Fleet
-from .rollout import Rollout, Statuses
+from .rollout import HostRollout, Statuses
 
 _PREFIX = "host "
 
@@ -54,7 +61,7 @@ class HostExecutor(JournalExecutor):
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         """Ask all hosts whether they would run the action, so that it does not begin if one of them refuses."""
         self._require_offered(action)
-        task = Rollout(action, self._fleet)
+        task = HostRollout(action, self._fleet)
         try:
             is_live = all(action.name in host.live for host in await task.hosts())
             start = await task.observed(token, None)
@@ -62,15 +69,15 @@ class HostExecutor(JournalExecutor):
         except CallFailed as error:
             raise ActionFailed(f"nothing was changed: {error}") from error
         dry_run = (
-            f"dry run: {action_text(action)}. Each host allows this. "
+            f"dry run: {describe_action(action)}. Each host allows this. "
             f"To run it for real, add {action.name!r} to 'live' in IC_HOSTS_FILE"
         )
         return Prepared(_resource_of(action), task, start, {}, "" if is_live else dry_run)
 
-    def _task_of(self, execution: Execution) -> Rollout:
-        return Rollout(execution.action, self._fleet)
+    def _task_of(self, execution: Execution) -> HostRollout:
+        return HostRollout(execution.action, self._fleet)
 
-    async def _progress(self, execution: Execution, task: Running, *, is_last_attempt: bool) -> Progress:
+    async def _progress(self, execution: Execution, task: RunningOperation, *, is_last_attempt: bool) -> Progress:
         """Read the action's progress, and go on to the next host once the previous one is done."""
         try:
             progress, now = await self._look(execution, task)
@@ -83,22 +90,22 @@ class HostExecutor(JournalExecutor):
                 raise
             return Progress(state="working", detail="")
         try:
-            await task.sent(now, execution.goal, token_of(execution.key))
+            await task.sent(now, execution.goal, derive_idempotency_token(execution.key))
         except CallFailed as error:
             # If the request may have arrived, the next reading shows whether it has to be repeated.
-            detail = f"{progress.detail} {full_stop(str(error))}"
+            detail = f"{progress.detail} {add_full_stop(str(error))}"
             return Progress(state="failed" if error.nothing_done else "working", detail=detail)
         return progress
 
-    async def _why_not_continue(self, execution: Execution, task: Running) -> str:
+    async def _why_not_continue(self, execution: Execution, task: RunningOperation) -> str:
         async with self._database.read() as unit:
-            if stopped := stopped_by(await kill_switch(unit)):
+            if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
                 return f"The other hosts were left as they are, because {stopped}."
         if await self._clock.now() - execution.begun_at > timedelta(seconds=task.longest_wait()):
             return "The other hosts were left as they are, because the action was interrupted for too long."
         return ""
 
-    async def _finish(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Receipt:
+    async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
         """Record the outcome. An action that the first host has reverted by itself has changed nothing."""
         if ended == "half_done":
             _, now = await self._look(execution, task)

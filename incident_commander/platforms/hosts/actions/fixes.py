@@ -11,9 +11,9 @@ from incident_commander.core.fixes.restore_diffs import build_restore
 from incident_commander.core.hosts import FileChange, HostReport, HostService, HostState
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Observations, ServiceKind
-from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES, observation_kind
-from incident_commander.diagnosis.root_cause.host_defects import gives_advice, host_defect
-from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, reading_of
+from incident_commander.diagnosis.meaning.observation_kinds import HOST_CHANGES, get_observation_kind
+from incident_commander.diagnosis.root_cause.host_defects import build_host_defect, gives_advice
+from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading, build_incident_reading
 
 from ..defects.diffs import is_only_comments
 
@@ -26,7 +26,7 @@ DATA_STORES: tuple[ServiceKind, ...] = ("database", "queue", "storage")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Unit:
+class HostUnit:
     """A service on one host."""
 
     host: HostState
@@ -66,10 +66,10 @@ class Unit:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Edit:
+class HostFileEdit:
     """A change of a service's file that its host can undo."""
 
-    unit: Unit
+    unit: HostUnit
     change: FileChange
 
     @property
@@ -108,85 +108,93 @@ class Edit:
         return self.unit.step.updated({"file": file})
 
 
-def host_defects(reading: IncidentReading) -> Iterator[Defect]:
+def list_host_defects(reading: IncidentReading) -> Iterator[Defect]:
     """Yield every defect that the hosts show, whether or not the diagnosis blames it."""
     for each in filter(gives_advice, reading.observations):
         if each.advice is not None:
-            yield host_defect(each, each.advice, each.about, next(iter(observation_kind(each.kind).faults), "unknown"))
+            yield build_host_defect(
+                each, each.advice, each.about, next(iter(get_observation_kind(each.kind).faults), "unknown")
+            )
 
 
-def all_units(telemetry: Observations) -> Iterator[Unit]:
+def list_host_units(telemetry: Observations) -> Iterator[HostUnit]:
     """Yield the services of all hosts that have reported."""
     for host in telemetry.hosts:
         if host.report is not None:
-            yield from (Unit(host, host.report, each) for each in host.report.services)
+            yield from (HostUnit(host, host.report, each) for each in host.report.services)
 
 
-def units_of(service: ServiceName, telemetry: Observations) -> list[Unit]:
+def list_service_units(service: ServiceName, telemetry: Observations) -> list[HostUnit]:
     """Return a service's instances on the hosts."""
-    return [each for each in all_units(telemetry) if each.service == service]
+    return [each for each in list_host_units(telemetry) if each.service == service]
 
 
-def failed_units(service: ServiceName, telemetry: Observations) -> list[Unit]:
+def find_failed_units(service: ServiceName, telemetry: Observations) -> list[HostUnit]:
     """Return the instances that are down. One that has long been stopped beside others is taken to be a standby."""
-    units = units_of(service, telemetry)
+    units = list_service_units(service, telemetry)
     if recent := [each for each in units if each.down_since is not None]:
         return recent
     return [] if any(each.is_running for each in units) else units
 
 
-def units_to_restart(service: ServiceName, telemetry: Observations) -> list[Unit]:
+def select_units_to_restart(service: ServiceName, telemetry: Observations) -> list[HostUnit]:
     """Return the instances that are down or, if there are none, the running ones. Each allows a restart."""
-    units = failed_units(service, telemetry) or [each for each in units_of(service, telemetry) if each.is_running]
+    units = find_failed_units(service, telemetry) or [
+        each for each in list_service_units(service, telemetry) if each.is_running
+    ]
     return [each for each in units if "restart" in each.reported.allows]
 
 
-def units_to_cure(cure: Cure, defect: Defect, telemetry: Observations) -> list[Unit]:
+def select_units_for_cure(cure: Cure, defect: Defect, telemetry: Observations) -> list[HostUnit]:
     """Return the instances that a defect's restart applies to: those on its host, and any others that are down."""
-    failed = failed_units(defect.service, telemetry)
-    on_host = [each for each in units_of(defect.service, telemetry) if each.host.name == defect.host == cure.resource]
+    failed = find_failed_units(defect.service, telemetry)
+    on_host = [
+        each for each in list_service_units(defect.service, telemetry) if each.host.name == defect.host == cure.resource
+    ]
     elsewhere = [each for each in failed if each.host.name != defect.host]
     units = [*([each for each in on_host if not each.is_running] or on_host), *elsewhere]
     return [each for each in units if "restart" in each.reported.allows]
 
 
-def all_edits(telemetry: Observations) -> Iterator[Edit]:
+def list_undoable_edits(telemetry: Observations) -> Iterator[HostFileEdit]:
     """Yield the changes that can be undone, oldest first for each service. The probe's own changes are left out."""
-    for unit in all_units(telemetry):
+    for unit in list_host_units(telemetry):
         if "restore_file" in unit.reported.allows:
-            edits = (Edit(unit, each) for each in unit.file_changes if each.is_restorable and not each.is_by_probe)
+            edits = (
+                HostFileEdit(unit, each) for each in unit.file_changes if each.is_restorable and not each.is_by_probe
+            )
             yield from (each for each in edits if not _is_restored(each))
 
 
-def edit_to_cure(cure: Cure, defect: Defect, telemetry: Observations) -> Edit | None:
+def find_edit_for_cure(cure: Cure, defect: Defect, telemetry: Observations) -> HostFileEdit | None:
     """Return the change that a defect's cure undoes, or None if the defect's own host cannot undo it."""
-    edits = (each for each in all_edits(telemetry) if each.unit.host.name == defect.host == cure.resource)
+    edits = (each for each in list_undoable_edits(telemetry) if each.unit.host.name == defect.host == cure.resource)
     of_file = (each for each in edits if each.change.subject == cure.setting)
     return _preferring(defect.service, [each for each in of_file if each.change.previous_version == cure.previous])
 
 
-def edit_with_reference(reference: str | None, service: ServiceName, telemetry: Observations) -> Edit | None:
+def find_edit_by_reference(reference: str | None, service: ServiceName, telemetry: Observations) -> HostFileEdit | None:
     """Return the change with a reference, or None if no host can undo it."""
-    return _preferring(service, [each for each in all_edits(telemetry) if each.reference == reference])
+    return _preferring(service, [each for each in list_undoable_edits(telemetry) if each.reference == reference])
 
 
-def edits_before_problem(service: ServiceName, telemetry: Observations) -> list[Edit]:
+def list_edits_before_problem(service: ServiceName, telemetry: Observations) -> list[HostFileEdit]:
     """Return the last change of each of a service's files before the first symptoms, the latest one first."""
-    own = (each for each in all_edits(telemetry) if each.unit.service == service)
+    own = (each for each in list_undoable_edits(telemetry) if each.unit.service == service)
     earlier = sorted((each for each in own if not is_response(each, telemetry)), key=lambda each: each.change.at)
     last_of_file = {each.change.subject: each for each in earlier}
     return sorted(last_of_file.values(), key=lambda each: each.change.at, reverse=True)
 
 
-def is_response(edit: Edit, telemetry: Observations) -> bool:
+def is_response(edit: HostFileEdit, telemetry: Observations) -> bool:
     """Return whether the problem had clearly begun when a file was changed."""
-    symptoms = reading_of(telemetry).alert_symptoms
+    symptoms = build_incident_reading(telemetry).alert_symptoms
     return symptoms.before(edit.change.at.timestamp(), [edit.unit.service]) is not None
 
 
-def with_same_change(edit: Edit, telemetry: Observations) -> list[Edit]:
+def find_same_edits(edit: HostFileEdit, telemetry: Observations) -> list[HostFileEdit]:
     """Return a change, followed by the same change of the same service on each other host."""
-    by_host = {each.unit.host.name: each for each in all_edits(telemetry) if _is_same_change(each, edit)}
+    by_host = {each.unit.host.name: each for each in list_undoable_edits(telemetry) if _is_same_change(each, edit)}
     return [edit, *(each for host, each in by_host.items() if host != edit.unit.host.name)]
 
 
@@ -199,20 +207,20 @@ def is_file_changed_again(plan: Plan, telemetry: Observations) -> bool:
     return any(latest.get(file, version) != version for file, version in planned.items())
 
 
-def blamed_configuration(service: ServiceName, telemetry: Observations) -> str:
+def describe_blamed_configuration(service: ServiceName, telemetry: Observations) -> str:
     """Describe a harmful change on a service's host that a restart would keep, or return an empty string."""
-    defects = host_defects(reading_of(telemetry)) if telemetry.hosts else ()
+    defects = list_host_defects(build_incident_reading(telemetry)) if telemetry.hosts else ()
     return next((each.what for each in defects if each.service == service and each.check in HOST_CHANGES), "")
 
 
-def suspect_configuration(service: ServiceName, telemetry: Observations) -> str:
+def describe_suspect_configuration(service: ServiceName, telemetry: Observations) -> str:
     """Describe a change of a service's files that a defect blames or that came just before the failure.
 
     Return an empty string if there is none.
     """
-    if blamed := blamed_configuration(service, telemetry):
+    if blamed := describe_blamed_configuration(service, telemetry):
         return blamed
-    for unit in units_of(service, telemetry):
+    for unit in list_service_units(service, telemetry):
         failed_at = unit.down_since or telemetry.onset_hint
         for change in filter(_may_do_harm, unit.file_changes):
             if -CLOCK_SLACK <= failed_at - change.at <= MAX_CHANGE_DELAY:
@@ -225,18 +233,18 @@ def _may_do_harm(change: FileChange) -> bool:
     return not change.is_by_probe and not is_cosmetic
 
 
-def _is_restored(edit: Edit) -> bool:
+def _is_restored(edit: HostFileEdit) -> bool:
     """Return whether the probe has put the file back since a change, and has not undone that."""
     by_probe = [each for each in edit.undone if each.is_by_probe]
     return edit.undone[-1].is_by_probe and len(by_probe) % 2 == 1
 
 
-def _preferring(service: ServiceName, edits: Sequence[Edit]) -> Edit | None:
+def _preferring(service: ServiceName, edits: Sequence[HostFileEdit]) -> HostFileEdit | None:
     """Choose among the services that share a changed file."""
     return max(edits, key=lambda each: each.unit.service == service, default=None)
 
 
-def _is_same_change(one: Edit, other: Edit) -> bool:
+def _is_same_change(one: HostFileEdit, other: HostFileEdit) -> bool:
     if one.unit.service != other.unit.service or not (one.change.diff or one.change.what == "permissions"):
         return False
     compared = {"subject", "what", "diff", "before", "now"}

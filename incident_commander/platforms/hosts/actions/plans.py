@@ -9,15 +9,15 @@ from incident_commander.core.diagnosis.findings import Cure, Defect, FaultKind, 
 from incident_commander.core.fixes.plan import Action, HostStep, Plan
 from incident_commander.core.fixes.restore_diffs import Omission, find_omissions
 from incident_commander.core.telemetry import Observations
-from incident_commander.core.texts.host_texts import managed_file_text
+from incident_commander.core.texts.host_texts import format_managed_file_warning
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
-from incident_commander.core.texts.wording import action_text, listed
-from incident_commander.fixes.agents.workloads import running
+from incident_commander.core.texts.wording import describe_action, join_with_and
+from incident_commander.fixes.agents.workloads import find_running_workload
 from incident_commander.fixes.catalogue import Catalogue, OutOfBounds
-from incident_commander.fixes.verification.host_checks import checks_on_hosts
+from incident_commander.fixes.verification.host_checks import build_host_action_checks
 
 from . import fixes
-from .fixes import Edit, Unit
+from .fixes import HostFileEdit, HostUnit
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,20 +37,20 @@ class HostPlanner:
     def for_cure(self, cure: Cure, defect: Defect) -> Plan | str:
         """Return the plan for one cure of a defect on a host."""
         if cure.action == "restore_file":
-            edit = fixes.edit_to_cure(cure, defect, self.telemetry)
+            edit = fixes.find_edit_for_cure(cure, defect, self.telemetry)
             if edit is None:
                 return f"Restoring {cure.setting} was ruled out. The probe on {defect.host} cannot restore it."
             return self.restore(edit).updated({"cure": cure})
-        if broken := fixes.blamed_configuration(defect.service, self.telemetry):
+        if broken := fixes.describe_blamed_configuration(defect.service, self.telemetry):
             return f"A restart of {defect.service} was ruled out. {broken}"
-        units = fixes.units_to_cure(cure, defect, self.telemetry)
+        units = fixes.select_units_for_cure(cure, defect, self.telemetry)
         if cure.action != "restart" or not units:
             return f"The probe on {defect.host} does not allow {cure.action} for {defect.service}."
         return self._restart(units).updated({"cure": cure})
 
     def for_cause(self, cause: Hypothesis) -> Iterator[Plan | str]:
         """Yield the plan for a cause that has no defect, if a host allows one."""
-        if edit := fixes.edit_with_reference(cause.change, cause.service, self.telemetry):
+        if edit := fixes.find_edit_by_reference(cause.change, cause.service, self.telemetry):
             yield self.restore(edit)
             return
         is_measured = any(each.signal == "metrics" for each in cause.evidence)
@@ -63,17 +63,17 @@ class HostPlanner:
         Args:
             is_measured: Whether metrics show the fault. Otherwise, the evidence may be one host's word about another.
         """
-        units = fixes.units_to_restart(service, self.telemetry)
-        if not units or running(self.telemetry.clusters, service):
+        units = fixes.select_units_to_restart(service, self.telemetry)
+        if not units or find_running_workload(self.telemetry.clusters, service):
             return
-        reason = fixes.suspect_configuration(service, self.telemetry)
+        reason = fixes.describe_suspect_configuration(service, self.telemetry)
         if units[0].is_running:
             reason = reason or self._why_keep_running(service, is_measured=is_measured)
         yield f"A restart of {service} was ruled out. {reason}" if reason else self._restart(units)
 
-    def restore(self, edit: Edit) -> Plan:
+    def restore(self, edit: HostFileEdit) -> Plan:
         """Return the plan that undoes a change, on each host that has it."""
-        edits = fixes.with_same_change(edit, self.telemetry)
+        edits = fixes.find_same_edits(edit, self.telemetry)
         action = self.catalogue.action("restore_file", edit.unit.service, {"path": edit.change.subject})
         cure = Cure(
             action="restore_file",
@@ -92,33 +92,37 @@ class HostPlanner:
         Raises:
             OutOfBounds: The order does not identify one of the target's files or runbooks.
         """
-        units = fixes.units_of(action.target, self.telemetry)
+        units = fixes.list_service_units(action.target, self.telemetry)
         if action.name == "restore_file":
-            edits = {each.change.subject: each for each in fixes.edits_before_problem(action.target, self.telemetry)}
+            edits = {
+                each.change.subject: each for each in fixes.list_edits_before_problem(action.target, self.telemetry)
+            }
             return self.restore(edits[_chosen(action, "path", edits)]) if edits else None
         if action.name == "runbook" and (names := [name for each in units for name in each.reported.runbooks]):
             name = _chosen(action, "name", names)
             units = [each for each in units if name in each.reported.runbooks]
             steps = [each.step.updated({"runbook": name}) for each in units]
             return self._plan(action.updated({"arguments": {"name": name}}), steps, units, ())
-        if action.name != "restart" or running(self.telemetry.clusters, action.target):
+        if action.name != "restart" or find_running_workload(self.telemetry.clusters, action.target):
             return None
-        units = fixes.units_to_restart(action.target, self.telemetry)
+        units = fixes.select_units_to_restart(action.target, self.telemetry)
         return self._restart(units) if units else None
 
     def _why_keep_running(self, service: ServiceName, *, is_measured: bool) -> str:
         if self.telemetry.topology.kind_of(service) in fixes.DATA_STORES:
             return "It stores data, and it is still running."
-        hosts = {each.host.name for each in fixes.units_of(service, self.telemetry)}
+        hosts = {each.host.name for each in fixes.list_service_units(service, self.telemetry)}
         return "It is unknown which of its hosts has the fault." if len(hosts) > 1 and not is_measured else ""
 
-    def _restart(self, units: Sequence[Unit]) -> Plan:
+    def _restart(self, units: Sequence[HostUnit]) -> Plan:
         service = units[0].service
         warnings = _restart_warnings(units, stores_data=self.telemetry.topology.kind_of(service) in fixes.DATA_STORES)
         plan = self._plan(self.catalogue.action("restart", service), [each.step for each in units], units, warnings)
         return plan.updated({"cure": Cure(action="restart", resource=units[0].host.name)})
 
-    def _plan(self, action: Action, steps: Sequence[HostStep], units: Sequence[Unit], warnings: Iterable[str]) -> Plan:
+    def _plan(
+        self, action: Action, steps: Sequence[HostStep], units: Sequence[HostUnit], warnings: Iterable[str]
+    ) -> Plan:
         action, spec = action.updated({"hosts": tuple(steps)}), self.catalogue[action.name]
         is_down = not all(each.is_running for each in units)
         return Plan(
@@ -126,8 +130,8 @@ class HostPlanner:
             addresses=self.fault,
             undo=self.catalogue.undo(action),
             reversible=spec.reversible,
-            checks=checks_on_hosts(action, spec, self.telemetry, self.relieved, is_down=is_down),
-            rationale=f"{action_text(action)}.",
+            checks=build_host_action_checks(action, spec, self.telemetry, self.relieved, is_down=is_down),
+            rationale=f"{describe_action(action)}.",
             warnings=tuple(dict.fromkeys(warnings)),
         )
 
@@ -137,11 +141,13 @@ def _chosen(action: Action, argument: str, options: Iterable[str]) -> str:
     known = list(dict.fromkeys(options))
     wanted = action.arguments.get(argument, known[0] if len(known) == 1 else None)
     if wanted not in known:
-        raise OutOfBounds(f"{action.name} of {action.target}: the argument {argument!r} must be one of {listed(known)}")
+        raise OutOfBounds(
+            f"{action.name} of {action.target}: the argument {argument!r} must be one of {join_with_and(known)}"
+        )
     return str(wanted)
 
 
-def _restart_warnings(units: Sequence[Unit], *, stores_data: bool) -> Iterator[str]:
+def _restart_warnings(units: Sequence[HostUnit], *, stores_data: bool) -> Iterator[str]:
     for unit in units:
         if stores_data and unit.is_running:
             yield f"{unit.service} stores data and is still running. A restart ends its open transactions."
@@ -151,7 +157,7 @@ def _restart_warnings(units: Sequence[Unit], *, stores_data: bool) -> Iterator[s
                 yield f"{change.subject} on {unit.host.name} has changed since the last start, and will be loaded."
 
 
-def _unseen_warnings(edits: Sequence[Edit]) -> list[str]:
+def _unseen_warnings(edits: Sequence[HostFileEdit]) -> list[str]:
     hosts: defaultdict[Omission, list[str]] = defaultdict(list)
     for edit in edits:
         for omission in find_omissions(edit.diff):
@@ -159,7 +165,7 @@ def _unseen_warnings(edits: Sequence[Edit]) -> list[str]:
     return [warn_of_unseen_file_change(omission, edits[0].change.subject, names) for omission, names in hosts.items()]
 
 
-def _restore_warnings(edits: Sequence[Edit]) -> Iterator[str]:
+def _restore_warnings(edits: Sequence[HostFileEdit]) -> Iterator[str]:
     yield from _unseen_warnings(edits)
     for edit in edits:
         path, host = edit.change.subject, edit.unit.host.name
@@ -168,6 +174,6 @@ def _restore_warnings(edits: Sequence[Edit]) -> Iterator[str]:
         if edit.restores_secret:
             yield f"A hidden value in {path} was changed, so the restore also puts back an earlier secret."
         if manager := edit.undone[-1].manager or edit.change.manager:
-            yield managed_file_text(manager, path)
+            yield format_managed_file_warning(manager, path)
         if not edit.unit.reported.has_check:
             yield f"{host} has no command that checks the syntax of {path} before it is loaded."

@@ -8,8 +8,8 @@ from typing import TypeVar
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action, HostStep
 from incident_commander.core.hosts import ActionStatus
-from incident_commander.core.texts.wording import full_stop, one_line
-from incident_commander.fixes.journal import Impossible, Progress, token_of
+from incident_commander.core.texts.wording import add_full_stop, format_as_one_line
+from incident_commander.fixes.journal import Impossible, Progress, derive_idempotency_token
 
 from ..client.client import Fleet, ListedHost, ProbeFailed
 
@@ -43,7 +43,7 @@ class Statuses(Value):
         return all(status.state in ("unknown", "reverted") for status in self.steps)
 
 
-class Rollout:
+class HostRollout:
     """The operation of an action on hosts. It implements `Running`.
 
     Each step has a token of its own. A probe runs a token at most once, so any request can be repeated.
@@ -83,7 +83,7 @@ class Rollout:
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         statuses = Statuses.model_validate(now).steps
         states = {status.state for status in statuses}
-        detail = _described(self._action.hosts, statuses)
+        detail = _describe_steps(self._action.hosts, statuses)
         if states == {"unknown"}:
             return Progress(state="untouched", detail=detail)
         if states == {"done"}:
@@ -121,7 +121,7 @@ class Rollout:
 
 
 def _step_token(token: str, position: int) -> str:
-    return token_of(f"{token}/{position}")
+    return derive_idempotency_token(f"{token}/{position}")
 
 
 async def _naming(host: ListedHost, request: Awaitable[_Result]) -> _Result:
@@ -129,11 +129,11 @@ async def _naming(host: ListedHost, request: Awaitable[_Result]) -> _Result:
     try:
         return await request
     except ProbeFailed as error:
-        reason = f"{host.name}: {one_line(str(error), MAX_DETAIL_CHARACTERS).rstrip('.')}; {error.remedy}"
+        reason = f"{host.name}: {format_as_one_line(str(error), MAX_DETAIL_CHARACTERS).rstrip('.')}; {error.remedy}"
         raise ProbeFailed(reason, error.remedy, nothing_done=error.nothing_done) from error
 
 
-def _described(steps: Sequence[HostStep], statuses: Sequence[ActionStatus]) -> str:
+def _describe_steps(steps: Sequence[HostStep], statuses: Sequence[ActionStatus]) -> str:
     sentences = []
     for step, status in zip(steps, statuses, strict=True):
         if status.state == "unknown":
@@ -141,5 +141,7 @@ def _described(steps: Sequence[HostStep], statuses: Sequence[ActionStatus]) -> s
         elif status.state == "running":
             sentences.append(f"The action is still running on {step.host}.")
         else:
-            sentences.append(f"On {step.host}: {full_stop(one_line(status.detail, MAX_DETAIL_CHARACTERS))}")
+            sentences.append(
+                f"On {step.host}: {add_full_stop(format_as_one_line(status.detail, MAX_DETAIL_CHARACTERS))}"
+            )
     return " ".join(sentences)

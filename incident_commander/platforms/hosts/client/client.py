@@ -12,14 +12,14 @@ from typing import Literal, Protocol, TypeVar
 from pydantic import ValidationError
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.hosts import ActionStatus, Answer, HostReport, LogsAnswer, Name, Reported
+from incident_commander.core.hosts import ActionStatus, HostReport, LogsAnswer, Name, ProbeAnswer, Reported
 from incident_commander.core.ports import CallFailed
 from incident_commander.core.telemetry import Window
 
 from ..probe import MAX_LOGS, MAX_REQUEST_CHARACTERS, MAX_TIME, MAX_UNPACKED_BYTES, only_operations_of
 
 Mode = Literal["read", "act"]
-AnswerType = TypeVar("AnswerType", bound=Answer)
+AnswerType = TypeVar("AnswerType", bound=ProbeAnswer)
 
 MAX_NAMES_CHARACTERS = MAX_REQUEST_CHARACTERS * 3 // 4 - 200
 """The room for the names of logs in one request, after base64 and the other fields have taken theirs."""
@@ -40,7 +40,7 @@ class ProbeFailed(CallFailed):
         self.is_unreachable = is_unreachable
 
 
-class Transport(Protocol):
+class ProbeTransport(Protocol):
     """A way to reach the probe on one host."""
 
     @property
@@ -61,7 +61,7 @@ class _Refusal(Reported):
 class ProbeClient:
     """The operations of one host's probe. All times are on the host's clock. Each method may raise ProbeFailed."""
 
-    transport: Transport
+    transport: ProbeTransport
 
     async def report(self, since: datetime) -> HostReport:
         """Return the host's present state, with its samples and events since a time."""
@@ -135,7 +135,7 @@ def read_answer(output: str, expected: type[AnswerType]) -> AnswerType:
         ProbeFailed: The probe refused the request, or the answer is cut off, too large or invalid.
     """
     try:
-        content = json.loads(_unpacked(output.strip().rpartition("\n")[2]))
+        content = json.loads(_decompress_answer(output.strip().rpartition("\n")[2]))
         if isinstance(content, dict) and "refused" in content:
             raise _refusal(_Refusal.model_validate(content).refused, expected)
         answer = expected.model_validate(content)
@@ -154,7 +154,7 @@ _INSTALL_PROBE = "install the probe that `incident-commander hosts install` prin
 _SWAP_KEYS = "the keys seem to be swapped, so exchange read_key and act_key in the hosts file"
 
 
-def _refusal(reason: str, expected: type[Answer]) -> ProbeFailed:
+def _refusal(reason: str, expected: type[ProbeAnswer]) -> ProbeFailed:
     other_mode = "read" if expected is ActionStatus else "act"
     remedy = _SWAP_KEYS if reason == only_operations_of(other_mode) else _CHECK_PROBE
     return ProbeFailed(f"its probe refused the request: {reason.rstrip('.')}", remedy, nothing_done=True)
@@ -170,7 +170,7 @@ def _require_plausible_times(part: Reported) -> None:
                 _require_plausible_times(item)
 
 
-def _unpacked(line: str) -> bytes:
+def _decompress_answer(line: str) -> bytes:
     unpacker = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)
     content = unpacker.decompress(base64.b64decode(line, validate=True), MAX_UNPACKED_BYTES)
     if not unpacker.eof:

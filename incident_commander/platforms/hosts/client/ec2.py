@@ -5,7 +5,7 @@ import re
 import time
 from collections.abc import Callable
 
-from incident_commander.core.aws.sdk.accounts import Accounts, WrongAccount
+from incident_commander.core.aws.sdk.accounts import AwsClients, WrongAccount
 from incident_commander.core.aws.sdk.answers import Pascal
 from incident_commander.core.aws.sdk.errors import AwsError
 from incident_commander.core.telemetry import Gap, Incomplete
@@ -74,7 +74,7 @@ class Ec2Hosts:
         self,
         selection: Ec2Selection,
         live: tuple[str, ...],
-        accounts: Accounts,
+        accounts: AwsClients,
         seconds: Callable[[], float] = time.monotonic,
     ) -> None:
         self._selection = selection

@@ -8,9 +8,9 @@ _CANNOT_EXECUTE = (126, 127)
 """The exit statuses of a shell that cannot run a program, or cannot find it."""
 
 
-def probe_exited(status: int, errors: str) -> ProbeFailed:
+def explain_probe_exit(status: int, errors: str) -> ProbeFailed:
     """Return the failure for an exit status other than 0. `errors` is the command's standard error."""
-    message = quoted(errors)
+    message = quote_last_output_line(errors)
     is_from_sudo = status == 1 and message.startswith("sudo:")
     is_missing = message.endswith(("command not found", "No such file or directory"))
     if status in _CANNOT_EXECUTE or (is_from_sudo and is_missing):
@@ -21,7 +21,7 @@ def probe_exited(status: int, errors: str) -> ProbeFailed:
     return ProbeFailed(f"its probe exited with status {status}: {message}", remedy, nothing_done=False)
 
 
-def quoted(output: str) -> str:
+def quote_last_output_line(output: str) -> str:
     """Return the last line of untrusted output, shortened and without control characters."""
     line = output.strip().rpartition("\n")[2][:MAX_QUOTED_CHARACTERS]
     return "".join(character for character in line if character.isprintable()) or "there was no message"

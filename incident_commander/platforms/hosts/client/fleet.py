@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from incident_commander.core.aws.sdk.accounts import Accounts
+from incident_commander.core.aws.sdk.accounts import AwsClients
 from incident_commander.core.settings import Settings
-from incident_commander.core.telemetry import Incomplete, gaps_of
+from incident_commander.core.telemetry import Incomplete, get_result_gaps
 
 from .client import Fleet, ListedHost, ProbeClient
 from .ec2 import Ec2Hosts
@@ -25,8 +25,8 @@ def load_fleet(settings: Settings) -> Fleet | None:
 class FileFleet:
     """The Fleet that a hosts file describes."""
 
-    def __init__(self, file: HostsFile, accounts: Accounts | None = None) -> None:
-        accounts = accounts or Accounts()
+    def __init__(self, file: HostsFile, accounts: AwsClients | None = None) -> None:
+        accounts = accounts or AwsClients()
         self._ssh_hosts = tuple(_ssh_hosts(file))
         # If several entries select an instance, the last one applies, so those that allow actions come last.
         selections = sorted(file.ec2, key=lambda selection: selection.act)
@@ -37,7 +37,7 @@ class FileFleet:
         lists = await asyncio.gather(*(each.hosts() for each in self._ec2))
         by_name = {host.name: host for listed in (*lists, self._ssh_hosts) for host in listed}
         hosts = _without_shared_aliases(list(by_name.values()))
-        gaps = [gap for listed in lists for gap in gaps_of(listed)]
+        gaps = [gap for listed in lists for gap in get_result_gaps(listed)]
         return Incomplete(hosts, gaps) if gaps else hosts
 
 

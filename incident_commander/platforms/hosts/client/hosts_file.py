@@ -6,12 +6,12 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, ValidationInfo, model_validator
 
-from incident_commander.core.aws.sdk.account import Account
+from incident_commander.core.aws.sdk.account import AwsAccount
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.hosts import HostAction
 
-from .keys import public_half, public_key
+from .keys import derive_public_key, parse_public_key
 
 DEFAULT_USER = "incident-probe"
 """It differs from the user that the server runs as, because the server's own host may have a probe too."""
@@ -38,7 +38,7 @@ def _tag_text(text: str) -> str:
 
 def _private_key_file(path: Path, info: ValidationInfo) -> Path:
     resolved = Path(info.context or ".", path.expanduser()).absolute()
-    public_half(resolved)
+    derive_public_key(resolved)
     return resolved
 
 
@@ -58,7 +58,7 @@ class SshLogin(Value):
 
     @model_validator(mode="after")
     def _keys_differ(self) -> Self:
-        if self.act_key is not None and public_half(self.act_key) == public_half(self.read_key):
+        if self.act_key is not None and derive_public_key(self.act_key) == derive_public_key(self.read_key):
             raise ValueError("read_key and act_key are the same key; create a separate key for actions with ssh-keygen")
         return self
 
@@ -66,7 +66,7 @@ class SshLogin(Value):
 class SshHost(Value):
     """A `[hosts.NAME]` table."""
 
-    host_key: Annotated[str, AfterValidator(public_key)]
+    host_key: Annotated[str, AfterValidator(parse_public_key)]
     address: Address | None = None
     port: Port | None = None
     aliases: tuple[Address, ...] = ()
@@ -75,7 +75,7 @@ class SshHost(Value):
 class Ec2Selection(Value):
     """An `[[ec2]]` entry: the instances of one account and region that have all of the tags."""
 
-    account: Account
+    account: AwsAccount
     tags: dict[TagText, TagText] = Field(min_length=1)
     act: bool = False
 

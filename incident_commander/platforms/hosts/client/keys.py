@@ -12,7 +12,7 @@ MAX_KEY_FILE_BYTES = 65_536
 _KEY_TYPES = ("ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521")
 
 
-def public_key(line: str) -> str:
+def parse_public_key(line: str) -> str:
     """Return the key in a line of a .pub file, of known_hosts or of `ssh-keyscan`. Raises ValueError if it has none."""
     keys = [f"{kind} {text}" for kind, text in pairwise(line.split()) if kind in _KEY_TYPES]
     problem = "this is not one public key; copy the line in /etc/ssh/ssh_host_ed25519_key.pub on the host"
@@ -25,7 +25,7 @@ def public_key(line: str) -> str:
     return key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
 
 
-def public_half(private_key_file: Path) -> str:
+def derive_public_key(private_key_file: Path) -> str:
     """Return the public key of a private key. Raises ValueError if the file cannot be used without a passphrase."""
     try:
         with private_key_file.open("rb") as file:

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from .client import Mode, ProbeFailed
-from .failures import INSTALL_PROBE, probe_exited, quoted
+from .failures import INSTALL_PROBE, explain_probe_exit, quote_last_output_line
 
 MAX_ANSWER_CHARACTERS = 2_000_000
 MAX_OTHER_OUTPUT_BYTES = 65_536
@@ -126,7 +126,7 @@ class SshTransport:
             reason = f"it lets the key {key} run any command, instead of only the probe"
             raise ProbeFailed(reason, f"remove the key from the host, and {INSTALL_PROBE}", nothing_done=True)
         if result.status != 0:
-            raise probe_exited(result.status, result.errors)
+            raise explain_probe_exit(result.status, result.errors)
         return result.output
 
     async def _start(self, folder: Path, key: Path) -> asyncio.subprocess.Process:
@@ -184,7 +184,7 @@ class SshTransport:
             if any(phrase in log for phrase in failure.phrases):
                 reason, remedy = failure.reason.format(**values), failure.remedy.format(**values)
                 return ProbeFailed(reason, remedy, nothing_done=True, is_unreachable=failure.is_unreachable)
-        reason = f"the SSH connection to it failed: {quoted(log)}"
+        reason = f"the SSH connection to it failed: {quote_last_output_line(log)}"
         return ProbeFailed(reason, "check its address and port in the hosts file", nothing_done=bool(log))
 
 

@@ -8,7 +8,7 @@ from incident_commander.core.aws.sdk.client import Aws
 from incident_commander.core.aws.sdk.errors import AwsError, Denied, NoAnswer, ServerFault, Throttled, Unreachable
 
 from .client import Mode, ProbeFailed
-from .failures import probe_exited, quoted
+from .failures import explain_probe_exit, quote_last_output_line
 from .ssm_documents import DOCUMENT_NAMES, MAX_EXECUTION_SECONDS
 
 MAX_ANSWER_CHARACTERS = 23_900
@@ -68,7 +68,7 @@ class SsmTransport:
         if mode == "act" and not self.can_act:
             raise ProbeFailed("actions on it are not enabled", "set `act = true` in the hosts file", nothing_done=True)
         if self.state != "running":
-            reason = f"EC2 reports that it is {quoted(self.state)}"
+            reason = f"EC2 reports that it is {quote_last_output_line(self.state)}"
             raise ProbeFailed(reason, "start the instance", nothing_done=True, is_unreachable=True)
         invocation = await self._run(DOCUMENT_NAMES[mode], request)
         if invocation.status != "Success":
@@ -127,8 +127,10 @@ class SsmTransport:
             return ProbeFailed(reason, _CHECK_AGENT, nothing_done=False)
         if status == "Failed" and invocation.response_code > 0:
             errors = invocation.standard_error_content.partition("failed to run commands:")[0]  # The agent adds this.
-            return probe_exited(invocation.response_code, errors)
-        return ProbeFailed(f"its command ended with the status {quoted(status)}", _CHECK_COMMAND, nothing_done=False)
+            return explain_probe_exit(invocation.response_code, errors)
+        return ProbeFailed(
+            f"its command ended with the status {quote_last_output_line(status)}", _CHECK_COMMAND, nothing_done=False
+        )
 
 
 def _not_sent(error: AwsError, document: str) -> ProbeFailed:

@@ -3,7 +3,7 @@
 import hashlib
 from collections.abc import Iterator
 
-from incident_commander.core.aws.permission import Statement, Where
+from incident_commander.core.aws.permission import IamStatement, Where
 from incident_commander.core.base import JsonObject
 
 from ..probe import MAX_REQUEST_CHARACTERS
@@ -41,7 +41,7 @@ def document(mode: Mode) -> JsonObject:
     }
 
 
-def documents_template() -> JsonObject:
+def build_ssm_documents_template() -> JsonObject:
     """Return a CloudFormation template that creates both documents."""
     resources: JsonObject = {
         f"{mode.capitalize()}Document": {
@@ -59,18 +59,18 @@ def documents_template() -> JsonObject:
     return {"Description": "The documents with which Incident Commander reaches its probe.", "Resources": resources}
 
 
-def statements_to_reach(selection: Ec2Selection) -> Iterator[Statement]:
+def build_probe_statements(selection: Ec2Selection) -> Iterator[IamStatement]:
     """Yield the IAM statements that allow only the probe's documents, and only on the selected instances."""
     where = Where(region=selection.account.region, account=selection.account.id)
     modes: tuple[Mode, ...] = ("read", "act") if selection.act else ("read",)
     prefix = where.fill("arn:{partition}:ssm:{region}:{account}:document/")
     documents = tuple(prefix + DOCUMENT_NAMES[mode] for mode in modes)
     # IAM cannot limit these two calls to some resources.
-    yield Statement(sid="FindHostsAndReadAnswers", actions=("ec2:DescribeInstances", "ssm:GetCommandInvocation"))
-    yield Statement(sid="SendProbeDocuments", actions=("ssm:SendCommand",), resources=documents)
+    yield IamStatement(sid="FindHostsAndReadAnswers", actions=("ec2:DescribeInstances", "ssm:GetCommandInvocation"))
+    yield IamStatement(sid="SendProbeDocuments", actions=("ssm:SendCommand",), resources=documents)
     # Each set of tags needs a statement with an ID of its own.
     tags = sorted(selection.tags.items())
-    yield Statement(
+    yield IamStatement(
         sid=f"SendToTaggedHosts{hashlib.sha256(repr(tags).encode()).hexdigest()[:8]}",
         actions=("ssm:SendCommand",),
         resources=(where.fill("arn:{partition}:ec2:{region}:{account}:instance/*"),),

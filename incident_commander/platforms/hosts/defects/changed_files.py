@@ -9,11 +9,11 @@ from fnmatch import fnmatchcase
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.hosts import FileChange, Permissions, ServiceEvent
-from incident_commander.core.texts.wording import duration, listed
+from incident_commander.core.texts.wording import format_duration, join_with_and
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
-from .diffs import changed_settings, is_only_comments, undoes
-from .view import HostView, when
+from .diffs import is_only_comments, list_changed_settings, reverses_diff
+from .view import HostView, describe_event_time
 
 _SAME_EDIT_SECONDS = 300.0
 """Changes to a file that are this close together are one edit, which was saved several times."""
@@ -32,7 +32,7 @@ _SYSTEM_FILES = (
 _KINDS = {"content": "reconfigured", "created": "reconfigured", "deleted": "file_removed", "permissions": "permissions"}
 
 
-def changed_files(view: HostView) -> Iterator[Observation]:
+def observe_changed_files(view: HostView) -> Iterator[Observation]:
     """Yield the last edit of each file before the symptoms, for each service that the file belongs to."""
     by_path: defaultdict[str, list[FileChange]] = defaultdict(list)
     for change in view.report.file_changes:
@@ -47,7 +47,7 @@ def changed_files(view: HostView) -> Iterator[Observation]:
                 yield _observe(edit, name_on_host, component, view, is_unchanged_since=is_unchanged_since)
         if any(fnmatchcase(path, pattern) for pattern in _SYSTEM_FILES):
             at = view.time_of(edit[-1])
-            yield view.observation("changed", view.machine, _described(edit, view), at, view.fit_of_change(at))
+            yield view.observation("changed", view.machine, _describe_edit(edit, view), at, view.fit_of_change(at))
 
 
 def _last_edit(changes: Sequence[FileChange]) -> list[FileChange]:
@@ -76,7 +76,9 @@ def _reverts(change: FileChange, earlier: FileChange) -> bool:
     if change.now != earlier.before:
         return False
     return (
-        change.what == earlier.what == "permissions" or earlier.what == "created" or undoes(change.diff, earlier.diff)
+        change.what == earlier.what == "permissions"
+        or earlier.what == "created"
+        or reverses_diff(change.diff, earlier.diff)
     )
 
 
@@ -116,29 +118,31 @@ def _observe(
     starts = [view.time_of(each) for each in later if each.what != "stopped" or each.reason.startswith("exit-code")]
     took_effect = max((changed_at, *starts[:1]), key=view.fit_of_change)
     size = view.fit_of_change(took_effect) * (1.0 if change.version else _UNNAMED_FILE_FACTOR)
-    what = _described(edit, view) + (_reaction(later[0], change, component) if later else "")
+    what = _describe_edit(edit, view) + (_reaction(later[0], change, component) if later else "")
     advice = _advice(edit, name_on_host, view, is_unchanged_since=is_unchanged_since)
     advice = replace(advice, change=change.reference_on(view.name))
     return view.observation(_KINDS[change.what], component, what, took_effect, size, advice)
 
 
-def _described(edit: Sequence[FileChange], view: HostView) -> str:
+def _describe_edit(edit: Sequence[FileChange], view: HostView) -> str:
     """Say what happened to a file. Of its content, only the names of settings are given, because this text is sent."""
     first, last = edit[0], edit[-1]
     file = f"{last.subject} on {view.name}"
     permissions = f"from {_owner_and_mode(first.before)} to {_owner_and_mode(last.now)}"
     if last.what == "permissions":
-        return f"the permissions of {file} were changed {permissions} {when(last)}"
+        return f"the permissions of {file} were changed {permissions} {describe_event_time(last)}"
     if last.what != "content":
-        return f"the file {file} was {last.what} {when(last)}"
-    settings = list(dict.fromkeys(name for each in edit for name in changed_settings(each.diff)))[:_MAX_SETTINGS]
+        return f"the file {file} was {last.what} {describe_event_time(last)}"
+    settings = list(dict.fromkeys(name for each in edit for name in list_changed_settings(each.diff)))[:_MAX_SETTINGS]
     subject = f"the file {file} was changed"
     if settings:
         subject = f"the setting {settings[0]} in {file} was changed"
     if len(settings) > 1:
-        subject = f"the settings {listed(settings)} in {file} were changed"
+        subject = f"the settings {join_with_and(settings)} in {file} were changed"
     has_new_permissions = first.before is not None and first.before != last.now
-    return f"{subject} {when(last)}" + (f", and its permissions {permissions}" if has_new_permissions else "")
+    return f"{subject} {describe_event_time(last)}" + (
+        f", and its permissions {permissions}" if has_new_permissions else ""
+    )
 
 
 def _owner_and_mode(permissions: Permissions | None) -> str:
@@ -148,8 +152,8 @@ def _owner_and_mode(permissions: Permissions | None) -> str:
 def _reaction(event: ServiceEvent, change: FileChange, component: ServiceName) -> str:
     seconds = max(0.0, (event.at - change.at).total_seconds())
     if event.after is not None or change.after is not None or seconds > _MAX_REACTION_SECONDS:
-        return f", and {component} {event.what} {when(event)}"
-    return f", and {component} {event.what} {duration(max(1.0, seconds))} later"
+        return f", and {component} {event.what} {describe_event_time(event)}"
+    return f", and {component} {event.what} {format_duration(max(1.0, seconds))} later"
 
 
 def _advice(edit: Sequence[FileChange], name_on_host: str, view: HostView, *, is_unchanged_since: bool) -> Advice:

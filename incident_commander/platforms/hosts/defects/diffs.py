@@ -15,7 +15,7 @@ _SETTING = re.compile(
 )
 
 
-def changed_settings(diff: str) -> list[str]:
+def list_changed_settings(diff: str) -> list[str]:
     """Return the names of the settings on the changed lines, without their values."""
     lines = (line for line in (*_lines(diff, "+"), *_lines(diff, "-")) if not _COMMENT.match(line))
     settings = filter(None, map(_SETTING.match, lines))
@@ -28,7 +28,7 @@ def is_only_comments(diff: str) -> bool:
     return is_complete and all(_COMMENT.match(line) for line in (*_lines(diff, "+"), *_lines(diff, "-")))
 
 
-def undoes(diff: str, earlier: str) -> bool:
+def reverses_diff(diff: str, earlier: str) -> bool:
     """Return whether a diff reverses an earlier one. If only hidden values differ, that cannot be known."""
     added, removed = _lines(diff, "+"), _lines(diff, "-")
     return added != removed and (added, removed) == (_lines(earlier, "-"), _lines(earlier, "+"))

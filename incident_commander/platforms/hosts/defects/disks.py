@@ -5,11 +5,11 @@ import shlex
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 
-from incident_commander.core.hosts import Disk, DiskSample, Growth
-from incident_commander.core.texts.wording import quantity
+from incident_commander.core.hosts import Disk, DiskSample, FileGrowth
+from incident_commander.core.texts.wording import format_quantity
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
-from .view import HostView, when
+from .view import HostView, describe_event_time
 
 _MIN_FULL_SHARE = 0.98
 """Programs delete their temporary files after a failed write, so a full disk often shows a little free space."""
@@ -20,16 +20,16 @@ _DISPOSABLE = re.compile(r"\.log\b|/(?:logs?|tmp|cache)(?:/|$)")
 """Matches the paths of logs and temporary files."""
 
 
-def full_disks(view: HostView) -> Iterator[Observation]:
+def observe_full_disks(view: HostView) -> Iterator[Observation]:
     for disk in view.report.disks:
         yield from _when_full(disk, view, _lacks_space, of_inodes=False)
         yield from _when_full(disk, view, _lacks_inodes, of_inodes=True)
 
 
-def read_only_disks(view: HostView) -> Iterator[Observation]:
+def observe_read_only_disks(view: HostView) -> Iterator[Observation]:
     for event in view.report.host_events:
         if event.what == "read_only":
-            what = f"the file system {event.subject} on {view.name} became read-only {when(event)}"
+            what = f"the file system {event.subject} on {view.name} became read-only {describe_event_time(event)}"
             fix = "look for disk errors in the kernel's log before you mount the file system for writing again."
             advice, since = view.advice(event.subject, fix, "sudo dmesg --level=err,warn"), view.time_of(event)
             yield view.observation("read_only_disk", view.machine, what, since, view.fit_of_state(since), advice)
@@ -62,27 +62,27 @@ def _when_full(
     yield replace(observation, size=view.period.timeliness(since, until or view.period.now), is_vague=first == 0)
 
 
-def _largest(disk: Disk) -> Growth | None:
+def _largest(disk: Disk) -> FileGrowth | None:
     """Return the file or the folder that took most space. A file is preferred if it is most of its folder."""
 
-    def weight(growth: Growth) -> int:
+    def weight(growth: FileGrowth) -> int:
         added = growth.bytes if growth.added_bytes is None else growth.added_bytes
         return 2 * added if growth.files == 1 else added
 
     return max(disk.grown, key=weight, default=None)
 
 
-def _filled_by(growth: Growth | None) -> str:
+def _filled_by(growth: FileGrowth | None) -> str:
     if growth is None:
         return ""
-    size = quantity(growth.bytes, "bytes")
+    size = format_quantity(growth.bytes, "bytes")
     if growth.files > 1:
         return f", and {growth.path} has {growth.files:,} recent files" + (f" with {size}" if growth.bytes else "")
     writer = f", which {growth.service} holds open" if growth.service else ""
     return f", and its largest recent file is {growth.path} with {size}{writer}"
 
 
-def _advice(disk: Disk, growth: Growth | None, view: HostView) -> Advice:
+def _advice(disk: Disk, growth: FileGrowth | None, view: HostView) -> Advice:
     subject = f"disk {disk.mount}"
     if growth is None or not growth.path.startswith("/"):
         command = f"sudo du -xh --max-depth=3 -- {shlex.quote(disk.mount)} | sort -h | tail"
@@ -101,7 +101,7 @@ def _advice(disk: Disk, growth: Growth | None, view: HostView) -> Advice:
     return view.advice(subject, f"check whether {growth.path} is needed. If it is not, free its space.", command)
 
 
-def _may_be_data(growth: Growth) -> bool:
+def _may_be_data(growth: FileGrowth) -> bool:
     """Return whether a service may need some files, so that no command to delete them is offered."""
     is_in_use = bool(growth.service) or growth.files > 1 or growth.path.startswith("/var/lib/")
     return is_in_use and not _DISPOSABLE.search(growth.path)

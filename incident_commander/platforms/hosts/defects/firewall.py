@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 from incident_commander.core.base import ServiceName
 from incident_commander.core.hosts import FirewallChange
 from incident_commander.diagnosis.observations.observation import Advice, Observation
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.words import quote_log_message
 
-from .view import HostView, when
+from .view import HostView, describe_event_time
 
 _BLOCKS = re.compile(r"\b(?:drop|reject)\b", re.IGNORECASE)
 _ACCEPTS = re.compile(r"\baccept\b", re.IGNORECASE)
@@ -23,7 +23,7 @@ _PLAIN_NFT_RULE = re.compile(r"[\w .,:/{}!=<>@&\"-]+")
 _MAX_RULE_CHARACTERS = 120
 
 
-def blocking_rules(view: HostView) -> Iterator[Observation]:
+def observe_blocking_rules(view: HostView) -> Iterator[Observation]:
     """Yield the rules that were added to block traffic, or removed although they allowed it."""
     changes = view.report.firewall_changes
     for index, change in enumerate(changes):
@@ -33,10 +33,10 @@ def blocking_rules(view: HostView) -> Iterator[Observation]:
         was_undone_in_time = any(not view.is_response(at) for at in undone_at)
         if not is_restricting or was_undone_in_time or _is_about_strangers(change, view):
             continue
-        rule = quoted(change.text, _MAX_RULE_CHARACTERS)
-        what = f"the firewall rule {rule} was {change.what} on {view.name} {when(change)}"
+        rule = quote_log_message(change.text, _MAX_RULE_CHARACTERS)
+        what = f"the firewall rule {rule} was {change.what} on {view.name} {describe_event_time(change)}"
         advice = None if undone_at else _advice(change, view)
-        for component in _blocked(change, view):
+        for component in _find_blocked_services(change, view):
             yield view.observation("firewalled", component, what, since, view.fit_of_change(since), advice)
 
 
@@ -48,7 +48,7 @@ def _is_about_strangers(change: FirewallChange, view: HostView) -> bool:
     return not any(_contains(source, host.report.addresses) for host in view.telemetry.hosts if host.report)
 
 
-def _blocked(change: FirewallChange, view: HostView) -> set[ServiceName]:
+def _find_blocked_services(change: FirewallChange, view: HostView) -> set[ServiceName]:
     """Return the services that listen on a rule's ports, or that connect to them, or else the whole host."""
     ranges = [_range(*each) for ports in _PORTS.findall(change.text) for each in _PORT_RANGE.findall(ports)]
     destination = _network(_DESTINATION, change.text)

@@ -6,23 +6,26 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.hosts import HostService, PackageChange
-from incident_commander.core.texts.wording import date_time, share
+from incident_commander.core.texts.wording import format_probability, format_utc_date_time
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
-from .view import HostView, when
+from .view import HostView, describe_event_time
 
 _MIN_BUSY_SHARE = 0.6
 """The share of all CPUs of a host at which a process leaves too little for the services."""
 _PACKAGE_NAME = re.compile(r"\w[\w.+~:-]*")
 
 
-def upgraded_packages(view: HostView) -> Iterator[Observation]:
+def observe_upgraded_packages(view: HostView) -> Iterator[Observation]:
     """Yield the changed packages of each service. Any other package is only a hint about the host."""
     for change in view.report.package_changes:
         if not change.before:
             continue
         versions = f"was changed from version {change.before} to {change.now}" if change.now else "was removed"
-        what, at = f"the package {change.subject} on {view.name} {versions} {when(change)}", view.time_of(change)
+        what, at = (
+            f"the package {change.subject} on {view.name} {versions} {describe_event_time(change)}",
+            view.time_of(change),
+        )
         owners = [component for service, component in view.services() if _belongs_to(change.subject, service)]
         for component in owners:
             yield view.observation("upgraded", component, what, at, view.fit_of_change(at), _downgrade(change, view))
@@ -47,7 +50,7 @@ def _downgrade(change: PackageChange, view: HostView) -> Advice:
     )
 
 
-def expired_certificates(view: HostView) -> Iterator[Observation]:
+def observe_expired_certificates(view: HostView) -> Iterator[Observation]:
     """Yield the expired certificates. One that expired long ago was harmless, unless its file is new."""
     for certificate in view.report.certificates:
         if certificate.expires_at.timestamp() > view.period.now:
@@ -55,13 +58,13 @@ def expired_certificates(view: HostView) -> Iterator[Observation]:
         changes = (view.time_of(each) for each in view.report.file_changes if each.subject == certificate.path)
         since = max((certificate.expires_at.timestamp(), *changes), key=view.fit_of_change)
         size = view.fit_of_change(since)
-        what = f"the certificate {certificate.path} on {view.name} expired at {date_time(certificate.expires_at)}"
+        what = f"the certificate {certificate.path} on {view.name} expired at {format_utc_date_time(certificate.expires_at)}"
         advice = view.advice(certificate.path, f"renew {certificate.path}, and reload the services that use it.")
         for component in filter(None, map(view.state.service_named, certificate.services)):
             yield view.observation("certificate", component, what, since, size, advice)
 
 
-def busy_processes(view: HostView) -> Iterator[Observation]:
+def observe_busy_processes(view: HostView) -> Iterator[Observation]:
     """Yield the programs that are no component and have taken most of the CPU since about the onset."""
     for program in view.report.services:
         recent = [each for each in program.samples if each.at >= view.period.baseline_end(0)]
@@ -70,20 +73,22 @@ def busy_processes(view: HostView) -> Iterator[Observation]:
         since, seconds = program.started_at.timestamp(), max(1.0, recent[-1].at - recent[0].at)
         cpu_share = (recent[-1].cpu_seconds - recent[0].cpu_seconds) / seconds / max(1, view.report.cpus)
         if cpu_share >= _MIN_BUSY_SHARE:
-            what = f"the process {program.name} uses {share(min(1.0, cpu_share))} of the CPU of {view.name}"
+            what = (
+                f"the process {program.name} uses {format_probability(min(1.0, cpu_share))} of the CPU of {view.name}"
+            )
             advice = view.advice(f"process {program.name}", f"stop {program.name}, or lower its priority.")
             yield view.observation("cpu_taken", view.machine, what, since, view.fit_of_change(since), advice)
 
 
-def host_events(view: HostView) -> Iterator[Observation]:
+def observe_host_events(view: HostView) -> Iterator[Observation]:
     for event in view.report.host_events:
         at = view.time_of(event)
         if event.what == "booted":
-            what = f"the host {view.name} was rebooted {when(event)}"
+            what = f"the host {view.name} was rebooted {describe_event_time(event)}"
             yield view.observation("node_lost", view.machine, what, at, view.fit_of_change(at))
         elif event.what == "out_of_memory":
             # The kernel does not count kills for the whole host apart from those for one service's own limit.
-            what = f"the kernel of {view.name} killed a process for lack of memory {when(event)}"
+            what = f"the kernel of {view.name} killed a process for lack of memory {describe_event_time(event)}"
             yield replace(
                 view.observation("out_of_memory", view.machine, what, at, view.fit_of_state(at)), is_vague=True
             )

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from statistics import median
 
 from incident_commander.core.hosts import HostService, Listener
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.diagnosis.observations.observation import Observation
 
 from .view import HostView
@@ -18,7 +18,7 @@ _MIN_TIMES_USUAL = 4
 """A service is crowded if it has at least `_MIN_CROWD` connections, and this many times its usual number."""
 
 
-def closed_ports(view: HostView) -> Iterator[Observation]:
+def observe_closed_ports(view: HostView) -> Iterator[Observation]:
     for service, component in view.services():
         own = [each for each in view.report.listeners if each.service == service.name and each.protocol == "tcp"]
         current = [each for each in own if view.is_current(each)]
@@ -33,7 +33,7 @@ def closed_ports(view: HostView) -> Iterator[Observation]:
                 yield view.observation("port_closed", component, what, since, size)
 
 
-def unaccepted_connections(view: HostView) -> Iterator[Observation]:
+def observe_unaccepted_connections(view: HostView) -> Iterator[Observation]:
     for service, component in view.services():
         for listener in view.report.listeners:
             is_own = listener.service == service.name and view.is_current(listener)
@@ -42,7 +42,7 @@ def unaccepted_connections(view: HostView) -> Iterator[Observation]:
                 yield view.observation("not_accepting", component, what, view.period.onset, 1.0)
 
 
-def crowded_ports(view: HostView) -> Iterator[Observation]:
+def observe_crowded_ports(view: HostView) -> Iterator[Observation]:
     """Yield the services that have far more connections than usual, with the client that holds most of them."""
     for service, component in view.services():
         baseline = [each.incoming_connections for each in service.samples if each.at <= view.period.baseline_end(0)]
@@ -52,7 +52,7 @@ def crowded_ports(view: HostView) -> Iterator[Observation]:
         threshold = max(_MIN_CROWD, _MIN_TIMES_USUAL * usual)
         if now >= threshold:
             since = next(each.at for each in service.samples if each.incoming_connections >= threshold)
-            rise = f"have risen from {usual:,.0f} to {now:,} since {from_epoch(since):%H:%M} UTC"
+            rise = f"have risen from {usual:,.0f} to {now:,} since {convert_epoch_to_utc(since):%H:%M} UTC"
             what = f"the open connections to {service.name} on {view.name} {rise}{_main_client(service, now, view)}"
             yield view.observation("crowded", component, what, since, view.fit_of_state(since))
 

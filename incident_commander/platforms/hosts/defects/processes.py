@@ -7,12 +7,12 @@ from itertools import takewhile
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.hosts import HostService, ServiceEvent, ServiceSample
-from incident_commander.core.texts.wording import counted
-from incident_commander.diagnosis.meaning.errors import excerpt_of, parse_error
+from incident_commander.core.texts.wording import format_count
+from incident_commander.diagnosis.meaning.errors import extract_error_excerpt, parse_error
 from incident_commander.diagnosis.observations.observation import Advice, Observation
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.words import quote_log_message
 
-from .view import HostView, when
+from .view import HostView, describe_event_time
 
 _MIN_SHARE_OF_LIMIT = 0.95
 """A process at its limit keeps closing a few files or threads, so a sample rarely shows the limit itself."""
@@ -33,14 +33,14 @@ _EXIT_REASONS = {
 }
 
 
-def stopped_services(view: HostView) -> Iterator[Observation]:
+def observe_stopped_services(view: HostView) -> Iterator[Observation]:
     """Yield the services that have stopped, also if they have been started again since."""
     for service, component in view.services():
         subject = f"the service {service.name} on {view.name}"
         for stop in view.events_of(service.name, "stopped"):
             since, until = view.time_of(stop), _end_of(stop, view, "started")
             outcome = "is not running" if until is None else "was started again later"
-            what = f"{subject} stopped {when(stop)}{_because(stop.reason)} and {outcome}"
+            what = f"{subject} stopped {describe_event_time(stop)}{_because(stop.reason)} and {outcome}"
             what += _last_error(stop, component, view)
             advice = _restart(service, view, "start") if until is None else None
             yield view.observation("down", component, what, since, view.fit_of_state(since, until), advice)
@@ -50,38 +50,40 @@ def stopped_services(view: HostView) -> Iterator[Observation]:
             yield view.observation("down", component, what, view.period.onset, _UNDATED_FACTOR, advice)
 
 
-def suspended_services(view: HostView) -> Iterator[Observation]:
+def observe_suspended_services(view: HostView) -> Iterator[Observation]:
     for service, component in view.services():
         for pause in view.events_of(service.name, "paused"):
             since, until = view.time_of(pause), _end_of(pause, view, "resumed", "restarted", "stopped")
-            what = (
-                f"the processes of {service.name} on {view.name} were frozen by a signal such as SIGSTOP {when(pause)}"
-            )
+            what = f"the processes of {service.name} on {view.name} were frozen by a signal such as SIGSTOP {describe_event_time(pause)}"
             advice = _restart(service, view, "resume or restart") if until is None else None
             yield view.observation("suspended", component, what, since, view.fit_of_state(since, until), advice)
 
 
-def restarts(view: HostView) -> Iterator[Observation]:
+def observe_service_restarts(view: HostView) -> Iterator[Observation]:
     """Yield the kills for lack of memory and the restarts. A single restart without a reason is only a change."""
     for service, component in view.services():
         subject = f"{service.name} on {view.name}"
         events = view.events_of(service.name, "stopped", "restarted", "started", "out_of_memory")
         for kill in (each for each in events if each.what == "out_of_memory" or each.reason == "oom-kill"):
-            what = f"the kernel killed a process of {subject} {when(kill)}, because it ran out of memory"
+            what = f"the kernel killed a process of {subject} {describe_event_time(kill)}, because it ran out of memory"
             yield _event("out_of_memory", component, what, kill, view)
         timely = [each for each in events if each.what == "restarted" and view.fit_of_state(view.time_of(each))]
         recent = [each for each in timely if each.at.timestamp() >= view.period.baseline_end(0)]
         if len(recent) >= _MIN_CRASH_LOOP_RESTARTS or any(each.reason for each in recent):
-            count = counted(len(recent), "time")
-            what = f"the service {subject} restarted {count}, first {when(recent[0])}{_because(recent[0].reason)}"
+            count = format_count(len(recent), "time")
+            what = f"the service {subject} restarted {count}, first {describe_event_time(recent[0])}{_because(recent[0].reason)}"
             yield _event("crashed", component, what.removesuffix(","), recent[0], view)
         elif recent and not view.is_response(view.time_of(recent[0])):
             yield _event(
-                "changed", component, f"the service {subject} was restarted {when(recent[0])}", recent[0], view
+                "changed",
+                component,
+                f"the service {subject} was restarted {describe_event_time(recent[0])}",
+                recent[0],
+                view,
             )
 
 
-def reached_limits(view: HostView) -> Iterator[Observation]:
+def observe_reached_limits(view: HostView) -> Iterator[Observation]:
     """Yield the services that have used up their file descriptors or their tasks."""
     for service, component in view.services():
         limits: dict[str, tuple[int | None, Callable[[ServiceSample], int]]] = {
@@ -129,7 +131,11 @@ def _last_error(stop: ServiceEvent, component: ServiceName, view: HostView) -> s
         if is_own and is_complaint and abs((stop.at - line.at).total_seconds()) <= _MAX_EXIT_DELAY_SECONDS:
             reason = parse_error(line.message, is_routine=False)
             has_known_reason = reason is not None and not reason.is_vague
-            return "" if has_known_reason else f"; its last error was {quoted(excerpt_of(line.message))}"
+            return (
+                ""
+                if has_known_reason
+                else f"; its last error was {quote_log_message(extract_error_excerpt(line.message))}"
+            )
     return ""
 
 

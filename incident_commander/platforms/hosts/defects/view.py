@@ -7,11 +7,11 @@ from datetime import datetime
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Cure
-from incident_commander.core.hosts import Endpoint, Event, HostReport, HostService, HostState, ServiceEvent
-from incident_commander.core.telemetry import Observations, from_epoch
+from incident_commander.core.hosts import HostReport, HostService, HostState, ObservedEndpoint, ProbeEvent, ServiceEvent
+from incident_commander.core.telemetry import Observations, convert_epoch_to_utc
 from incident_commander.diagnosis.first_symptoms import is_clearly_after
 from incident_commander.diagnosis.observations.observation import Advice, Observation
-from incident_commander.diagnosis.observations.period import Period
+from incident_commander.diagnosis.observations.period import IncidentPeriod
 
 _MAX_PROMPT_EFFECT_SECONDS = 240.0
 """A change fits in full if the symptoms begin within this time. It includes a reload, a scrape and a rate's range."""
@@ -30,7 +30,7 @@ class HostView:
 
     state: HostState
     report: HostReport
-    period: Period
+    period: IncidentPeriod
     symptoms_began: float
     telemetry: Observations
 
@@ -54,11 +54,11 @@ class HostView:
         events = (each for each in self.report.service_events if each.subject == service and each.what in whats)
         return [each for each in events if not each.is_by_probe]
 
-    def is_current(self, endpoint: Endpoint) -> bool:
+    def is_current(self, endpoint: ObservedEndpoint) -> bool:
         """Return whether a port or a connection was seen in the latest sample."""
         return endpoint.last_seen >= self.report.sampled_at
 
-    def time_of(self, event: Event) -> float:
+    def time_of(self, event: ProbeEvent) -> float:
         """Return when an event happened. If only two samples bound it, the time nearest to the onset is assumed."""
         return self.between(event.after or event.at, event.at)
 
@@ -94,10 +94,10 @@ class HostView:
 
 
 def at_time(at: float) -> str:
-    return f"at {from_epoch(at):%H:%M:%S} UTC"
+    return f"at {convert_epoch_to_utc(at):%H:%M:%S} UTC"
 
 
-def when(event: Event) -> str:
+def describe_event_time(event: ProbeEvent) -> str:
     """Say when an event happened, as exactly as that is known."""
     if event.after is None:
         return at_time(event.at.timestamp())

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from .. import probe
 from ..client.hosts_file import SshLogin
-from ..client.keys import public_half
+from ..client.keys import derive_public_key
 from ..client.ssm_documents import PROBE_PATH
 
 MAX_EC2_USER_DATA_BYTES = 16_384
@@ -41,27 +41,27 @@ _PLAYBOOK = """\
 {script}"""
 
 
-def probe_source() -> str:
+def read_probe_source() -> str:
     """Return the text of the probe."""
     return Path(probe.__file__).read_text(encoding="utf-8")
 
 
-def shell_script(login: SshLogin | None, probe_url: str = "") -> str:
+def build_install_script(login: SshLogin | None, probe_url: str = "") -> str:
     """Return the installation script. It contains no secret.
 
     Args:
         login: The user and the keys to set up, or None if the host is not reached with SSH.
         probe_url: Where the host downloads the probe. If it is empty, the script contains the probe.
     """
-    source = probe_source()
+    source = read_probe_source()
     variables = {
         "probe": PROBE_PATH,
         "probe_url": probe_url,
         "probe_sha256": hashlib.sha256(source.encode()).hexdigest(),
         "policy": probe.POLICY_FILE,
         "user": login.user if login else "",
-        "read_key": public_half(login.read_key) if login else "",
-        "act_key": public_half(login.act_key) if login and login.act_key else "",
+        "read_key": derive_public_key(login.read_key) if login else "",
+        "act_key": derive_public_key(login.act_key) if login and login.act_key else "",
     }
     parts = [
         _HEADER + "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items()),
@@ -73,12 +73,12 @@ def shell_script(login: SshLogin | None, probe_url: str = "") -> str:
     return "\n".join(parts)
 
 
-def cloud_config(script: str) -> str:
+def build_cloud_config(script: str) -> str:
     """Return user data for cloud-init that runs the script at the first boot."""
     return _CLOUD_CONFIG.format(script=textwrap.indent(script, " " * 6))
 
 
-def ansible_playbook(script: str) -> str:
+def build_ansible_playbook(script: str) -> str:
     """Return a playbook that runs the script, and reports a change only if the script made one."""
     return _PLAYBOOK.format(script=textwrap.indent(script, " " * 10))
 

@@ -13,7 +13,7 @@ from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.ports import SourceUnavailable, TopologyPort, read_or
 from incident_commander.core.telemetry import FloatArray, Gap, MetricSeries, Topology, Window
 
-from .series import columns
+from .series import transpose_samples
 from .source import HostsSource
 
 NAME = "Hosts"
@@ -72,7 +72,7 @@ class HostCapacities:
 def _of_disks(host: HostState, report: HostReport) -> Iterator[Capacity]:
     machine = ServiceName(host.machine)
     for disk in (each for each in report.disks if each.samples and not each.is_read_only):
-        times, used_bytes, used_inodes = columns(disk.samples)
+        times, used_bytes, used_inodes = transpose_samples(disk.samples)
         if disk.size_bytes:
             space = MetricSeries(machine, "node_filesystem_used_bytes", "bytes", times, used_bytes)
             yield replace(_capacity(host, space, "disk", disk.size_bytes, disk.mount), name=disk.mount)
@@ -85,7 +85,7 @@ def _of_open_files(host: HostState, report: HostReport) -> Iterator[Capacity]:
     for each in report.services:
         service = host.service_named(each.name)
         if service and each.samples and each.open_files_limit:
-            times, _, _, open_files, *_ = columns(each.samples)
+            times, _, _, open_files, *_ = transpose_samples(each.samples)
             series = MetricSeries(service, "process_open_fds", "count", times, open_files)
             yield _capacity(host, series, "descriptors", each.open_files_limit, each.name)
 

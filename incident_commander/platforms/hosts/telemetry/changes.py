@@ -5,19 +5,19 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.host_programs import template_of
-from incident_commander.core.discovery.programs import words_in
+from incident_commander.core.discovery.host_programs import remove_unit_instance
+from incident_commander.core.discovery.programs import split_lower_case_words
 from incident_commander.core.hosts import (
-    Event,
     FileChange,
     FirewallChange,
     HostReport,
     HostState,
     PackageChange,
     Permissions,
+    ProbeEvent,
 )
 from incident_commander.core.telemetry import Change, Window
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
 MAX_CHANGES_PER_HOST = 50
 """An upgrade can change hundreds of files. The newest changes are listed, and those of services are preferred."""
@@ -31,7 +31,7 @@ _FILE_SUMMARIES = {
 }
 
 
-def host_changes(hosts: Iterable[HostState], window: Window) -> list[Change]:
+def list_host_changes(hosts: Iterable[HostState], window: Window) -> list[Change]:
     """Return the changes in a window, oldest first, without those that Incident Commander made itself.
 
     A change that belongs to no service is attributed to the machine. Each is of the kind `config` and has a source,
@@ -48,7 +48,7 @@ def host_changes(hosts: Iterable[HostState], window: Window) -> list[Change]:
 
 
 def _changes_of(host: HostState, report: HostReport, window: Window) -> Iterator[Change]:
-    def counts(event: Event) -> bool:
+    def counts(event: ProbeEvent) -> bool:
         # A change that the report's own sample noticed has the time of that sample, which is after the window.
         return not event.is_by_probe and event.at >= window.start and (event.after or event.at) < window.end
 
@@ -94,9 +94,9 @@ def _permissions(permissions: Permissions | None) -> str:
 
 def _service_of_package(host: HostState, package: str) -> ServiceName:
     """Return the service whose unit a package is named after, as in `postgresql-16`, or else the machine."""
-    words = words_in(package)
+    words = split_lower_case_words(package)
     for unit, service in host.services:
-        own = words_in(template_of(unit))
+        own = split_lower_case_words(remove_unit_instance(unit))
         if own and words[: len(own)] == own:
             return service
     return ServiceName(host.machine)
@@ -110,9 +110,9 @@ def _packages_summary(host: HostState, packages: Sequence[PackageChange]) -> str
             return f"{package.subject} {package.before} was removed"
         return f"{package.subject} went from {package.before} to {package.now}"
 
-    return f"Packages were changed on {host.name}: {some_of(list(map(described, packages)), MAX_NAMED_ITEMS)}"
+    return f"Packages were changed on {host.name}: {format_shortened_list(list(map(described, packages)), MAX_NAMED_ITEMS)}"
 
 
 def _firewall_summary(host: HostState, rules: Sequence[FirewallChange]) -> str:
     described = [f'"{each.text}" was {each.what} in the chain {each.chain}' for each in rules]
-    return f"The firewall of {host.name} was changed: {some_of(described, MAX_NAMED_ITEMS)}"
+    return f"The firewall of {host.name} was changed: {format_shortened_list(described, MAX_NAMED_ITEMS)}"

@@ -6,7 +6,7 @@ from itertools import chain, zip_longest
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.host_machines import host_in
+from incident_commander.core.discovery.host_machines import extract_address_host
 from incident_commander.core.discovery.host_topology import HostsInTopology
 from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.telemetry import Topology
@@ -15,14 +15,14 @@ MAX_HOSTS = 20
 """How many hosts a diagnosis contacts, however many are listed."""
 
 
-def hosts_that_matter(known: HostsInTopology, alerts: Sequence[Alert]) -> list[str]:
+def choose_relevant_hosts(known: HostsInTopology, alerts: Sequence[Alert]) -> list[str]:
     """Return the hosts of the alerts, of the alerting services and of their dependencies, the most important first.
 
     The services take turns, so that one with many hosts leaves room for the others. In a small fleet, all other hosts
     follow unless the calls of these services are fully known.
     """
     alerting = _hosts_at(known, (value for alert in alerts for value in (alert.service or "", *alert.labels.values())))
-    services = services_that_matter(known.topology, alerts)
+    services = choose_relevant_services(known.topology, alerts)
     hosts_of = _hosts_of_services(known)
     turns = zip_longest(alerting, *(hosts_of.get(name, ()) for name in services))
     chosen = list(dict.fromkeys(filter(None, chain.from_iterable(turns))))
@@ -32,7 +32,7 @@ def hosts_that_matter(known: HostsInTopology, alerts: Sequence[Alert]) -> list[s
     return list(dict.fromkeys((*chosen, *known.hosts)))
 
 
-def services_that_matter(topology: Topology, alerts: Sequence[Alert]) -> list[ServiceName]:
+def choose_relevant_services(topology: Topology, alerts: Sequence[Alert]) -> list[ServiceName]:
     """Return the alerting services, the users of those that are queues, and all their dependencies, nearest first."""
     own = [each.service for each in sorted(alerts, key=lambda each: each.starts_at) if each.service]
     own += [name for each in own if topology.kind_of(each) == "queue" for name in topology.callers(each)]
@@ -56,5 +56,8 @@ def _hosts_of_services(known: HostsInTopology) -> dict[ServiceName, list[str]]:
 
 
 def _hosts_at(known: HostsInTopology, names: Iterable[str]) -> list[str]:
-    hosts = (known.host_at.get(name.lower()) or known.host_at.get(host_in(name)) for name in dict.fromkeys(names))
+    hosts = (
+        known.host_at.get(name.lower()) or known.host_at.get(extract_address_host(name))
+        for name in dict.fromkeys(names)
+    )
     return list(dict.fromkeys(filter(None, hosts)))

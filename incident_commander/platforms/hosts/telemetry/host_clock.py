@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from pydantic import BaseModel
 
-from incident_commander.core.hosts import Certificate, DiskSample, HostSample, ServiceSample
+from incident_commander.core.hosts import DiskSample, HostCertificate, HostSample, ServiceSample
 
 MAX_IGNORED_OFFSET_SECONDS = 2.0
 """A smaller difference between two clocks cannot be told from the time that an answer takes."""
@@ -13,7 +13,7 @@ MAX_IGNORED_OFFSET_SECONDS = 2.0
 T = TypeVar("T")
 
 
-def clock_offset(host_time: datetime, sent: datetime, received: datetime, earlier_offset: float) -> float:
+def estimate_clock_offset(host_time: datetime, sent: datetime, received: datetime, earlier_offset: float) -> float:
     """Return how many seconds a host's clock is ahead, given the time that it read between `sent` and `received`.
 
     An earlier estimate is kept while it still fits, so that an event has the same time in every reading.
@@ -25,18 +25,18 @@ def clock_offset(host_time: datetime, sent: datetime, received: datetime, earlie
     return float(round(least))  # The probe reads its clock last.
 
 
-def on_server_clock(value: T, offset_seconds: float) -> T:
+def convert_to_server_clock(value: T, offset_seconds: float) -> T:
     """Return a report, or a part of one, with its times converted. Raises OverflowError for an absurd time."""
-    return _moved(value, timedelta(seconds=-offset_seconds)) if offset_seconds else value  # type: ignore[return-value]
+    return _shift_times(value, timedelta(seconds=-offset_seconds)) if offset_seconds else value  # type: ignore[return-value]
 
 
-def _moved(value: object, by: timedelta) -> object:
+def _shift_times(value: object, by: timedelta) -> object:
     if isinstance(value, datetime):
         return value + by
     if isinstance(value, HostSample | ServiceSample | DiskSample):
         return value._replace(at=max(0.0, value.at + by.total_seconds()))
     if isinstance(value, tuple):
-        return tuple(_moved(each, by) for each in value)
-    if isinstance(value, BaseModel) and not isinstance(value, Certificate):  # An expiry is not read from a clock.
-        return value.model_copy(update={name: _moved(field, by) for name, field in value})
+        return tuple(_shift_times(each, by) for each in value)
+    if isinstance(value, BaseModel) and not isinstance(value, HostCertificate):  # An expiry is not read from a clock.
+        return value.model_copy(update={name: _shift_times(field, by) for name, field in value})
     return value

@@ -8,10 +8,10 @@ from functools import partial
 
 from incident_commander.core.discovery.host_programs import has_role
 from incident_commander.core.hosts import HostLog, HostReport
-from incident_commander.core.telemetry import Window, from_epoch
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
 
 from ..client.client import ListedHost
-from .log_lines import ParsedChunk, parsed_chunks
+from .log_lines import ParsedChunk, parse_log_chunks
 from .reports import MAX_REUSE_SECONDS
 
 MAX_ANSWER_CHARACTERS = 400_000
@@ -62,11 +62,11 @@ class LogChunks:
         if not missing:
             return kept
         first = min(kept[name].finished_until if name in kept else start for name in missing)
-        asked = Window(start=from_epoch(first), end=from_epoch(max(first, end)))
+        asked = Window(start=convert_epoch_to_utc(first), end=convert_epoch_to_utc(max(first, end)))
         answer = await host.probe.logs(list(missing), asked, MAX_ANSWER_CHARACTERS)
         for name, lines in {each.name: each for each in answer.logs if each.name in missing}.items():
             is_shared = has_role(missing[name].service, "syslog")
-            parse = partial(parsed_chunks, lines, report, offset_seconds, is_shared=is_shared)
+            parse = partial(parse_log_chunks, lines, report, offset_seconds, is_shared=is_shared)
             new = await asyncio.wrap_future(_THREADS.submit(parse))
             # The probe may have merged its last samples, so a new chunk can begin before the time that was asked for.
             boundary = min((first, *(chunk.after for chunk in new)))

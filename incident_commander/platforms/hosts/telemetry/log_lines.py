@@ -10,11 +10,11 @@ from itertools import groupby
 
 from incident_commander.core.hosts import JOURNAL, HostReport, LogChunk, LogLines
 from incident_commander.telemetry.log_files.dates import TimeStyle
-from incident_commander.telemetry.log_files.entries import Entry, entries_of
-from incident_commander.telemetry.log_files.journal import journal_line
-from incident_commander.telemetry.log_files.lines import Line, parse, with_carried_times
+from incident_commander.telemetry.log_files.entries import LogEntry, group_log_entries
+from incident_commander.telemetry.log_files.journal import parse_journal_entry
+from incident_commander.telemetry.log_files.lines import ParsedLine, carry_timestamps_forward, parse_log_line
 from incident_commander.telemetry.log_files.seeking import DISORDER_SECONDS, Log
-from incident_commander.telemetry.log_files.time_style import MAX_ZONE_DIFFERENCE_SECONDS, with_learned_style
+from incident_commander.telemetry.log_files.time_style import MAX_ZONE_DIFFERENCE_SECONDS, learn_time_style
 
 MAX_LINES = 20_000
 """The newest lines of a log that are parsed from one answer. An honest probe sends no more."""
@@ -34,11 +34,11 @@ class ParsedChunk:
 
     after: float
     until: float
-    entries: tuple[tuple[str, Entry], ...]
+    entries: tuple[tuple[str, LogEntry], ...]
     is_sampled: bool
 
 
-def parsed_chunks(log: LogLines, report: HostReport, offset_seconds: float, *, is_shared: bool) -> list[ParsedChunk]:
+def parse_log_chunks(log: LogLines, report: HostReport, offset_seconds: float, *, is_shared: bool) -> list[ParsedChunk]:
     """Parse a log's chunks.
 
     Args:
@@ -71,15 +71,15 @@ def _newest(chunks: Sequence[LogChunk]) -> Sequence[LogChunk]:
     return chunks
 
 
-def _of_journal(text: str, unit: str) -> Line:
+def _of_journal(text: str, unit: str) -> ParsedLine:
     try:
         fields = json.loads(text)
-        return journal_line({**fields, "SYSLOG_IDENTIFIER": unit})
+        return parse_journal_entry({**fields, "SYSLOG_IDENTIFIER": unit})
     except (ValueError, TypeError, RecursionError):  # It was cut off, so it is kept as text.
-        return Line(None, text)
+        return ParsedLine(None, text)
 
 
-def _of_file(chunks: Sequence[LogChunk], utc_offset_seconds: int) -> list[list[Line]]:
+def _of_file(chunks: Sequence[LogChunk], utc_offset_seconds: int) -> list[list[ParsedLine]]:
     """Parse the lines of each chunk, in the host's zone unless the chunks show that the program uses another."""
     if not chunks:
         return []
@@ -87,15 +87,17 @@ def _of_file(chunks: Sequence[LogChunk], utc_offset_seconds: int) -> list[list[L
     content = "".join(f"{line}\n" for chunk in chunks for line in chunk.lines).encode()
     in_host_zone = TimeStyle(timezone(timedelta(seconds=utc_offset_seconds)))
     log = Log(lambda length, offset: content[offset : offset + length], len(content), near, in_host_zone)
-    style = with_learned_style(log, near).style
-    lines = [list(with_carried_times(parse(text, near, style) for text in chunk.lines)) for chunk in chunks]
+    style = learn_time_style(log, near).style
+    lines = [
+        list(carry_timestamps_forward(parse_log_line(text, near, style) for text in chunk.lines)) for chunk in chunks
+    ]
     shifts = Counter(_zone_shift(own, chunk) for chunk, own in zip(chunks, lines, strict=True))
     del shifts[None]
     shift = max(shifts, key=lambda each: (shifts[each], each == 0), default=0) or 0
     return [[line if line.at is None else line._replace(at=line.at + shift) for line in own] for own in lines]
 
 
-def _zone_shift(lines: Sequence[Line], chunk: LogChunk) -> int | None:
+def _zone_shift(lines: Sequence[ParsedLine], chunk: LogChunk) -> int | None:
     """Return the seconds by which a chunk's last time must be moved to fit the chunk, or None if that is unknown."""
     at = next((line.at for line in reversed(lines) if line.at is not None), None)
     if at is None or chunk.after is None:
@@ -106,7 +108,7 @@ def _zone_shift(lines: Sequence[Line], chunk: LogChunk) -> int | None:
     return shift if abs(shift) <= MAX_ZONE_DIFFERENCE_SECONDS and _fits(at + shift, chunk) else None
 
 
-def _with_chunk_times(lines: Sequence[Line], chunk: LogChunk) -> list[Line]:
+def _with_chunk_times(lines: Sequence[ParsedLine], chunk: LogChunk) -> list[ParsedLine]:
     """Give the lines without a usable time that of a line nearby, or else the end of their chunk.
 
     A line without any time keeps none if it follows one that has its own, because it may belong to that entry.
@@ -123,11 +125,11 @@ def _with_chunk_times(lines: Sequence[Line], chunk: LogChunk) -> list[Line]:
     return dated
 
 
-def _entries(lines: Sequence[Line], is_shared: bool) -> tuple[tuple[str, Entry], ...]:
+def _entries(lines: Sequence[ParsedLine], is_shared: bool) -> tuple[tuple[str, LogEntry], ...]:
     if not is_shared:
-        return tuple(("", entry) for entry in entries_of(lines, 0, math.inf))
+        return tuple(("", entry) for entry in group_log_entries(lines, 0, math.inf))
     by_tag = groupby(sorted(lines, key=lambda line: line.program), key=lambda line: line.program)
-    return tuple((tag, entry) for tag, own in by_tag for entry in entries_of(own, 0, math.inf))
+    return tuple((tag, entry) for tag, own in by_tag for entry in group_log_entries(own, 0, math.inf))
 
 
 def _fits(at: float, chunk: LogChunk) -> bool:

@@ -7,18 +7,25 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.host_programs import has_role, template_of
+from incident_commander.core.discovery.host_programs import has_role, remove_unit_instance
 from incident_commander.core.hosts import JOURNAL, HostLog, HostReport, HostState
-from incident_commander.core.telemetry import Gap, LogRecord, LogSearch, Window, as_sample, from_epoch
-from incident_commander.core.texts.messages import some_of
-from incident_commander.telemetry.log_files.entries import Entry, sample_with_matches
-from incident_commander.telemetry.log_files.service_logs import MOST_COMPLAINTS, MOST_OTHERS
+from incident_commander.core.telemetry import (
+    Gap,
+    LogRecord,
+    LogSearch,
+    Window,
+    convert_epoch_to_utc,
+    mark_logs_as_sample,
+)
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.telemetry.log_files.entries import LogEntry, sample_log_entries
+from incident_commander.telemetry.log_files.service_logs import MAX_OTHER_ENTRIES, MAX_WARNINGS_AND_ERRORS
 from incident_commander.telemetry.log_parsing.levels import COMPLAINTS
 from incident_commander.telemetry.log_parsing.lines import read_line
 
 from ..client.client import ListedHost, ProbeFailed
 from .log_chunks import FetchedLog, LogChunks
-from .same_lines import without_copies
+from .same_lines import remove_known_records
 
 MAX_LOGS_PER_HOST = 24
 MAX_LOGS_PER_REQUEST = 6
@@ -87,7 +94,7 @@ class HostLogs:
                 (shared_logs if is_copy else own_logs).append(records)
         records = [record for each in own_logs for record in each]
         for each in shared_logs:  # Syslog copies the journal, and may write a line to several files.
-            records += without_copies(each, records)
+            records += remove_known_records(each, records)
         return records
 
     def _chosen(self) -> list[HostLog]:
@@ -114,23 +121,23 @@ class HostLogs:
         self, log: HostLog, fetched: FetchedLog, hosts_per_service: Mapping[ServiceName, int]
     ) -> Iterator[LogRecord]:
         is_sampled = any(chunk.is_sampled for chunk in fetched.chunks)
-        source = f"{_described(log)} on {self.state.name}"
+        source = f"{_describe_log(log)} on {self.state.name}"
         for service, entries in self._entries_by_service(log, fetched).items():
             complaints = [each for each in entries if each.level in COMPLAINTS]
             others = [each for each in entries if each.level not in COMPLAINTS]
             is_match = partial(_is_match, self.search, service) if self.search else None
-            for some, limit in ((complaints, MOST_COMPLAINTS), (others, MOST_OTHERS)):
-                kept, is_cut = sample_with_matches(some, limit // hosts_per_service.get(service, 1), is_match)
+            for some, limit in ((complaints, MAX_WARNINGS_AND_ERRORS), (others, MAX_OTHER_ENTRIES)):
+                kept, is_cut = sample_log_entries(some, limit // hosts_per_service.get(service, 1), is_match)
                 records = [_record(each, service, source) for each in kept]
-                yield from as_sample(records) if is_sampled or is_cut else records
+                yield from mark_logs_as_sample(records) if is_sampled or is_cut else records
 
-    def _entries_by_service(self, log: HostLog, fetched: FetchedLog) -> dict[ServiceName, list[Entry]]:
+    def _entries_by_service(self, log: HostLog, fetched: FetchedLog) -> dict[ServiceName, list[LogEntry]]:
         """Return the entries in the window, on the server's clock."""
         offset = self.state.clock_offset_seconds
         start, end = self.window.start.timestamp(), self.window.end.timestamp()
         owners = self._services_by_tag() if has_role(log.service, "syslog") else {}
         own = self.state.service_named(log.service)
-        entries: dict[ServiceName, list[Entry]] = defaultdict(list)
+        entries: dict[ServiceName, list[LogEntry]] = defaultdict(list)
         for chunk in (each for each in fetched.chunks if each.after - offset < end):
             for tag, entry in chunk.entries:
                 has_chunk_time = entry.at == chunk.until
@@ -148,25 +155,25 @@ class HostLogs:
                 of_program[program.lower()].add(self.state.service_named(each.name))
         owners = {program: services.pop() for program, services in of_program.items() if len(services) == 1}
         for unit, service in self.state.services:
-            owners |= dict.fromkeys((service.lower(), template_of(unit).lower(), unit.lower()), service)
+            owners |= dict.fromkeys((service.lower(), remove_unit_instance(unit).lower(), unit.lower()), service)
         owners[_KERNEL] = ServiceName(self.state.machine)
         wanted = {*self.services, self.state.machine}
         return {tag: service for tag, service in owners.items() if service and service in wanted}
 
     def _add_gap(self, logs: Sequence[HostLog], reason: str, remedy: str) -> None:
         if logs:
-            names = some_of([_described(each) for each in logs], MAX_NAMED_LOGS)
+            names = format_shortened_list([_describe_log(each) for each in logs], MAX_NAMED_LOGS)
             reason = f"{names} on {self.state.name} could not be read: {reason}"
             self.gaps.append(Gap(signal="logs", reason=reason, remedy=remedy))
 
 
-def _is_match(search: LogSearch, service: ServiceName, entry: Entry) -> bool:
+def _is_match(search: LogSearch, service: ServiceName, entry: LogEntry) -> bool:
     return search(_record(entry, service, source=""))
 
 
-def _record(entry: Entry, service: ServiceName, source: str) -> LogRecord:
-    return replace(read_line(entry.text, from_epoch(entry.at), service, source), level=entry.level)
+def _record(entry: LogEntry, service: ServiceName, source: str) -> LogRecord:
+    return replace(read_line(entry.text, convert_epoch_to_utc(entry.at), service, source), level=entry.level)
 
 
-def _described(log: HostLog) -> str:
+def _describe_log(log: HostLog) -> str:
     return f"the journal of {log.service}" if log.name.startswith(JOURNAL) else log.name

@@ -11,7 +11,7 @@ from incident_commander.core.hosts import HostReport, HostState
 from incident_commander.core.telemetry import Gap
 
 from ..client.client import ListedHost, ProbeFailed
-from .host_clock import clock_offset, on_server_clock
+from .host_clock import convert_to_server_clock, estimate_clock_offset
 
 MAX_REPORT_SECONDS = 40.0
 """How long a host may take to report. The transports give up earlier, and know better why a host is silent."""
@@ -24,7 +24,7 @@ MAX_UNNOTICED_OFFSET_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class HostProbeOutcome:
     """The result of asking one host. `gap` is set if it gave no report."""
 
     state: HostState
@@ -34,7 +34,7 @@ class Outcome:
 @dataclass(slots=True)
 class _Request:
     since: datetime
-    task: asyncio.Task[Outcome]
+    task: asyncio.Task[HostProbeOutcome]
     reusable_until: float = math.inf
 
 
@@ -54,7 +54,7 @@ class Reports:
         self.gaps: dict[str, Gap | None] = {}
         self.asked_at: dict[str, float] = {}
 
-    async def recent(self, host: ListedHost, since: datetime) -> Outcome:
+    async def recent(self, host: ListedHost, since: datetime) -> HostProbeOutcome:
         """Return a host's report, which may be a few seconds old. Callers that ask at once share one request."""
         now = time.monotonic()
         self._requests = {name: each for name, each in self._requests.items() if now < each.reusable_until}
@@ -64,7 +64,7 @@ class Reports:
             request.task.add_done_callback(lambda _: _start_expiry(request))
         return await asyncio.shield(request.task)
 
-    async def fresh(self, host: ListedHost, since: datetime) -> Outcome:
+    async def fresh(self, host: ListedHost, since: datetime) -> HostProbeOutcome:
         """Ask a host for its report, with the samples and events since a time on the server's clock."""
         self.asked_at[host.name] = time.monotonic()
         try:
@@ -73,11 +73,11 @@ class Reports:
             gap = Gap(signal="host", reason=f"the host {host.name} was not read: {error}", remedy=error.remedy)
             self.gaps[host.name] = gap
             failure = {"failure": str(error), "is_unreachable": error.is_unreachable}
-            return Outcome(_state_of(host).updated(failure), gap)
+            return HostProbeOutcome(_state_of(host).updated(failure), gap)
         self.gaps[host.name] = None
         self._outlines[host.name] = _outline(report)
         found = {"report": report, "clock_offset_seconds": self._offsets[host.name]}
-        return Outcome(_state_of(host).model_copy(update=found))
+        return HostProbeOutcome(_state_of(host).model_copy(update=found))
 
     def last_known(self, host: ListedHost) -> HostState:
         """Return a host with the services, ports and connections of its last report, if it ever gave one."""
@@ -102,7 +102,7 @@ class Reports:
                 report = await self._ask(host, since)
                 if self._offsets[host.name] < assumed - MAX_UNNOTICED_OFFSET_SECONDS:
                     report = await self._ask(host, since)
-            return await asyncio.to_thread(on_server_clock, report, self._offsets[host.name])
+            return await asyncio.to_thread(convert_to_server_clock, report, self._offsets[host.name])
         except TimeoutError:
             reason = f"its probe did not answer within {MAX_REPORT_SECONDS:g} seconds"
             raise ProbeFailed(reason, "check the host's load and its disks", nothing_done=True) from None
@@ -113,7 +113,7 @@ class Reports:
     async def _ask(self, host: ListedHost, since: datetime) -> HostReport:
         offset, sent = self._offsets.get(host.name, 0.0), self._now()
         report = await host.probe.report(since + timedelta(seconds=offset))
-        self._offsets[host.name] = clock_offset(report.now, sent, self._now(), offset)
+        self._offsets[host.name] = estimate_clock_offset(report.now, sent, self._now(), offset)
         return report
 
 

@@ -10,7 +10,7 @@ PERIOD_SECONDS = 3
 """Lines count as written at the same time if they are in the same period of this length, or in adjacent ones."""
 
 
-def without_copies(records: Sequence[LogRecord], known: Iterable[LogRecord]) -> list[LogRecord]:
+def remove_known_records(records: Sequence[LogRecord], known: Iterable[LogRecord]) -> list[LogRecord]:
     """Return the records that are not among the known ones."""
     services = {each.service for each in records}
     endings: set[tuple[str, int, tuple[str, ...]]] = set()

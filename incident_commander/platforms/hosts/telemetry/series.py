@@ -52,7 +52,7 @@ class _Measured(NamedTuple):
     labels: str = ""
 
 
-def host_details(
+def build_host_details(
     hosts: Iterable[HostState], suspects: Sequence[Suspect], window: Window, known: Iterable[MetricSeries]
 ) -> Details:
     """Return the series of the suspected services and machines, except for what the `known` series measure."""
@@ -72,7 +72,7 @@ def host_details(
     return Details(discovered=tuple(changing), constant=tuple(constant))
 
 
-def columns(samples: Sequence[HostSample | ServiceSample | DiskSample]) -> FloatArray:
+def transpose_samples(samples: Sequence[HostSample | ServiceSample | DiskSample]) -> FloatArray:
     """Return some samples as one row for each field, with ascending times in the first row."""
     by_time = {each.at: each for each in samples}
     return np.array([by_time[at] for at in sorted(by_time)], dtype=np.float64).T
@@ -93,7 +93,7 @@ def _measured_on(host: HostState, wanted: set[ServiceName]) -> Iterator[tuple[Se
 
 
 def _of_service(service: HostService) -> Iterator[_Measured]:
-    times, cpu_seconds, memory, open_files, processes, threads, incoming, outgoing = columns(service.samples)
+    times, cpu_seconds, memory, open_files, processes, threads, incoming, outgoing = transpose_samples(service.samples)
     elapsed, used = np.diff(times), np.diff(cpu_seconds)
     is_valid = (elapsed >= MIN_RATE_SECONDS) & (used >= 0)  # The counter falls when a process ends.
     yield _Measured(_CPU, times[1:][is_valid], used[is_valid] / elapsed[is_valid])
@@ -112,12 +112,12 @@ def _of_service(service: HostService) -> Iterator[_Measured]:
 
 def _of_machine(report: HostReport) -> Iterator[_Measured]:
     if report.samples:
-        times, available, load = columns(report.samples)
+        times, available, load = transpose_samples(report.samples)
         yield _Measured(_AVAILABLE_MEMORY, times, available)
         yield _Measured(_TOTAL_MEMORY, times, np.full(times.size, float(report.memory_bytes)))
         yield _Measured(_LOAD, times, load)
     for disk in (each for each in report.disks if each.samples):
-        times, used_bytes, used_inodes = columns(disk.samples)
+        times, used_bytes, used_inodes = transpose_samples(disk.samples)
         labels = f"{{mountpoint={json.dumps(disk.mount)}}}"
         resources = (
             (_DISK_FREE, _DISK_SIZE, disk.size_bytes, used_bytes),

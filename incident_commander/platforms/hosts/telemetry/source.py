@@ -10,22 +10,22 @@ from datetime import datetime
 from typing import Self
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import ServiceName, utc_now
-from incident_commander.core.discovery.host_topology import HostsInTopology, with_hosts
+from incident_commander.core.base import ServiceName, get_utc_now
+from incident_commander.core.discovery.host_topology import HostsInTopology, add_hosts_to_topology
 from incident_commander.core.hosts import HostState
 from incident_commander.core.ports import HostsReading, read_or
 from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord, LogSearch, Topology, Window
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
-from incident_commander.telemetry.source import LastSeen, SourceState, told
-from incident_commander.telemetry.topology.assumed_calls import with_assumed_calls
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
+from incident_commander.telemetry.source import LastSeen, SourceState, summarise_gaps
+from incident_commander.telemetry.topology.assumed_calls import add_assumed_calls
 
 from ..client.client import Fleet, ListedHost
-from .changes import host_changes
-from .choosing import MAX_HOSTS, hosts_that_matter
+from .changes import list_host_changes
+from .choosing import MAX_HOSTS, choose_relevant_hosts
 from .log_chunks import LogChunks
 from .logs import HostLogs
-from .reports import Outcome, Reports
+from .reports import HostProbeOutcome, Reports
 
 MAX_ROUNDS = 3
 """How often a diagnosis asks further hosts, because the reports so far have shown more dependencies."""
@@ -49,7 +49,7 @@ class HostsSource:
     Intake and grouping never use it, so no host can delay, rename or mute an alert.
     """
 
-    def __init__(self, fleet: Fleet, now: Callable[[], datetime] = utc_now) -> None:
+    def __init__(self, fleet: Fleet, now: Callable[[], datetime] = get_utc_now) -> None:
         self._fleet, self._now = fleet, now
         self._reports = Reports(now)
         self._chunks = LogChunks()
@@ -67,9 +67,9 @@ class HostsSource:
         gaps: list[Gap] = []
         listed = await self.listed(gaps)
         since, began = window.start.replace(second=0, microsecond=0), time.monotonic()
-        outcomes: dict[str, Outcome] = {}
+        outcomes: dict[str, HostProbeOutcome] = {}
         known = await self._named(topology, listed)
-        wanted = hosts_that_matter(known, alerts)
+        wanted = choose_relevant_hosts(known, alerts)
         for _ in range(MAX_ROUNDS):
             new = [name for name in wanted if name not in outcomes][: MAX_HOSTS - len(outcomes)]
             if not new or (outcomes and time.monotonic() - began > MAX_SECONDS_BEFORE_ROUND):
@@ -77,13 +77,13 @@ class HostsSource:
             answers = await asyncio.gather(*(self._reports.recent(listed[name], since) for name in new))
             outcomes.update(zip(new, answers, strict=True))
             known = await self._named(topology, listed)
-            wanted = hosts_that_matter(known, alerts)
+            wanted = choose_relevant_hosts(known, alerts)
         self._note_state(listed, gaps)
         in_order = (outcomes[name] for name in dict.fromkeys((*wanted, *outcomes)) if name in outcomes)
         states = tuple(_with_names(each.state, known) for each in in_order)
         gaps += (gap for each in outcomes.values() for gap in _gaps_of(each))
         gaps += _left_out([name for name in wanted if name not in outcomes], len(outcomes), len(listed), alerts)
-        completed = await asyncio.to_thread(with_assumed_calls, known.topology, (topology,))
+        completed = await asyncio.to_thread(add_assumed_calls, known.topology, (topology,))
         return HostsReading(completed, states, tuple(gaps))
 
     async def logs(
@@ -108,7 +108,7 @@ class HostsSource:
         asked = [each for each in hosts if each.report and each.name in listed]
         outcomes = await asyncio.gather(*(self._reports.fresh(listed[each.name], window.start) for each in asked))
         states = (old.model_copy(update={"report": new.state.report}) for old, new in zip(asked, outcomes, strict=True))
-        return Incomplete(host_changes(states, window), (each.gap for each in outcomes if each.gap))
+        return Incomplete(list_host_changes(states, window), (each.gap for each in outcomes if each.gap))
 
     async def listed(self, gaps: list[Gap]) -> dict[str, ListedHost]:
         """Return the fleet's hosts by their names, and add to `gaps` why some may be missing."""
@@ -155,10 +155,10 @@ class HostsSource:
         await self._ask_in_turns([listed[name] for name in oldest], self._now())
         self._note_state(listed, gaps)
 
-    async def _ask_in_turns(self, hosts: Sequence[ListedHost], since: datetime) -> list[Outcome]:
+    async def _ask_in_turns(self, hosts: Sequence[ListedHost], since: datetime) -> list[HostProbeOutcome]:
         turns = asyncio.Semaphore(MAX_BACKGROUND_REQUESTS)
 
-        async def ask(host: ListedHost) -> Outcome:
+        async def ask(host: ListedHost) -> HostProbeOutcome:
             async with turns:
                 return await self._reports.fresh(host, since)
 
@@ -166,18 +166,18 @@ class HostsSource:
 
     async def _named(self, topology: Topology, listed: Mapping[str, ListedHost]) -> HostsInTopology:
         hosts = [self._reports.last_known(each) for each in listed.values()]
-        return await asyncio.to_thread(with_hosts, topology, hosts)
+        return await asyncio.to_thread(add_hosts_to_topology, topology, hosts)
 
     def _note_state(self, listed: Mapping[str, ListedHost], listing_gaps: Sequence[Gap]) -> None:
         asked = self._reports.gaps
         failures = [gap for gap in asked.values() if gap]
         answering = len(asked) - len(failures)
         if problems := [*listing_gaps, *failures]:
-            self._last.note("degraded" if answering else "down", told(problems))
+            self._last.note("degraded" if answering else "down", summarise_gaps(problems))
         elif not listed:
             self._last.note("degraded", "no host is listed or has the tags; check IC_HOSTS_FILE")
         elif asked:
-            self._last.note("ok", f"read {answering} of {counted(len(listed), 'host')}")
+            self._last.note("ok", f"read {answering} of {format_count(len(listed), 'host')}")
 
 
 def _with_names(state: HostState, known: HostsInTopology) -> HostState:
@@ -190,7 +190,7 @@ def _records_of(readings: Sequence[HostLogs]) -> list[LogRecord]:
     return sorted((record for each in readings for record in each.records(hosts_per_service)), key=lambda each: each.at)
 
 
-def _gaps_of(outcome: Outcome) -> list[Gap]:
+def _gaps_of(outcome: HostProbeOutcome) -> list[Gap]:
     if outcome.gap:
         return [outcome.gap]
     host = outcome.state
@@ -205,7 +205,7 @@ def _gaps_of(outcome: Outcome) -> list[Gap]:
 def _left_out(unread: Sequence[str], read: int, listed: int, alerts: Sequence[Alert]) -> list[Gap]:
     """Return the gap for the hosts that may matter, but were not contacted."""
     if unread:
-        names = some_of(unread, MAX_NAMED_HOSTS)
+        names = format_shortened_list(unread, MAX_NAMED_HOSTS)
         reason = f"a diagnosis reads at most {MAX_HOSTS} hosts, so it left out {len(unread):,} more: {names}"
         return [Gap(signal="host", reason=reason, remedy="look at those hosts yourself if the cause is not found")]
     if alerts and listed and not read:

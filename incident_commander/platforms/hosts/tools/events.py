@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.hosts import Event, FileChange, Permissions, ServiceEvent
+from incident_commander.core.hosts import FileChange, Permissions, ProbeEvent, ServiceEvent
 
-from .facts import HostFact, ReportingHost
+from .facts import HostFact, InspectedHost
 
 _MAX_SEPARATE_EVENTS = 2
 """More events of one kind for one service, as in a crash loop, are counted in one line."""
@@ -21,7 +21,7 @@ _HOST_EVENTS = {
 }
 
 
-def events_on(host: ReportingHost) -> Iterator[HostFact]:
+def describe_host_events(host: InspectedHost) -> Iterator[HostFact]:
     """Yield all events in a host's report, also those that concern no known component."""
     report = host.report
     yield from _service_events(host)
@@ -38,7 +38,7 @@ def events_on(host: ReportingHost) -> Iterator[HostFact]:
         yield _fact(host, "host", event, _HOST_EVENTS[event.what].format(host=host.name, subject=event.subject))
 
 
-def _service_events(host: ReportingHost) -> Iterator[HostFact]:
+def _service_events(host: InspectedHost) -> Iterator[HostFact]:
     alike: defaultdict[tuple[object, ...], list[ServiceEvent]] = defaultdict(list)
     for event in host.report.service_events:
         alike[event.subject, event.what, event.reason, event.is_by_probe].append(event)
@@ -53,7 +53,7 @@ def _service_events(host: ReportingHost) -> Iterator[HostFact]:
         yield from (_fact(host, "service", each, text, each.subject, is_minor=is_minor) for each in events)
 
 
-def _file_facts(change: FileChange, host: ReportingHost) -> Iterator[HostFact]:
+def _file_facts(change: FileChange, host: InspectedHost) -> Iterator[HostFact]:
     """Yield a change for each component that uses the file, or else for the machine."""
     owners = f" (of {', '.join(change.services)})" if change.services else ""
     subject = f"the {'folder' if change.is_folder else 'file'} {change.subject}{owners} on {host.name}"
@@ -73,9 +73,9 @@ def _owner_and_mode(permissions: Permissions) -> str:
 
 
 def _fact(
-    host: ReportingHost,
+    host: InspectedHost,
     topic: str,
-    event: Event,
+    event: ProbeEvent,
     text: str,
     service: str = "",
     *,

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.hosts import HostReport, HostState
-from incident_commander.llm.investigation.briefing.diffs import diff_lines
+from incident_commander.llm.investigation.briefing.diffs import shorten_diff
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,11 +33,11 @@ class HostFact:
 
     def lines(self, max_diff_lines: int, words: Sequence[str] = ()) -> Iterator[str]:
         """Yield the statement and its diff. Each line begins with the component, so a host cannot speak for another."""
-        return (f"{self.component}: {line}" for line in (self.text, *diff_lines(self.diff, max_diff_lines, words)))
+        return (f"{self.component}: {line}" for line in (self.text, *shorten_diff(self.diff, max_diff_lines, words)))
 
 
 @dataclass(frozen=True, slots=True)
-class ReportingHost:
+class InspectedHost:
     """A host that has reported, and the time at which "before" and "since" are split."""
 
     state: HostState
@@ -59,7 +59,7 @@ class ReportingHost:
         is_minor: bool = False,
     ) -> HostFact:
         """Return a fact about a service of this host. It belongs to the machine if that service is no component."""
-        component = self.state.service_named(service) or machine_of(self.state)
+        component = self.state.service_named(service) or get_machine_name(self.state)
         return HostFact(component, topic, text, service, at, diff, is_minor)
 
     def is_component(self, service: str) -> bool:
@@ -70,6 +70,6 @@ class ReportingHost:
         return f"{at:%H:%M:%S}" if at.date() == self.report.now.date() else f"{at:%Y-%m-%d %H:%M:%S}"
 
 
-def machine_of(host: HostState) -> ServiceName:
+def get_machine_name(host: HostState) -> ServiceName:
     """Return a host's name as a component."""
     return ServiceName(host.machine or host.name)

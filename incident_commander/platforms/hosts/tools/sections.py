@@ -6,9 +6,9 @@ from datetime import datetime
 
 from incident_commander.core.telemetry import Observations
 from incident_commander.llm.investigation.citations import Section
-from incident_commander.llm.investigation.telemetry_tools import in_turns
+from incident_commander.llm.investigation.telemetry_tools import interleave_groups
 
-from .collecting import coverage_notes, facts_about, importance
+from .collecting import collect_host_facts, describe_host_coverage, rank_host_fact
 from .facts import HostFact
 
 MAX_SECTION_CHARACTERS = 3_500
@@ -18,18 +18,20 @@ _FAIR_SHARE = 3
 """The number of facts on one topic that a component gets before all the others have had their turn."""
 
 
-def notable_facts(seen: Observations, onset: datetime) -> list[HostFact]:
+def select_notable_host_facts(seen: Observations, onset: datetime) -> list[HostFact]:
     """Return the unusual states and the events of all hosts, the most important first."""
-    facts = [fact for host in seen.hosts for fact in facts_about(host, onset) if fact.at or not fact.is_minor]
-    facts.sort(key=lambda each: importance(each, onset))
-    return sorted(in_turns(facts, lambda each: (each.component, each.topic), _FAIR_SHARE), key=lambda f: f.is_minor)
+    facts = [fact for host in seen.hosts for fact in collect_host_facts(host, onset) if fact.at or not fact.is_minor]
+    facts.sort(key=lambda each: rank_host_fact(each, onset))
+    return sorted(
+        interleave_groups(facts, lambda each: (each.component, each.topic), _FAIR_SHARE), key=lambda f: f.is_minor
+    )
 
 
-def host_sections(facts: Sequence[HostFact], seen: Observations) -> tuple[Section, Section]:
+def build_host_sections(facts: Sequence[HostFact], seen: Observations) -> tuple[Section, Section]:
     """Return the section about the hosts' states, and the one about their events."""
     states = _section("unusual states on hosts", [each for each in facts if each.at is None])
     events = _section("events on hosts, oldest first", [each for each in facts if each.at])
-    return replace(states, notes=[*states.notes, *coverage_notes(seen.hosts, seen.window.start)]), events
+    return replace(states, notes=[*states.notes, *describe_host_coverage(seen.hosts, seen.window.start)]), events
 
 
 def _section(name: str, facts: Sequence[HostFact]) -> Section:

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from incident_commander.core.hosts import Connection, Disk, Endpoint, HostService, Listener
-from incident_commander.core.texts.wording import quantity
+from incident_commander.core.hosts import Disk, HostConnection, HostService, Listener, ObservedEndpoint
+from incident_commander.core.texts.wording import format_quantity
 
-from .facts import HostFact, ReportingHost
-from .usage import usage_of
+from .facts import HostFact, InspectedHost
+from .usage import measure_service_usage
 
 _MIN_FULL_SHARE = 0.9
 _MIN_WAITING_CONNECTIONS = 3
@@ -21,7 +21,7 @@ _MAX_NAMED = 3
 _STATES = {"paused": "paused by a signal such as SIGSTOP", "failed": "not running, because it has failed"}
 
 
-def states_on(host: ReportingHost) -> Iterator[HostFact]:
+def describe_host_state(host: InspectedHost) -> Iterator[HostFact]:
     """Yield the state of a host's services, ports, connections, disks, certificates and logs."""
     report = host.report
     for service in report.services:
@@ -37,7 +37,7 @@ def states_on(host: ReportingHost) -> Iterator[HostFact]:
         yield host.fact("log", f"{log.service} on {host.name} logs to {log.name}{access}", log.service, is_minor=True)
 
 
-def _service(service: HostService, host: ReportingHost) -> HostFact:
+def _service(service: HostService, host: InspectedHost) -> HostFact:
     details = {
         f"exit reason {service.exit_reason}": service.exit_reason,
         f"started {service.started_at and host.time(service.started_at)}": service.started_at,
@@ -55,11 +55,11 @@ def _service(service: HostService, host: ReportingHost) -> HostFact:
     return host.fact("service", text, service.name, is_minor=not (is_down or service.paused_processes))
 
 
-def _usage(service: HostService, host: ReportingHost) -> Iterator[HostFact]:
+def _usage(service: HostService, host: InspectedHost) -> Iterator[HostFact]:
     usual, unusual = [], []
     # Without an earlier sample, only a process that is new has risen from nothing.
     is_new = service.started_at is not None and service.started_at >= host.onset - _NEAR_ONSET
-    for usage in usage_of(service, host.onset.timestamp()):
+    for usage in measure_service_usage(service, host.onset.timestamp()):
         has_risen = usage.has_risen and (is_new or usage.before is not None)
         if usage.is_near_limit or has_risen:
             unusual.append(str(usage))
@@ -73,7 +73,7 @@ def _usage(service: HostService, host: ReportingHost) -> Iterator[HostFact]:
         yield host.fact("usage", f"{subject} uses {'; '.join(usual)}", service.name, is_minor=True)
 
 
-def _listener(listener: Listener, host: ReportingHost) -> HostFact:
+def _listener(listener: Listener, host: InspectedHost) -> HostFact:
     subject, address = f"{listener.service} on {host.name}", _address(listener)
     is_own = host.is_component(listener.service) and listener.protocol == "tcp"
     if listener.last_seen < host.report.sampled_at:
@@ -92,7 +92,7 @@ def _listener(listener: Listener, host: ReportingHost) -> HostFact:
     return host.fact("port", text, listener.service, is_minor=not is_unusual)
 
 
-def _connection(connection: Connection, host: ReportingHost) -> HostFact:
+def _connection(connection: HostConnection, host: InspectedHost) -> HostFact:
     seen = f"first seen at {host.time(connection.first_seen)}, last at {host.time(connection.last_seen)}"
     text = f"{connection.service or 'a process'} on {host.name} connects to {_address(connection)} ({seen})"
     is_current = connection.last_seen >= host.report.sampled_at
@@ -103,21 +103,21 @@ def _connection(connection: Connection, host: ReportingHost) -> HostFact:
     return host.fact("connection", text, connection.service, is_minor=not is_unusual)
 
 
-def _is_new(endpoint: Endpoint, host: ReportingHost) -> bool:
+def _is_new(endpoint: ObservedEndpoint, host: InspectedHost) -> bool:
     return endpoint.first_seen > max(host.onset - _NEAR_ONSET, host.report.first_sampled_at + _MIN_LASTING)
 
 
-def _address(endpoint: Endpoint) -> str:
+def _address(endpoint: ObservedEndpoint) -> str:
     return f"{endpoint.address} {endpoint.protocol} port {endpoint.port}"
 
 
-def _disk(disk: Disk, host: ReportingHost) -> HostFact:
+def _disk(disk: Disk, host: InspectedHost) -> HostFact:
     first, last = disk.samples[0], disk.samples[-1]
     space, inodes = _share(last.used_bytes, disk.size_bytes), _share(last.used_inodes, disk.inodes)
     first_space, first_inodes = _share(first.used_bytes, disk.size_bytes), _share(first.used_inodes, disk.inodes)
     text = (
         f"the {'read-only ' * disk.is_read_only}disk {disk.mount} on {host.name} of "
-        f"{quantity(disk.size_bytes, 'bytes')} is {space:.0%} full (at first {first_space:.0%}), "
+        f"{format_quantity(disk.size_bytes, 'bytes')} is {space:.0%} full (at first {first_space:.0%}), "
         f"and uses {inodes:.0%} of its inodes (at first {first_inodes:.0%})"
     )
     lacks_inodes = inodes > space
@@ -125,7 +125,7 @@ def _disk(disk: Disk, host: ReportingHost) -> HostFact:
     for growth in largest[:_MAX_NAMED]:
         files = f" in {growth.files} files" if growth.files > 1 else ""
         writer = f", held open by {growth.service}" if growth.service else ""
-        text += f"; recently written: {growth.path} with {quantity(growth.bytes, 'bytes')}{files}{writer}"
+        text += f"; recently written: {growth.path} with {format_quantity(growth.bytes, 'bytes')}{files}{writer}"
     return host.fact("disk", text, is_minor=max(space, inodes) < _MIN_FULL_SHARE or disk.is_read_only)
 
 
@@ -133,7 +133,7 @@ def _share(used: float, total: float) -> float:
     return used / total if total else 0.0
 
 
-def _certificates(host: ReportingHost) -> Iterator[HostFact]:
+def _certificates(host: InspectedHost) -> Iterator[HostFact]:
     for certificate in host.report.certificates:
         has_expired = certificate.expires_at <= host.report.now
         expiry = f"{'expired' if has_expired else 'expires'} at {certificate.expires_at:%Y-%m-%d %H:%M:%S}"
@@ -142,13 +142,13 @@ def _certificates(host: ReportingHost) -> Iterator[HostFact]:
             yield host.fact("certificate", text, service, is_minor=not has_expired)
 
 
-def _machine(host: ReportingHost) -> HostFact:
+def _machine(host: InspectedHost) -> HostFact:
     report = host.report
-    text = f"the host {host.name} has {report.cpus} CPUs and {quantity(report.memory_bytes, 'bytes')} of memory"
+    text = f"the host {host.name} has {report.cpus} CPUs and {format_quantity(report.memory_bytes, 'bytes')} of memory"
     is_short_of_memory = False
     if report.samples:
         first, last = report.samples[0], report.samples[-1]
-        available = [quantity(each.available_memory_bytes, "bytes") for each in (last, first)]
+        available = [format_quantity(each.available_memory_bytes, "bytes") for each in (last, first)]
         text += f", with {available[0]} available (at first {available[1]})"
         text += f"; its load is {last.load:g} (at first {first.load:g})"
         is_short_of_memory = last.available_memory_bytes < (1 - _MIN_FULL_SHARE) * report.memory_bytes

@@ -6,7 +6,7 @@ from itertools import pairwise
 from statistics import median
 
 from incident_commander.core.hosts import HostService
-from incident_commander.core.texts.wording import quantity
+from incident_commander.core.texts.wording import format_quantity
 from incident_commander.llm.investigation.briefing.metric_lines import LEAD_SECONDS
 
 _MIN_RISE_FACTOR = 3.0
@@ -25,7 +25,7 @@ _MIN_NOTABLE_CORES = 0.3
 
 
 @dataclass(frozen=True, slots=True)
-class Usage:
+class ResourceUsage:
     """The use of one resource.
 
     Attributes:
@@ -56,10 +56,10 @@ class Usage:
         return f"{self.resource} {before}{peak}last {self._amount(self.last)}{limit}"
 
     def _amount(self, value: float) -> str:
-        return quantity(value, "bytes") if self.resource == "memory" else f"{round(value, 2):.10g}"
+        return format_quantity(value, "bytes") if self.resource == "memory" else f"{round(value, 2):.10g}"
 
 
-def usage_of(service: HostService, onset: float) -> Iterator[Usage]:
+def measure_service_usage(service: HostService, onset: float) -> Iterator[ResourceUsage]:
     """Yield a service's use of each resource that has samples. `onset` is in seconds since the epoch."""
     samples = service.samples
     cores = [
@@ -68,12 +68,12 @@ def usage_of(service: HostService, onset: float) -> Iterator[Usage]:
         if later.at > earlier.at and later.cpu_seconds >= earlier.cpu_seconds  # A restart resets the counter.
     ]
     if cores:
-        yield Usage("CPU cores", *_levels(cores, onset), _MIN_NOTABLE_CORES)
+        yield ResourceUsage("CPU cores", *_levels(cores, onset), _MIN_NOTABLE_CORES)
     limits = {"memory": service.memory_limit_bytes, "open files": service.open_files_limit}
     limits["threads"] = service.task_limit
     for resource, (field, min_notable) in _GAUGES.items() if samples else ():
         points = [(each.at, getattr(each, field)) for each in samples]
-        yield Usage(resource, *_levels(points, onset), min_notable, limits.get(resource))
+        yield ResourceUsage(resource, *_levels(points, onset), min_notable, limits.get(resource))
 
 
 def _levels(points: Sequence[tuple[float, float]], onset: float) -> tuple[float | None, float, float]:

@@ -6,13 +6,13 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.kubernetes import Autoscaler, Node, Workload
 from incident_commander.fixes.journal import Impossible
-from incident_commander.platforms.aws.actions.operation import from_mode, number
+from incident_commander.platforms.aws.actions.operation import get_numeric_argument, require_action_mode
 
 from ..client.rights import WORKLOADS
-from .operation import Operation, Target
+from .operation import KubernetesOperation, KubernetesTarget
 
 
-class Scale(Operation[Workload]):
+class Scale(KubernetesOperation[Workload]):
     """Sets a workload's number of replicas through the `scale` subresource.
 
     The RBAC permission for this subresource does not allow changing the pod template.
@@ -25,11 +25,11 @@ class Scale(Operation[Workload]):
         return {"replicas": found.spec.replicas}, f"{found.spec.replicas} replicas"
 
     async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
-        wanted = _scaled(self.target, found, action)
+        wanted = _compute_scaled_replicas(self.target, found, action)
         return {"replicas": wanted}, f"{wanted} replicas"
 
 
-class ScaleAutoscaler(Operation[Autoscaler]):
+class ScaleAutoscaler(KubernetesOperation[Autoscaler]):
     """Raises an autoscaler's minimum, and its maximum if needed.
 
     The workload's replicas are not set directly, because the autoscaler would revert that change.
@@ -43,13 +43,15 @@ class ScaleAutoscaler(Operation[Autoscaler]):
     async def aim(self, found: Autoscaler, action: Action) -> tuple[JsonObject, str]:
         target, scaled = self.target, found.spec.scale_target_ref
         resource = next(resource for resource, kind in WORKLOADS.items() if kind == scaled.kind)
-        wanted = _scaled(target, await target.kube.get(Workload, resource, target.namespace, scaled.name), action)
-        if number(action, "factor") < 1 or wanted <= found.spec.min_replicas:
+        wanted = _compute_scaled_replicas(
+            target, await target.kube.get(Workload, resource, target.namespace, scaled.name), action
+        )
+        if get_numeric_argument(action, "factor") < 1 or wanted <= found.spec.min_replicas:
             raise Impossible(f"{target.id} decides when to scale in; only its minimum is raised from here")
         return _range(wanted, max(wanted, found.spec.max_replicas))
 
 
-class Cordon(Operation[Node]):
+class Cordon(KubernetesOperation[Node]):
     """Marks a node as unschedulable without evicting its pods."""
 
     kind = Node
@@ -58,7 +60,7 @@ class Cordon(Operation[Node]):
         return {"unschedulable": found.spec.unschedulable}, "a cordon" if found.spec.unschedulable else "no cordon"
 
     async def aim(self, found: Node, action: Action) -> tuple[JsonObject, str]:
-        from_mode(action, "cordon")
+        require_action_mode(action, "cordon")
         if found.spec.unschedulable:
             raise Impossible(f"{self.target.id} is already cordoned")
         nodes = (await self.target.kube.listed(Node, "nodes", "")).items
@@ -67,11 +69,11 @@ class Cordon(Operation[Node]):
         return {"unschedulable": True}, "a cordon"
 
 
-def _scaled(target: Target, workload: Workload, action: Action) -> int:
+def _compute_scaled_replicas(target: KubernetesTarget, workload: Workload, action: Action) -> int:
     now, most = workload.spec.replicas, target.kube.cluster.max_replicas
     if now is None:
         raise Impossible(f"{target.id} runs one pod on each node, so it cannot be scaled")
-    wanted = math.ceil(round(now * number(action, "factor"), 6))
+    wanted = math.ceil(round(now * get_numeric_argument(action, "factor"), 6))
     if wanted == now:
         raise Impossible(f"{workload.path} would still have {now} replicas; there is nothing to change")
     if wanted > most:

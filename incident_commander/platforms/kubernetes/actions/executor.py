@@ -11,18 +11,25 @@ from incident_commander.core.kubernetes import Autoscaler, Object, Pod, Workload
 from incident_commander.core.ports import ActionFailed, Clock, OutcomeUnknown
 from incident_commander.core.store import Database
 from incident_commander.fixes.catalogue import Catalogue
-from incident_commander.fixes.journal import POLL, Impossible, JournalExecutor, Prepared, Running, token_of
-from incident_commander.fixes.policy.kill_switch import kill_switch, stopped_by
+from incident_commander.fixes.journal import (
+    POLL,
+    Impossible,
+    JournalExecutor,
+    Prepared,
+    RunningOperation,
+    derive_idempotency_token,
+)
+from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..client.client import Kube
-from ..client.clusters_file import Cluster
+from ..client.clusters_file import ClusterSettings
 from ..client.errors import KubeError
 from ..client.rights import WORKLOADS
 from .capacity import Cordon, Scale, ScaleAutoscaler
-from .operation import Target
-from .templates import RaiseMemory, Restart, RollBack, Rollout
+from .operation import KubernetesTarget
+from .templates import RaiseMemory, Restart, RollBack, TemplateRollout
 
-_Operation = Rollout | Scale | ScaleAutoscaler | Cordon
+_Operation = TemplateRollout | Scale | ScaleAutoscaler | Cordon
 OPERATIONS: dict[str, type[_Operation]] = {
     "rollback": RollBack,
     "restart": Restart,
@@ -39,7 +46,7 @@ class KubernetesExecutor(JournalExecutor):
 
     def __init__(
         self,
-        clusters: Mapping[str, Cluster],
+        clusters: Mapping[str, ClusterSettings],
         catalogue: Catalogue,
         database: Database,
         clock: Clock,
@@ -98,9 +105,9 @@ class KubernetesExecutor(JournalExecutor):
             raise OutcomeUnknown(f"{execution.resource} is no longer configured; add it again, so that it can be read")
         resource, path = inside.split()
         namespace, _, name = path.rpartition("/")
-        return _operation(execution.action, Target(self._clusters[cluster], resource, namespace, name))
+        return _operation(execution.action, KubernetesTarget(self._clusters[cluster], resource, namespace, name))
 
-    async def _finish(self, execution: Execution, task: Running, ended: Ended, detail: str) -> Receipt:
+    async def _finish(self, execution: Execution, task: RunningOperation, ended: Ended, detail: str) -> Receipt:
         """Record the outcome of an execution.
 
         If a restart's new pods did not become ready, the restart is first rolled back, so that the remaining old pods
@@ -115,21 +122,21 @@ class KubernetesExecutor(JournalExecutor):
 
     async def _take_back(self, execution: Execution, task: Restart, now: JsonObject) -> tuple[Ended, str]:
         async with self._database.read() as unit:
-            if stopped := stopped_by(await kill_switch(unit)):
+            if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
                 return "half_done", stopped
         try:
-            await task.rehearse(execution.start, token_of(execution.key))
-            await task.sent(now, execution.start, token_of(execution.key))
+            await task.rehearse(execution.start, derive_idempotency_token(execution.key))
+            await task.sent(now, execution.start, derive_idempotency_token(execution.key))
         except KubeError as error:
             return "half_done", f"the rollback failed: {error}"
         return "refused", "the restart was rolled back: the workload has its previous template again"
 
 
-def _operation(action: Action, target: Target) -> _Operation:
+def _operation(action: Action, target: KubernetesTarget) -> _Operation:
     return ScaleAutoscaler(target) if target.resource == "horizontalpodautoscalers" else OPERATIONS[action.name](target)
 
 
-async def target_of(action: Action, clusters: Iterable[Kube]) -> Target:
+async def target_of(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
     """Return the service's workload, its autoscaler, or one of its nodes.
 
     Raises:
@@ -145,21 +152,21 @@ async def target_of(action: Action, clusters: Iterable[Kube]) -> Target:
         for each in (await kube.listed(Autoscaler, "horizontalpodautoscalers", target.namespace)).items:
             scaled = each.spec.scale_target_ref
             if (scaled.kind, scaled.name) == (WORKLOADS[target.resource], target.name):
-                return Target(kube, "horizontalpodautoscalers", target.namespace, each.metadata.name)
+                return KubernetesTarget(kube, "horizontalpodautoscalers", target.namespace, each.metadata.name)
     if action.name == "cordon":
         node = str(action.arguments["node"])
         if all(pod.spec.node_name != node for pod in await target.selected(Pod, "pods", await target.get(Workload))):
             raise Impossible(f"no pod of {target.id} is on a node {node!r}; see `kubectl get pods -o wide`")
-        return Target(kube, "nodes", "", node)
+        return KubernetesTarget(kube, "nodes", "", node)
     return target
 
 
-async def _workload(action: Action, clusters: Iterable[Kube]) -> Target:
-    async def named(kube: Kube, resource: str, namespace: str) -> list[Target]:
+async def _workload(action: Action, clusters: Iterable[Kube]) -> KubernetesTarget:
+    async def named(kube: Kube, resource: str, namespace: str) -> list[KubernetesTarget]:
         query = {} if kube.cluster.names else {"fieldSelector": f"metadata.name={action.target}"}
         listed = (each.metadata for each in (await kube.listed(Object, resource, namespace, **query)).items)
         return [
-            Target(kube, resource, each.namespace, each.name)
+            KubernetesTarget(kube, resource, each.namespace, each.name)
             for each in listed
             if kube.cluster.service(each.namespace, each.name) == action.target
         ]

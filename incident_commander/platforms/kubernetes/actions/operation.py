@@ -9,7 +9,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.kubernetes import Object, Template, Workload
+from incident_commander.core.kubernetes import Object, PodTemplate, Workload
 from incident_commander.fixes.journal import Impossible, Progress
 
 from ..client.client import Kube
@@ -27,7 +27,7 @@ _ATTEMPTS, _PAUSE_SECONDS = 8, 0.1
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class KubernetesTarget:
     """An object in a cluster. For a node, the namespace is empty."""
 
     kube: Kube
@@ -50,7 +50,7 @@ class Target:
         return (await self.kube.listed(kind, resource, self.namespace, labelSelector=labels)).items
 
 
-class State(Value):
+class ObjectState(Value):
     """An object's state or goal, as the journal stores it.
 
     Attributes:
@@ -67,14 +67,14 @@ class State(Value):
     progress: Progress | None = None
 
 
-class Operation(ABC, Generic[T]):
+class KubernetesOperation(ABC, Generic[T]):
     """One action on one Kubernetes object. It implements the journal's `Running` interface."""
 
     kind: type[T]
     subresource = ""
     repeatable = True
 
-    def __init__(self, target: Target) -> None:
+    def __init__(self, target: KubernetesTarget) -> None:
         self.target = target
 
     @abstractmethod
@@ -106,7 +106,7 @@ class Operation(ABC, Generic[T]):
                 "change; change that instead"
             )
         start, goal = (
-            State(uid=found.metadata.uid, value=value, said=said).model_dump(mode="json")
+            ObjectState(uid=found.metadata.uid, value=value, said=said).model_dump(mode="json")
             for value, said in (self.read(found), await self.aim(found, action))
         )
         return start, goal
@@ -125,17 +125,17 @@ class Operation(ABC, Generic[T]):
         except KubeError as error:
             if error.status != 404:
                 raise
-            return State(uid="", value={}, said="deleted").model_dump(mode="json")
+            return ObjectState(uid="", value={}, said="deleted").model_dump(mode="json")
         value, said = self.read(found)
         marked = found.metadata.annotations.get(MARK) == token
-        state = State(
+        state = ObjectState(
             uid=found.metadata.uid, value=value, said=said, marked=marked, progress=await self.progress(found)
         )
         return state.model_dump(mode="json")
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         """Return the object's progress towards the goal."""
-        before, wanted, found = map(State.model_validate, (start, goal, now))
+        before, wanted, found = map(ObjectState.model_validate, (start, goal, now))
         if found.uid != wanted.uid:
             return Progress(state="drifted", detail="it was deleted or created again")
         if found.value == wanted.value and found.progress is not None:
@@ -171,7 +171,7 @@ class Operation(ABC, Generic[T]):
     async def _patch(self, found: T, goal: JsonObject, token: str, *, dry: bool) -> None:
         target = self.target
         try:
-            below = await self.fields(found, State.model_validate(goal).value)
+            below = await self.fields(found, ObjectState.model_validate(goal).value)
         except Impossible as error:
             raise KubeError(str(error), "a person must decide what to do") from error
         fields = {f"/spec/{path}": value for path, value in below.items()}
@@ -187,6 +187,6 @@ class Operation(ABC, Generic[T]):
         except KubeError as error:
             # A refusal may quote the template.
             templates = [found.template] if isinstance(found, Workload) else []
-            templates.append(Template.model_validate(below.get("template", {})))
+            templates.append(PodTemplate.model_validate(below.get("template", {})))
             reason = Redactor(each for template in templates for each in template.spec.every)(error.reason)
             raise KubeError(reason, error.remedy, error.status, nothing_done=error.nothing_done) from None

@@ -1,16 +1,30 @@
 """Holds the questions that four agents ask about the fix for a Kubernetes defect. Each has its own."""
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.core.kubernetes import Autoscaler, LimitRange, Node, Service, quantity, quantity_text
-from incident_commander.core.texts.wording import counted, listed
-from incident_commander.diagnosis.call_graph import call_graph
+from incident_commander.core.kubernetes import (
+    Autoscaler,
+    KubernetesService,
+    LimitRange,
+    Node,
+    format_kubernetes_quantity,
+    parse_kubernetes_quantity,
+)
+from incident_commander.core.texts.wording import format_count, join_with_and
+from incident_commander.diagnosis.call_graph import build_call_graph
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.cures import DOUBTFUL, MAX_DEFECT_AGE, MORE_MEMORY, PLAUSIBLE, SHOWN, cure_for
+from incident_commander.fixes.agents.cures import (
+    DOUBTFUL,
+    MAX_DEFECT_AGE,
+    MORE_MEMORY,
+    PLAUSIBLE,
+    SHOWN,
+    choose_action_for_defect,
+)
 from incident_commander.fixes.agents.preference import Rating
-from incident_commander.fixes.agents.workloads import Running
+from incident_commander.fixes.agents.workloads import RunningWorkload
 
 
-def fails_now(defect: Defect, target: Running, case: Case) -> Rating:
+def score_workload_failure(defect: Defect, target: RunningWorkload, case: Case) -> Rating:
     """Score whether the workload is currently failing in the way that the fix assumes.
 
     This is the detection agent's question.
@@ -18,12 +32,14 @@ def fails_now(defect: Defect, target: Running, case: Case) -> Rating:
     name = defect.service
     if name not in case.incident.services and case.incident.began_at - defect.since > MAX_DEFECT_AGE:
         return Rating(DOUBTFUL, f"The problem in {name} began more than a day before this incident.")
-    if cure_for(defect) == "scale_out":
+    if choose_action_for_defect(defect) == "scale_out":
         return Rating(
-            SHOWN, f"The autoscaler of {name} needs more than the current {counted(len(target.pods), 'pod')}."
+            SHOWN, f"The autoscaler of {name} needs more than the current {format_count(len(target.pods), 'pod')}."
         )
     if killed := target.killed:
-        return Rating(SHOWN, f"The pods of {name} report that container {listed(sorted(killed))} was OOM-killed.")
+        return Rating(
+            SHOWN, f"The pods of {name} report that container {join_with_and(sorted(killed))} was OOM-killed."
+        )
     earlier = target.earlier
     if any(each.made(pod) for pod in target.pods if not pod.ready for each in earlier):
         return Rating(DOUBTFUL, f"Pods of an earlier revision of {name} are not ready either.")
@@ -32,12 +48,12 @@ def fails_now(defect: Defect, target: Running, case: Case) -> Rating:
     return Rating(PLAUSIBLE, f"The pods of {name} are ready, but the defect is still there: {defect.what}")
 
 
-def would_recover(defect: Defect, target: Running, case: Case) -> Rating:
+def score_pod_recovery(defect: Defect, target: RunningWorkload, case: Case) -> Rating:
     """Score whether the pods that the fix creates would run. This is the prediction agent's question."""
     name = defect.service
-    if cure_for(defect) == "raise_memory":
+    if choose_action_for_defect(defect) == "raise_memory":
         return _room_for_memory(target, name)
-    if cure_for(defect) == "scale_out":
+    if choose_action_for_defect(defect) == "scale_out":
         return _room_for_replicas(target, name)
     earlier = target.earlier
     if serving := [each for each in earlier if any(map(each.made, target.ready))]:
@@ -51,10 +67,10 @@ def would_recover(defect: Defect, target: Running, case: Case) -> Rating:
     )
 
 
-def can_be_applied(defect: Defect, target: Running, case: Case) -> Rating:
+def can_be_applied(defect: Defect, target: RunningWorkload, case: Case) -> Rating:
     """Score whether the fix would take effect and stay in place. This is the resolution agent's question."""
     workload = target.workload
-    if cure_for(defect) == "scale_out":
+    if choose_action_for_defect(defect) == "scale_out":
         autoscalers = (each for each in target.state.of(Autoscaler) if defect.object == f"{each.kind} {each.path}")
         if owner := next((each.owner for each in autoscalers), None):
             return Rating(
@@ -70,13 +86,13 @@ def can_be_applied(defect: Defect, target: Running, case: Case) -> Rating:
     return Rating(SHOWN, f"The memory limit of {target.name} can be raised, and lowered again if that does not help.")
 
 
-def affects_customers(defect: Defect, target: Running, case: Case) -> Rating:
+def score_workload_impact(defect: Defect, target: RunningWorkload, case: Case) -> Rating:
     """Score whether the defect puts requests at risk or affects an alerting service.
 
     This is the communication agent's question.
     """
     name = defect.service
-    callers = call_graph(case.observations).dependents(name)
+    callers = build_call_graph(case.observations).dependents(name)
     if not {name, *defect.affected, *callers} & set(case.incident.services):
         return Rating(DOUBTFUL, f"None of the alerting services depends on {name}.")
     wanted = target.workload.counts[0]
@@ -92,34 +108,36 @@ def affects_customers(defect: Defect, target: Running, case: Case) -> Rating:
     )
 
 
-def _has_kubernetes_service(target: Running) -> bool:
+def _has_kubernetes_service(target: RunningWorkload) -> bool:
     """Return whether a Kubernetes Service sends requests to the workload's pods."""
     labels = target.workload.template.metadata.labels.items()
-    services = (each for each in target.state.of(Service) if each.namespace == target.workload.namespace)
+    services = (each for each in target.state.of(KubernetesService) if each.namespace == target.workload.namespace)
     return any(each.spec.selector and each.spec.selector.items() <= labels for each in services)
 
 
-def _room_for_replicas(target: Running, name: str) -> Rating:
+def _room_for_replicas(target: RunningWorkload, name: str) -> Rating:
     """Score whether the cluster could schedule more pods of a workload."""
     if unscheduled := [pod for pod in target.pods if not pod.spec.node_name]:
-        pods = counted(len(unscheduled), "unscheduled pod")
+        pods = format_count(len(unscheduled), "unscheduled pod")
         return Rating(DOUBTFUL, f"New replicas would not start, because {name} already has {pods}.")
     return Rating(SHOWN, f"Every pod of {name} is scheduled, so additional replicas should start and share the load.")
 
 
-def _room_for_memory(target: Running, name: str) -> Rating:
+def _room_for_memory(target: RunningWorkload, name: str) -> Rating:
     """Score whether the LimitRanges and the largest node allow a higher memory limit."""
     state = target.state
     template = target.workload.template
     killed = [each for each in template.spec.every if each.name in target.killed] or [template.main]
-    wanted = MORE_MEMORY * max(quantity(each.resources.limits.get("memory", "")) for each in killed)
-    new_limit = quantity_text("memory", wanted)
+    wanted = MORE_MEMORY * max(parse_kubernetes_quantity(each.resources.limits.get("memory", "")) for each in killed)
+    new_limit = format_kubernetes_quantity("memory", wanted)
     for ranges in (each for each in state.of(LimitRange) if each.namespace == target.workload.namespace):
-        if any(0 < quantity(each.max.get("memory", "")) < wanted for each in ranges.spec.limits):
+        if any(0 < parse_kubernetes_quantity(each.max.get("memory", "")) < wanted for each in ranges.spec.limits):
             return Rating(
                 0.0, f"LimitRange {ranges.name} would reject pods of {name} with a memory limit of {new_limit}."
             )
-    largest_node = max((quantity(each.status.allocatable.get("memory", "")) for each in state.of(Node)), default=0)
+    largest_node = max(
+        (parse_kubernetes_quantity(each.status.allocatable.get("memory", "")) for each in state.of(Node)), default=0
+    )
     if 0 < largest_node < wanted:
         return Rating(DOUBTFUL, f"No node has the {new_limit} of memory that {name} would be allowed to use.")
     return Rating(

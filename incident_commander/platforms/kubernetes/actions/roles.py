@@ -6,16 +6,16 @@ from incident_commander.core.base import JsonObject
 from incident_commander.fixes.catalogue import Catalogue
 
 from ..client.client import Kube
-from ..client.clusters_file import Cluster
+from ..client.clusters_file import ClusterSettings
 from ..client.errors import KubeError
-from ..client.rights import GITOPS, NOT_NAMESPACED, READ, rule
+from ..client.rights import GITOPS, NOT_NAMESPACED, READ, build_rbac_rule
 
 GROUP = "incident-commander"
 _NO_OBJECT = "incident-commander-rights-test"
 _RBAC = "rbac.authorization.k8s.io"
 
 
-def roles_for(cluster: Cluster, catalogue: Catalogue, service_account: str = "") -> list[JsonObject]:
+def build_cluster_roles(cluster: ClusterSettings, catalogue: Catalogue, service_account: str = "") -> list[JsonObject]:
     """Return the roles and their bindings. No role allows creating, deleting, running commands or reading secrets.
 
     Args:
@@ -30,12 +30,12 @@ def roles_for(cluster: Cluster, catalogue: Catalogue, service_account: str = "")
     everywhere = NOT_NAMESPACED.union(name for name, is_namespaced in cluster.operators.items() if not is_namespaced)
     acting = {each: ("patch",) for action in cluster.actions for each in catalogue[action].patches if cluster.act_in}
     return [
-        *_granted(f"{GROUP}-read", reading, cluster.namespaces, everywhere, subject),
-        *_granted(f"{GROUP}-act", acting, cluster.act_in, everywhere, subject),
+        *_build_roles_and_bindings(f"{GROUP}-read", reading, cluster.namespaces, everywhere, subject),
+        *_build_roles_and_bindings(f"{GROUP}-act", acting, cluster.act_in, everywhere, subject),
     ]
 
 
-async def denied_patches(name: str, cluster: Cluster, catalogue: Catalogue) -> list[str]:
+async def find_denied_patches(name: str, cluster: ClusterSettings, catalogue: Catalogue) -> list[str]:
     """Return the resources for which an allowed action lacks the patch permission, such as `deployments in shop`.
 
     Each permission is tested with an empty dry-run patch for an object that does not exist. The API server checks the
@@ -61,7 +61,7 @@ async def denied_patches(name: str, cluster: Cluster, catalogue: Catalogue) -> l
     return denied
 
 
-def _granted(
+def _build_roles_and_bindings(
     name: str,
     verbs: Mapping[str, Sequence[str]],
     namespaces: Sequence[str],
@@ -75,6 +75,6 @@ def _granted(
         kind = "Role" if namespace else "ClusterRole"
         metadata: JsonObject = {"name": name, "namespace": namespace} if namespace else {"name": name}
         head: JsonObject = {"apiVersion": f"{_RBAC}/v1", "kind": kind, "metadata": metadata}
-        yield {**head, "rules": [rule(each, *verbs[each]) for each in resources]}
+        yield {**head, "rules": [build_rbac_rule(each, *verbs[each]) for each in resources]}
         role: JsonObject = {"apiGroup": _RBAC, "kind": kind, "name": name}
         yield {**head, "kind": f"{kind}Binding", "roleRef": role, "subjects": [subject]}

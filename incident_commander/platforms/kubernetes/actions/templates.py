@@ -6,26 +6,26 @@ from datetime import UTC, datetime
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.kubernetes import Pod, StoredRevision, Template, Workload
+from incident_commander.core.kubernetes import Pod, PodTemplate, StoredRevision, Workload
 from incident_commander.core.kubernetes.revisions import (
     RESTARTED,
-    Revision,
-    digest,
-    ends_of,
-    history,
-    restarted,
-    same_release,
-    stored_in,
+    WorkloadRevision,
+    add_restart_annotation,
+    get_history_resource,
+    hash_pod_template,
+    is_same_release,
+    list_workload_revisions,
+    parse_rollback_reference,
 )
 from incident_commander.fixes.journal import Impossible, Progress
-from incident_commander.platforms.aws.actions.operation import number, refuse_forward
+from incident_commander.platforms.aws.actions.operation import get_numeric_argument, refuse_forward
 
-from .operation import Operation
+from .operation import KubernetesOperation
 
 _MIB = 2**20
 
 
-class Rollout(Operation[Workload]):
+class TemplateRollout(KubernetesOperation[Workload]):
     """The base class for operations that change a pod template."""
 
     kind = Workload
@@ -56,19 +56,19 @@ class Rollout(Operation[Workload]):
         )
 
 
-class RollBack(Rollout):
+class RollBack(TemplateRollout):
     """Restores the pod template that preceded the given revision, as `kubectl rollout undo` does."""
 
     def read(self, found: Workload) -> tuple[JsonObject, str]:
-        return _described(found.spec.template)
+        return _describe_template(found.spec.template)
 
     async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
         refuse_forward(action)
         self.require_rolling(found)
         revisions = await self._history(found)
-        reference, newest = ends_of(str(action.arguments["reference"]))
+        reference, newest = parse_rollback_reference(str(action.arguments["reference"]))
         release = self._named(revisions, reference)
-        if not same_release(self._named(revisions, newest)[-1].template, found.spec.template):
+        if not is_same_release(self._named(revisions, newest)[-1].template, found.spec.template):
             raise Impossible(f"{newest} is no longer the release of {self.target.id}; a person must decide")
         undone = (release[-1].template, found.spec.template)
         earlier = [
@@ -76,32 +76,34 @@ class RollBack(Rollout):
             for each in revisions
             if each.number < release[-1].number
             and each not in release
-            and not any(same_release(each.template, template) for template in undone)
+            and not any(is_same_release(each.template, template) for template in undone)
         ]
         if not earlier:
             raise Impossible(f"{self.target.id} stores no release before {reference}; see its revisionHistoryLimit")
         # After two bad releases in a row, the one to restore is the one whose pods still serve.
         ready = [pod for pod in await self.target.selected(Pod, "pods", found) if pod.ready]
         serving = [each for each in earlier if any(map(each.made, ready))]
-        return _described((serving or earlier)[-1].template)
+        return _describe_template((serving or earlier)[-1].template)
 
     async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
         for each in await self._history(found):
-            if digest(each.template) == value["template"]:
+            if hash_pod_template(each.template) == value["template"]:
                 return {"template": each.template}
         raise Impossible(f"{self.target.id} no longer stores the revision to restore")
 
-    def _named(self, revisions: list[Revision], reference: str) -> list[Revision]:
+    def _named(self, revisions: list[WorkloadRevision], reference: str) -> list[WorkloadRevision]:
         if named := [each for each in revisions if _is_named(each, reference)]:
             return named
         known = ", ".join(each.reference for each in revisions) or "none"
         raise Impossible(f"{self.target.id} has no revision {reference!r}; its revisions are {known}")
 
-    async def _history(self, found: Workload) -> list[Revision]:
-        return history(found, await self.target.selected(StoredRevision, stored_in(self.target.resource), found))
+    async def _history(self, found: Workload) -> list[WorkloadRevision]:
+        return list_workload_revisions(
+            found, await self.target.selected(StoredRevision, get_history_resource(self.target.resource), found)
+        )
 
 
-class Restart(Rollout):
+class Restart(TemplateRollout):
     """Replaces all pods, as `kubectl rollout restart` does. The operation is complete when the new pods are ready."""
 
     def read(self, found: Workload) -> tuple[JsonObject, str]:
@@ -115,14 +117,14 @@ class Restart(Rollout):
         return _restart(found, datetime.now(UTC).isoformat())
 
     async def fields(self, found: Workload, value: JsonObject) -> JsonObject:
-        return {"template": restarted(found.spec.template, str(value["at"]))}
+        return {"template": add_restart_annotation(found.spec.template, str(value["at"]))}
 
     async def progress(self, found: Workload) -> Progress:
         progress = await super().progress(found)
         return progress.updated({"state": "working"}) if progress.state == "done" and not found.rolled_out else progress
 
 
-class RaiseMemory(Rollout):
+class RaiseMemory(TemplateRollout):
     """Multiplies the memory limit of the OOM-killed containers, or of the main container if none was OOM-killed."""
 
     def read(self, found: Workload) -> tuple[JsonObject, str]:
@@ -130,7 +132,7 @@ class RaiseMemory(Rollout):
 
     async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
         self.require_rolling(found)
-        factor, limits = number(action, "factor"), _bytes(found)
+        factor, limits = get_numeric_argument(action, "factor"), _bytes(found)
         if factor <= 1:
             raise Impossible(f"a factor of {factor:g} does not raise the limit")
         statuses = (each for pod in await self.target.selected(Pod, "pods", found) for each in pod.statuses)
@@ -154,9 +156,9 @@ class RaiseMemory(Rollout):
         }
 
 
-def _is_named(revision: Revision, reference: str) -> bool:
+def _is_named(revision: WorkloadRevision, reference: str) -> bool:
     """Return whether a reference identifies a revision by its change reference, number, image, tag or commit."""
-    image = Template.model_validate(revision.template).main.image
+    image = PodTemplate.model_validate(revision.template).main.image
     tag = image.partition("@")[0].rpartition(":")[2]
     commit = re.search(r"[0-9a-f]{7,40}$", tag)
     if (
@@ -168,15 +170,15 @@ def _is_named(revision: Revision, reference: str) -> bool:
     return reference in (revision.reference, f"rev{revision.number}", image, tag)
 
 
-def _described(template: JsonObject) -> tuple[JsonObject, str]:
-    images = ", ".join(dict.fromkeys(each.image for each in Template.model_validate(template).spec.every))
-    return {"template": digest(template)}, f"template {digest(template)[:7]} ({images})"
+def _describe_template(template: JsonObject) -> tuple[JsonObject, str]:
+    images = ", ".join(dict.fromkeys(each.image for each in PodTemplate.model_validate(template).spec.every))
+    return {"template": hash_pod_template(template)}, f"template {hash_pod_template(template)[:7]} ({images})"
 
 
 def _restart(found: Workload, at: str) -> tuple[JsonObject, str]:
     return {
         "at": at,
-        "release": digest(restarted(found.spec.template, "")),
+        "release": hash_pod_template(add_restart_annotation(found.spec.template, "")),
     }, f"a restart at {at}" if at else "no restart"
 
 

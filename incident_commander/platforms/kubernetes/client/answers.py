@@ -7,12 +7,12 @@ from incident_commander.core.kubernetes import Metadata, Object, Part
 T = TypeVar("T", bound=Object)
 
 
-class Page(Part, Generic[T]):
+class ObjectPage(Part, Generic[T]):
     metadata: Metadata
     items: list[T]
 
 
-class Status(Part):
+class ApiStatus(Part):
     message: str
 
 
@@ -20,20 +20,20 @@ class GroupVersion(Part):
     group_version: str
 
 
-class Group(Part):
+class ApiGroup(Part):
     name: str
     versions: list[GroupVersion]
     """The preferred version comes first."""
 
 
 class Groups(Part):
-    groups: tuple[Group, ...] = ()
+    groups: tuple[ApiGroup, ...] = ()
 
 
-class Resource(Part):
+class ApiResource(Part):
     name: str
     namespaced: bool
 
 
-class Resources(Part):
-    resources: list[Resource]
+class ApiResourceList(Part):
+    resources: list[ApiResource]

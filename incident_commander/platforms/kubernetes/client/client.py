@@ -12,13 +12,13 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from incident_commander.core.kubernetes import Object
 
-from .answers import Groups, Page, Resources, Status
-from .clusters_file import Cluster
+from .answers import ApiResourceList, ApiStatus, Groups, ObjectPage
+from .clusters_file import ClusterSettings
 from .errors import KubeError
-from .rights import NOT_NAMESPACED, api_version, rule_text
+from .rights import NOT_NAMESPACED, format_rbac_rule, get_api_version
 
 if TYPE_CHECKING:
-    from .transport import Transport
+    from .transport import KubernetesTransport
 
 M = TypeVar("M", bound=BaseModel)
 T = TypeVar("T", bound=Object)
@@ -37,12 +37,12 @@ _PAUSES_SECONDS = (0.0, 0.5, 2.0)
 class Kube:
     """A client for one cluster. It does not connect until the first request. Every request may raise KubeError."""
 
-    def __init__(self, name: str, cluster: Cluster) -> None:
+    def __init__(self, name: str, cluster: ClusterSettings) -> None:
         self.name = name
         self.cluster = cluster
         self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="kubernetes")
         self._connecting = asyncio.Lock()
-        self._transport: Transport | None = None
+        self._transport: KubernetesTransport | None = None
         self._renew_at = 0.0
         self._failure: tuple[float, KubeError] | None = None
         self._versions: dict[str, str] = {}
@@ -62,7 +62,7 @@ class Kube:
         """Fetch one object by name."""
         return self.parsed(kind, await self.request("get", resource, namespace, name))
 
-    async def listed(self, kind: type[T], resource: str, namespace: str, **query: str) -> Page[T]:
+    async def listed(self, kind: type[T], resource: str, namespace: str, **query: str) -> ObjectPage[T]:
         """Fetch all pages of a list. If the list expires before its last page, retry once from the first page."""
         try:
             return await self._pages(kind, resource, namespace, query)
@@ -79,7 +79,9 @@ class Kube:
         wanted, served = {each.partition(".")[2] for each in resources}, dict[str, bool]()
         groups = self.parsed(Groups, await self._answer("/apis", "get the API groups", "")).groups
         for group, version in ((g.name, v.group_version) for g in groups if g.name in wanted for v in g.versions):
-            for each in self.parsed(Resources, await self._answer(f"/apis/{version}", f"get {version}", "")).resources:
+            for each in self.parsed(
+                ApiResourceList, await self._answer(f"/apis/{version}", f"get {version}", "")
+            ).resources:
                 if (name := f"{each.name}.{group}") in resources and name not in served:
                     served[name], self._versions[name] = each.namespaced, version
         return served
@@ -104,8 +106,8 @@ class Kube:
         namespace = "" if resource in NOT_NAMESPACED else namespace
         where = f"in namespace {namespace}" if namespace else "cluster-wide"
         what = " ".join(filter(None, (verb, resource, name, where)))
-        path = _path(self._versions.get(resource) or api_version(resource), resource, namespace, name)
-        grant = f"grant {rule_text(verb, resource)} {where}; `doctor --kubernetes` prints the role"
+        path = _path(self._versions.get(resource) or get_api_version(resource), resource, namespace, name)
+        grant = f"grant {format_rbac_rule(verb, resource)} {where}; `doctor --kubernetes` prints the role"
         return await self._answer(path, what, resource, grant, query, patch)
 
     async def _answer(
@@ -167,12 +169,12 @@ class Kube:
         if self._transport is not None:
             self._transport.close()
 
-    async def _pages(self, kind: type[T], resource: str, namespace: str, query: Mapping[str, str]) -> Page[T]:
+    async def _pages(self, kind: type[T], resource: str, namespace: str, query: Mapping[str, str]) -> ObjectPage[T]:
         items: list[T] = []
         asked = {**query, "limit": str(PAGE)}
         while True:
             body = await self.request("list", resource, namespace, query=asked)
-            page: Page[T] = self.parsed(Page[kind], body)  # type: ignore[valid-type]
+            page: ObjectPage[T] = self.parsed(ObjectPage[kind], body)  # type: ignore[valid-type]
             items += page.items
             if not page.metadata.next:
                 return page.model_copy(update={"items": items})
@@ -192,19 +194,19 @@ class Kube:
                 break
         return status, body
 
-    async def _connected(self, rejected: "Transport | None") -> "Transport":
+    async def _connected(self, rejected: "KubernetesTransport | None") -> "KubernetesTransport":
         asked_at = time.monotonic()
         async with self._connecting:
             if self._transport is None or self._transport is rejected or time.monotonic() >= self._renew_at:
                 await asyncio.to_thread(import_module, "kubernetes")  # slow enough to stall alerts
-                from .credentials import configuration_of
-                from .transport import Transport
+                from .credentials import load_cluster_connection
+                from .transport import KubernetesTransport
 
                 if self._failure is not None and self._failure[0] > asked_at:
                     raise self._failure[1]  # those who waited for the lock share one attempt
                 try:
                     async with asyncio.timeout(self.cluster.timeout_seconds + _LOGIN_GRACE_SECONDS):
-                        configuration = await configuration_of(self.cluster)
+                        configuration = await load_cluster_connection(self.cluster)
                 except TimeoutError:
                     late = KubeError("the login did not finish in time", "check the identity provider and the network")
                     self._failure = time.monotonic(), late
@@ -214,7 +216,7 @@ class Kube:
                     raise
                 if self._transport is not None:
                     self._transport.close()
-                self._transport = Transport(configuration, _THREADS)
+                self._transport = KubernetesTransport(configuration, _THREADS)
                 self._renew_at = time.monotonic() + configuration.lasts_seconds
             return self._transport
 
@@ -228,6 +230,6 @@ def _path(version: str, resource: str, namespace: str, name: str) -> str:
 
 def _message(body: bytes) -> str:
     try:
-        return Status.model_validate_json(body).message
+        return ApiStatus.model_validate_json(body).message
     except ValidationError:
         return "the answer is not an API server's"

@@ -7,10 +7,10 @@ from typing import Annotated, Literal, Self
 
 from pydantic import Field, StringConstraints, ValidationInfo, field_validator, model_validator
 
-from incident_commander.core.aws.sdk import Account
+from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.files.toml import TomlFile
-from incident_commander.core.kubernetes import service_name
+from incident_commander.core.kubernetes import map_workload_to_service
 
 from .rights import OPERATORS
 
@@ -23,14 +23,14 @@ class ClustersError(ValueError):
     """The clusters file cannot be used. The message gives the file, line and key, and says what to do."""
 
 
-class Cluster(Value):
+class ClusterSettings(Value):
     """The settings of one cluster in the clusters file. See docs/reference/file-formats.md for the keys."""
 
     in_cluster: bool = False
     kubeconfig: Path | None = None
     context: str | None = None
     eks: str | None = None
-    account: Account | None = None
+    account: AwsAccount | None = None
     namespaces: tuple[Namespace, ...] = ()
     names: dict[str, str] = {}
     custom_resources: dict[str, Literal["Namespaced", "Cluster"]] = {}
@@ -80,14 +80,14 @@ class Cluster(Value):
 
     def service(self, namespace: str, workload: str) -> ServiceName:
         """Return a workload's service name, which is the workload name unless a pattern in `names` matches."""
-        return service_name(self.names, namespace, workload)
+        return map_workload_to_service(self.names, namespace, workload)
 
 
 class _File(Value):
-    clusters: dict[ClusterName, Cluster] = Field(min_length=1)
+    clusters: dict[ClusterName, ClusterSettings] = Field(min_length=1)
 
 
-def load_clusters(path: Path) -> dict[str, Cluster]:
+def load_clusters(path: Path) -> dict[str, ClusterSettings]:
     """Read and validate a clusters file.
 
     Raises:

@@ -8,7 +8,7 @@ RENEW_SECONDS = 600.0
 """The interval at which credentials are reloaded, unless they expire sooner."""
 
 
-class Connection(Configuration):  # type: ignore[misc]
+class ClusterConnection(Configuration):  # type: ignore[misc]
     """The address of one API server, and one set of credentials.
 
     Attributes:

@@ -6,15 +6,15 @@ import base64
 from kubernetes.config.config_exception import ConfigException
 from kubernetes.config.incluster_config import load_incluster_config
 
-from incident_commander.core.aws.sdk import Account, Aws, AwsError, Camel
+from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Camel
 
-from .clusters_file import Cluster
-from .connection import Connection
+from .clusters_file import ClusterSettings
+from .connection import ClusterConnection
 from .errors import KubeError
 from .kubeconfig import read_kubeconfig
 
 
-async def configuration_of(cluster: Cluster) -> Connection:
+async def load_cluster_connection(cluster: ClusterSettings) -> ClusterConnection:
     """Return the connection settings of a cluster, with fresh credentials.
 
     Raises:
@@ -24,7 +24,7 @@ async def configuration_of(cluster: Cluster) -> Connection:
         return await _of_eks(cluster.eks, cluster.account)
     if cluster.kubeconfig:
         return await asyncio.to_thread(read_kubeconfig, cluster.kubeconfig, cluster.context, cluster.timeout_seconds)
-    configuration = Connection()
+    configuration = ClusterConnection()
     try:
         load_incluster_config(configuration)
     except (ConfigException, OSError) as error:
@@ -46,7 +46,7 @@ class _Described(Camel):
     cluster: _Eks
 
 
-async def _of_eks(name: str, account: Account) -> Connection:
+async def _of_eks(name: str, account: AwsAccount) -> ClusterConnection:
     """Return an EKS connection with a 15-minute token, generated in the same way as by `aws eks get-token`."""
     aws = Aws(account.region, account=account)
     remedy = "check eks and account in IC_KUBERNETES_FILE, and `doctor --iam`"
@@ -60,7 +60,7 @@ async def _of_eks(name: str, account: Account) -> Connection:
     finally:
         aws.close()
     token = base64.urlsafe_b64encode(url.encode()).decode().rstrip("=")
-    connection = Connection(
+    connection = ClusterConnection(
         host=found.endpoint,
         api_key={"BearerToken": f"Bearer k8s-aws-v1.{token}"},
         ca_cert_data=base64.b64decode(found.certificate_authority.data).decode(),

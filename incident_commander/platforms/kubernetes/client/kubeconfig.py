@@ -19,19 +19,19 @@ from kubernetes.config.kube_config import KubeConfigLoader
 from pydantic import ConfigDict, Field, ValidationError
 from urllib3.util import make_headers
 
-from incident_commander.core.base import JsonObject, utc_now
-from incident_commander.core.files.text import decoded
-from incident_commander.core.files.toml_text import nearest
+from incident_commander.core.base import JsonObject, get_utc_now
+from incident_commander.core.files.text import decode_text
+from incident_commander.core.files.toml_text import suggest_similar_word
 
-from .connection import RENEW_SECONDS, Connection
+from .connection import RENEW_SECONDS, ClusterConnection
 from .errors import KubeError
-from .login_plugin import Entry, Plugin, log_in
+from .login_plugin import KubeconfigEntry, LoginPlugin, run_login_plugin
 
 _EXPIRY_MARGIN_SECONDS = 30.0
 _PLUGIN_EXTENSION = "client.authentication.k8s.io/exec"
 
 
-class _Fields(Entry):
+class _Fields(KubeconfigEntry):
     model_config = ConfigDict(alias_generator=lambda name: name.replace("_", "-"))
 
 
@@ -72,18 +72,20 @@ class _User(_Fields):
     username: str = ""
     password: str = ""
     auth_provider: dict[str, Any] = {}
-    exec: Plugin | None = None
+    exec: LoginPlugin | None = None
     extensions: list[dict[str, Any]] = []
 
 
-def read_kubeconfig(path: Path, context: str | None, login_seconds: float) -> Connection:
+def read_kubeconfig(path: Path, context: str | None, login_seconds: float) -> ClusterConnection:
     """Return the connection for a context, or for the current context. This blocks while a login plugin runs.
 
     Raises:
         KubeError: The file cannot be used, or the login failed. The message has no secrets.
     """
     try:
-        cluster, user = _selected(_Document.model_validate(yaml.safe_load(decoded(path.read_bytes())) or {}), context)
+        cluster, user = _select_cluster_and_user(
+            _Document.model_validate(yaml.safe_load(decode_text(path.read_bytes())) or {}), context
+        )
         if not cluster.server:
             raise KubeError(f"the kubeconfig {path} names no server", "correct it")
         return _connection(cluster, user, path.absolute().parent, login_seconds)
@@ -101,7 +103,7 @@ def read_kubeconfig(path: Path, context: str | None, login_seconds: float) -> Co
         ) from error
 
 
-def _selected(document: _Document, context: str | None) -> tuple[_Cluster, _User]:
+def _select_cluster_and_user(document: _Document, context: str | None) -> tuple[_Cluster, _User]:
     def named(kind: str, entries: list[dict[str, Any]], name: str) -> object:
         found = [each.get(kind) or {} for each in entries if str(each.get("name", "")) == name]
         if len(found) != 1:
@@ -116,26 +118,26 @@ def _selected(document: _Document, context: str | None) -> tuple[_Cluster, _User
     return _Cluster.model_validate(named("cluster", document.clusters, chosen.cluster)), _User.model_validate(user)
 
 
-def _connection(cluster: _Cluster, user: _User, folder: Path, login_seconds: float) -> Connection:
-    connection = Connection(host="")
-    connection.ignored = tuple(_ignored(cluster, user))
+def _connection(cluster: _Cluster, user: _User, folder: Path, login_seconds: float) -> ClusterConnection:
+    connection = ClusterConnection(host="")
+    connection.ignored = tuple(_list_ignored_fields(cluster, user))
     connection.headers = tuple(_impersonation(user))
     connection.compresses = not cluster.disable_compression
     if "://" not in cluster.server:
         cluster.server = f"https://{cluster.server}"
     method = next(iter(_login_methods(user)), "")
     if method == "exec" and user.exec:
-        login = log_in(user.exec, _for_plugin(cluster, folder), folder, login_seconds)
+        login = run_login_plugin(user.exec, _for_plugin(cluster, folder), folder, login_seconds)
         user.token = login.token or ""
         if login.client_certificate_data and login.client_key_data:
             user.client_certificate_data = base64.b64encode(login.client_certificate_data.encode()).decode()
             user.client_key_data = base64.b64encode(login.client_key_data.encode()).decode()
         if login.expiration_timestamp:
-            left = (login.expiration_timestamp - utc_now()).total_seconds()
+            left = (login.expiration_timestamp - get_utc_now()).total_seconds()
             connection.lasts_seconds = min(RENEW_SECONDS, max(left - _EXPIRY_MARGIN_SECONDS, left / 2, 1))
         connection.if_rejected = f"check which account the login plugin {user.exec.command!r} uses, and sign in again"
     elif method == "tokenFile" and (not user.token or (folder / user.token_file).exists()):
-        if not (token := decoded((folder / user.token_file).read_bytes()).strip()):
+        if not (token := decode_text((folder / user.token_file).read_bytes()).strip()):
             raise ValueError(f"its tokenFile {user.token_file} is empty")
         user.token = token
     elif method == "username":
@@ -158,11 +160,11 @@ def _login_methods(user: _User) -> list[str]:
     return [each for each in methods if isinstance(each, str) and each]
 
 
-def _ignored(cluster: _Cluster, user: _User) -> Iterator[str]:
+def _list_ignored_fields(cluster: _Cluster, user: _User) -> Iterator[str]:
     for part, fields in (("cluster", cluster), ("user", user), ("exec", user.exec)):
         known = [each.alias or "" for each in type(fields).model_fields.values()] if fields else []
         for name in (fields and fields.model_extra) or ():
-            yield f"the field {name!r} of the kubeconfig's {part} is unknown and is ignored{nearest(name, known)}"
+            yield f"the field {name!r} of the kubeconfig's {part} is unknown and is ignored{suggest_similar_word(name, known)}"
     used, *others = _login_methods(user) or [""]
     for name in others:
         yield f"{name!r} of the kubeconfig's user is ignored because {used!r} is used; remove one of them"
@@ -194,7 +196,7 @@ def _for_plugin(cluster: _Cluster, folder: Path) -> JsonObject:
     return told
 
 
-def _load(cluster: _Cluster, user: _User, folder: Path, connection: Connection) -> None:
+def _load(cluster: _Cluster, user: _User, folder: Path, connection: ClusterConnection) -> None:
     """Use the official client's loader to set the certificates and the Authorization header."""
     provider = user.auth_provider.get("name")
     remedy = "replace it with a login plugin in `exec`, as kubectl requires since 1.26"
@@ -224,7 +226,7 @@ def _load(cluster: _Cluster, user: _User, folder: Path, connection: Connection) 
             raise KubeError(failed, remedy)
 
 
-def _use_proxy(url: str, connection: Connection) -> None:
+def _use_proxy(url: str, connection: ClusterConnection) -> None:
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https", "socks5", "socks5h"):
         raise ValueError("its proxy-url must begin with http://, https:// or socks5://")

@@ -13,11 +13,11 @@ from incident_commander.core.base import JsonObject
 
 from .errors import KubeError
 
-LONGEST_QUOTE = 400
+MAX_QUOTE_LENGTH = 400
 """The maximum number of characters to quote from a plugin's error output or `installHint`."""
 
 
-class Entry(BaseModel):
+class KubeconfigEntry(BaseModel):
     """A part of a kubeconfig. Unknown fields are kept in `model_extra`."""
 
     model_config = ConfigDict(alias_generator=to_camel, coerce_numbers_to_str=True, extra="allow")
@@ -31,12 +31,12 @@ class Entry(BaseModel):
         return {name: value for name, value in fields.items() if value not in (None, "")}
 
 
-class _Variable(Entry):
+class _Variable(KubeconfigEntry):
     name: str
     value: str = ""
 
 
-class Plugin(Entry):
+class LoginPlugin(KubeconfigEntry):
     """The `exec` section of a kubeconfig user."""
 
     command: str
@@ -48,7 +48,7 @@ class Plugin(Entry):
     interactive_mode: str = ""
 
 
-class Login(Entry):
+class Login(KubeconfigEntry):
     """The credentials that a plugin returns: a token, a PEM client certificate with its key, or both."""
 
     token: str | None = Field(default=None, repr=False)
@@ -63,11 +63,11 @@ class Login(Entry):
         return self
 
 
-class _ExecCredential(Entry):
+class _ExecCredential(KubeconfigEntry):
     status: Login
 
 
-def log_in(plugin: Plugin, cluster: JsonObject, folder: Path, seconds: float) -> Login:
+def run_login_plugin(plugin: LoginPlugin, cluster: JsonObject, folder: Path, seconds: float) -> Login:
     """Run a login plugin without a terminal, wait for it to finish, and return its credentials.
 
     Args:
@@ -92,7 +92,7 @@ def log_in(plugin: Plugin, cluster: JsonObject, folder: Path, seconds: float) ->
             command, stdin=subprocess.DEVNULL, capture_output=True, cwd=folder, env=env, timeout=seconds, check=False
         )
     except FileNotFoundError:
-        hint = " ".join(plugin.install_hint.split())[:LONGEST_QUOTE]
+        hint = " ".join(plugin.install_hint.split())[:MAX_QUOTE_LENGTH]
         remedy = "install it where Incident Commander runs, or correct the command in the kubeconfig"
         remedy += f". The kubeconfig says: {hint}" if hint else ""
         raise KubeError(f"{name} is not installed", remedy) from None
@@ -111,5 +111,5 @@ def log_in(plugin: Plugin, cluster: JsonObject, folder: Path, seconds: float) ->
 
 
 def _said(errors: bytes | None) -> str:
-    text = " ".join((errors or b"").decode(errors="replace").split())[-LONGEST_QUOTE:]
+    text = " ".join((errors or b"").decode(errors="replace").split())[-MAX_QUOTE_LENGTH:]
     return f" and reported {text!r}" if text else ""

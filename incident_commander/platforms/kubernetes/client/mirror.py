@@ -25,7 +25,7 @@ class _Changed(Part, Generic[T]):
     object: T
 
 
-class Mirror(Generic[T]):
+class ObjectMirror(Generic[T]):
     """A local copy of the objects of one resource type, in one namespace or in all namespaces."""
 
     def __init__(self, kube: Kube, kind: type[T], resource: str, namespace: str) -> None:

@@ -13,33 +13,33 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.kubernetes import (
     ClusterState,
     Container,
-    Event,
+    ContainerProbe,
     Job,
+    KubernetesEvent,
     ManagedObject,
     Manager,
     Metadata,
     Object,
     Part,
     Pod,
-    Probe,
+    PodTemplate,
     StoredRevision,
-    Template,
     Workload,
-    service_name,
+    map_workload_to_service,
 )
 from incident_commander.core.kubernetes.pods import Variable
-from incident_commander.core.kubernetes.revisions import RESTARTED, digest, restarted
+from incident_commander.core.kubernetes.revisions import RESTARTED, add_restart_annotation, hash_pod_template
 from incident_commander.core.kubernetes.workloads import RevisionData, WorkloadSpec
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.privacy.secret_patterns import HIDDEN
-from incident_commander.core.privacy.variables import is_setting, public_part
+from incident_commander.core.privacy.variables import extract_public_value, is_setting
 
 from .variables import Redactor, Redactors
 
-__all__ = ["Redactor", "Redactors", "is_setting", "redacted"]
+__all__ = ["Redactor", "Redactors", "is_setting", "redact_cluster_state"]
 
 P = TypeVar("P", bound=Part)
-T = TypeVar("T", bound=Template)
+T = TypeVar("T", bound=PodTemplate)
 M = TypeVar("M", bound=Metadata)
 
 _VARIANT = "incident-commander/variant"
@@ -59,7 +59,7 @@ _WITH_MESSAGES = (
 """The names of the nested fields of an object that can contain messages."""
 
 
-def redacted(state: ClusterState) -> ClusterState:
+def redact_cluster_state(state: ClusterState) -> ClusterState:
     """Return a copy of a cluster's state with secrets removed from its environment variables and messages.
 
     The value of an environment variable is kept only if it is a harmless setting or an address. Unused annotations are
@@ -84,10 +84,10 @@ class _Redaction:
 
     def of(self, found: Object) -> Object:
         state, owner = self._state, found.owner
-        if isinstance(found, Event):
+        if isinstance(found, KubernetesEvent):
             service = state.service_named(found.involved_object)
         elif isinstance(found, StoredRevision) and owner is not None:
-            service = service_name(state.names, found.namespace, owner.name)
+            service = map_workload_to_service(state.names, found.namespace, owner.name)
         else:
             service = state.service(found)
         scope = f"{found.namespace}/{service}"
@@ -97,14 +97,14 @@ class _Redaction:
         changes: dict[str, object] = {"metadata": _metadata(found.metadata)}
         if isinstance(found, ManagedObject):
             managers = tuple(map(_manager, found.metadata.managed_fields))
-            changes["metadata"] = _changed(_metadata(found.metadata), managed_fields=managers)
+            changes["metadata"] = _replace_fields(_metadata(found.metadata), managed_fields=managers)
         if isinstance(found, Job):
-            changes["spec"] = _changed(found.spec, template=self._template(found.spec.template, scope))
+            changes["spec"] = _replace_fields(found.spec, template=self._template(found.spec.template, scope))
         if isinstance(found, Workload | StoredRevision):
             changes["spec"] = self._spec(found.spec, scope)
         if isinstance(found, StoredRevision) and found.data:
             changes["data"] = self._data(found.data, scope)
-        return _changed(found, **changes)
+        return _replace_fields(found, **changes)
 
     def _data(self, data: JsonObject, scope: str) -> JsonObject | None:
         try:
@@ -115,10 +115,10 @@ class _Redaction:
     def _spec(self, spec: WorkloadSpec, scope: str) -> WorkloadSpec:
         if not spec.template:
             return spec
-        variant = self._number(scope, digest(restarted(spec.template, "")))
+        variant = self._number(scope, hash_pod_template(add_restart_annotation(spec.template, "")))
         pod = self._template(spec.pod, scope)
-        metadata = _changed(pod.metadata, annotations={**pod.metadata.annotations, _VARIANT: str(variant)})
-        template = _changed(pod, metadata=metadata).model_dump(mode="json", by_alias=True, exclude_defaults=True)
+        metadata = _replace_fields(pod.metadata, annotations={**pod.metadata.annotations, _VARIANT: str(variant)})
+        template = _replace_fields(pod, metadata=metadata).model_dump(mode="json", by_alias=True, exclude_defaults=True)
         # A copy would keep the cached `pod`, with its secrets.
         return WorkloadSpec.model_construct(
             **{name: getattr(spec, name) for name in WorkloadSpec.model_fields} | {"template": template}
@@ -141,11 +141,11 @@ class _Redaction:
         return container.model_copy(update={"env": self._variables[key][1], **probes})
 
     def _variable(self, variable: Variable, scope: str) -> Variable:
-        value = variable.value and public_part(variable.name, variable.value)
+        value = variable.value and extract_public_value(variable.name, variable.value)
         if variable.value and not value:
             number = self._number((scope, variable.name), variable.value)
             value = HIDDEN if number == 1 else f"{HIDDEN} {number}"
-        return _changed(variable, value=value)
+        return _replace_fields(variable, value=value)
 
     def _number(self, scope: Hashable, value: str) -> int:
         seen = self._numbers[scope]
@@ -154,20 +154,22 @@ class _Redaction:
 
 def _metadata(metadata: M) -> M:
     kept = {key: redact_secrets(text) for key, text in metadata.annotations.items() if _READ_ANNOTATIONS.fullmatch(key)}
-    return _changed(metadata, annotations=kept)
+    return _replace_fields(metadata, annotations=kept)
 
 
 def _manager(manager: Manager) -> Manager:
     """Remove a field manager's list of managed fields, recording only whether it manages the pod template."""
     spec = manager.fields_v1.get("f:spec")
     wrote_template = isinstance(spec, dict) and "f:template" in spec
-    return _changed(manager, fields_v1={"f:spec": {"f:template": {}}} if wrote_template else {})
+    return _replace_fields(manager, fields_v1={"f:spec": {"f:template": {}}} if wrote_template else {})
 
 
-def _probe(probe: Probe) -> Probe:
+def _probe(probe: ContainerProbe) -> ContainerProbe:
     if probe.http_get is None or "?" not in probe.http_get.path:
         return probe
-    return _changed(probe, http_get=_changed(probe.http_get, path=f"{probe.http_get.path.partition('?')[0]}?{HIDDEN}"))
+    return _replace_fields(
+        probe, http_get=_replace_fields(probe.http_get, path=f"{probe.http_get.path.partition('?')[0]}?{HIDDEN}")
+    )
 
 
 def _with_messages(part: P, redact: Callable[[str], str]) -> P:
@@ -179,10 +181,10 @@ def _with_messages(part: P, redact: Callable[[str], str]) -> P:
             changes[name] = tuple(_with_messages(each, redact) for each in inner)
         elif inner and isinstance(inner, Part):
             changes[name] = _with_messages(inner, redact)
-    return _changed(part, **changes) if changes else part
+    return _replace_fields(part, **changes) if changes else part
 
 
-def _changed(part: P, /, **fields: object) -> P:
+def _replace_fields(part: P, /, **fields: object) -> P:
     """Return a copy of the part with the given field values, or the part itself if nothing would change."""
     now = vars(part)
     for name, value in fields.items():

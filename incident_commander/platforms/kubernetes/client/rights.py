@@ -37,17 +37,21 @@ NOT_NAMESPACED = frozenset(kind.resource for kind in KINDS.values() if not kind.
 WORKLOADS = {kind.resource: name for name, kind in KINDS.items() if issubclass(kind.type, Workload)}
 
 
-def api_version(resource: str) -> str:
+def get_api_version(resource: str) -> str:
     """Return the API version of a resource or subresource."""
     return (READ | GITOPS)[resource.partition("/")[0]]
 
 
-def rule(resource: str, *verbs: str) -> JsonObject:
+def build_rbac_rule(resource: str, *verbs: str) -> JsonObject:
     """Return the RBAC rule that grants the given verbs on a resource. A custom resource includes its group."""
     plural, _, group = resource.partition(".")
-    return {"apiGroups": [group or api_version(resource).rpartition("/")[0]], "resources": [plural], "verbs": [*verbs]}
+    return {
+        "apiGroups": [group or get_api_version(resource).rpartition("/")[0]],
+        "resources": [plural],
+        "verbs": [*verbs],
+    }
 
 
-def rule_text(verb: str, resource: str) -> str:
+def format_rbac_rule(verb: str, resource: str) -> str:
     """Return an RBAC rule as one line that can be pasted into a role."""
-    return json.dumps(rule(resource, verb))
+    return json.dumps(build_rbac_rule(resource, verb))

@@ -8,7 +8,7 @@ from pydantic import JsonValue
 from urllib3 import HTTPHeaderDict, Retry
 from urllib3.exceptions import ConnectTimeoutError, HTTPError
 
-from .connection import Connection
+from .connection import ClusterConnection
 from .errors import KubeError
 
 _REMEDIES = {
@@ -20,10 +20,10 @@ _REMEDIES = {
 _OTHER_REMEDY = "check the address, the network and the cluster's certificate"
 
 
-class Transport:
+class KubernetesTransport:
     """The connections to one API server, with one set of credentials."""
 
-    def __init__(self, configuration: Connection, connections: int) -> None:
+    def __init__(self, configuration: ClusterConnection, connections: int) -> None:
         configuration.retries = Retry(total=False)
         configuration.connection_pool_maxsize = connections
         self.connection = configuration

@@ -9,7 +9,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import ClusterState, Container, Job, Pod, Workload
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.privacy.secret_patterns import HIDDEN
-from incident_commander.core.privacy.variables import SECRET_NAME, public_part
+from incident_commander.core.privacy.variables import SECRET_NAME, extract_public_value
 
 _PUBLIC_NAME = re.compile(
     r"(?:^|_)(?:host|hostname|name|namespace|service|env|environment|level|region|version)$", re.I
@@ -17,7 +17,7 @@ _PUBLIC_NAME = re.compile(
 _QUERY = re.compile(r"""(://[^\s"'?]{1,300}\?)[^\s"'\\]+""")
 _NO_NAME = "(?!)"
 """A pattern that never matches."""
-_SHORTEST_SECRET, _SHORTEST_OTHER = 4, 8
+_MIN_SECRET_LENGTH, _MIN_OTHER_VALUE_LENGTH = 4, 8
 """The minimum lengths for a value to be redacted. Shorter values would match unrelated text by chance."""
 
 
@@ -55,7 +55,7 @@ class Redactor:
         values = {
             line.strip()
             for name, value in {(each.name, each.value) for each in variables}
-            if value not in references and public_part(name, value) != value
+            if value not in references and extract_public_value(name, value) != value
             for line in value.splitlines()
             if _is_private(name, line.strip(), images)
         }
@@ -73,5 +73,5 @@ class Redactor:
 
 def _is_private(name: str, value: str, images: str) -> bool:
     if SECRET_NAME.search(name):
-        return len(value) >= _SHORTEST_SECRET and value not in ("true", "false")
-    return len(value) >= _SHORTEST_OTHER and not _PUBLIC_NAME.search(name) and value not in images
+        return len(value) >= _MIN_SECRET_LENGTH and value not in ("true", "false")
+    return len(value) >= _MIN_OTHER_VALUE_LENGTH and not _PUBLIC_NAME.search(name) and value not in images

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from incident_commander.core.kubernetes import Container, Template
+from incident_commander.core.kubernetes import Container, PodTemplate
 
 _NAMES_ADDRESS = re.compile(r"host|addr|url|uri|endpoint|server|broker|dsn|upstream", re.IGNORECASE)
 _ADDRESS = re.compile(r"(?:^|//+|[@,])([a-z][a-z0-9.-]*)(?::(\d{1,5}))?(?=$|[/,?])")
@@ -16,7 +16,7 @@ _NOT_A_DEPENDENCY = re.compile(
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class CalledAddress:
     """A host that a container is configured to call.
 
     Attributes:
@@ -48,7 +48,7 @@ class Address:
         return (labels[1], labels[0]) if len(labels) == 2 else (namespace, self.host)
 
 
-def addresses_in(template: Template) -> Iterator[Address]:
+def find_pod_addresses(template: PodTemplate) -> Iterator[CalledAddress]:
     """Yield the addresses in a pod's environment variables.
 
     A variable such as `DB_HOST` takes its port from `DB_PORT`.
@@ -57,7 +57,7 @@ def addresses_in(template: Template) -> Iterator[Address]:
         yield from _addresses_of(container)
 
 
-def _addresses_of(container: Container) -> Iterator[Address]:
+def _addresses_of(container: Container) -> Iterator[CalledAddress]:
     values = {variable.name: variable.value for variable in container.env}
     for name, value in values.items():
         if not _may_hold_address(name, value):
@@ -65,7 +65,7 @@ def _addresses_of(container: Container) -> Iterator[Address]:
         sibling = _HOST_SUFFIX.sub("PORT", name)
         for host, port in _ADDRESS.findall(value):
             has_separate_port = not port and values.get(sibling, "").isdecimal()
-            yield Address(
+            yield CalledAddress(
                 container=container.name,
                 variable=name,
                 value=value,

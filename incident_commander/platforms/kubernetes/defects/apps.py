@@ -12,11 +12,11 @@ from incident_commander.core.kubernetes import (
     ClusterState,
     Container,
     Job,
+    ObjectReference,
     Pod,
-    Reference,
+    PodTemplate,
     ReplicaSet,
     StoredRevision,
-    Template,
     Workload,
 )
 from incident_commander.core.kubernetes.parts import ManagedMetadata
@@ -43,7 +43,7 @@ class App:
         return self.owner.namespace
 
     @property
-    def template(self) -> Template:
+    def template(self) -> PodTemplate:
         """The template for the workload's new pods."""
         if isinstance(self.owner, Pod):
             return self.owner
@@ -79,7 +79,7 @@ class App:
         return self.counts[1]
 
 
-def apps_in(state: ClusterState) -> list[App]:
+def list_cluster_apps(state: ClusterState) -> list[App]:
     """Return every workload and every group of pods without a workload, sorted by namespace and name."""
     unaliased = replace(state, names={})  # its `service` method returns the names that Kubernetes uses
     apps = _workloads(state, unaliased)
@@ -102,7 +102,7 @@ def _workloads(state: ClusterState, unaliased: ClusterState) -> dict[tuple[str, 
     for owner in owners:
         name = unaliased.service(owner)
         apps[owner.namespace, name] = App(name, state.service(owner), owner)
-    for owner in _managed(state):
+    for owner in _list_managed_workloads(state):
         # With the workloadRef of an Argo Rollout, a Deployment of the same name only holds the template.
         namesake = apps.get((owner.namespace, owner.name))
         if namesake is None or not namesake.desired_pods:
@@ -130,9 +130,9 @@ def _by_controller_uid(apps: Iterable[App]) -> dict[str, App]:
     return by_uid
 
 
-def _managed(state: ClusterState) -> Iterator[Managed]:
+def _list_managed_workloads(state: ClusterState) -> Iterator[Managed]:
     """Yield a workload for each custom resource that controls ReplicaSets."""
-    owned: defaultdict[tuple[str, Reference], list[ReplicaSet]] = defaultdict(list)
+    owned: defaultdict[tuple[str, ObjectReference], list[ReplicaSet]] = defaultdict(list)
     for each in state.of(ReplicaSet):
         if each.owner and each.owner.kind not in KINDS:
             owned[each.namespace, each.owner].append(each)

@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from datetime import timedelta
 
 from incident_commander.core.kubernetes import Container, Node, Pod, Workload
-from incident_commander.core.kubernetes.revisions import history
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.kubernetes.revisions import list_workload_revisions
+from incident_commander.core.texts.wording import join_with_and
 
 from .apps import App
 from .failing_pods import has_just_ended
-from .node_agents import missing_agents
+from .node_agents import describe_missing_daemon_sets
 from .provisioning import ARCHITECTURE, ZONE
-from .view import Cluster
+from .view import InspectedCluster
 
 _MIN_AGE_GAP = timedelta(minutes=10)
 """The minimum time between the newest healthy pod and the oldest failing pod for age to distinguish them."""
@@ -37,7 +37,7 @@ class _Trait:
     is_node: bool = False
 
 
-def healthy_pods(app: App, cluster: Cluster) -> list[Pod]:
+def list_healthy_pods(app: App, cluster: InspectedCluster) -> list[Pod]:
     """Return the pods of a workload that are ready and have not just restarted."""
     ready = (pod for pod in app.pods if pod.is_active and pod.ready)
     return [pod for pod in ready if not any(has_just_ended(each, cluster.now) for each in pod.statuses)]
@@ -52,22 +52,22 @@ def was_ready(pod: Pod) -> bool:
     return unready.last_transition_time - scheduled.last_transition_time > _MAX_STARTUP_TIME
 
 
-def twins_of(container: Container, pods: list[Pod]) -> list[Container]:
+def find_matching_containers(container: Container, pods: list[Pod]) -> list[Container]:
     """Return the containers of these pods that have the same name and ports as the given one."""
     return [
         each for pod in pods for each in pod.spec.every if (each.name, each.ports) == (container.name, container.ports)
     ]
 
 
-def label_of(pod: Pod, key: str, cluster: Cluster) -> str:
+def get_node_label(pod: Pod, key: str, cluster: InspectedCluster) -> str:
     """Return a label of a pod's node, or an empty string."""
     node = cluster.find(Node, "", pod.spec.node_name)
     return node.metadata.labels.get(key, "") if node else ""
 
 
-def difference(apps: list[App], cluster: Cluster) -> str:
+def describe_pod_difference(apps: list[App], cluster: InspectedCluster) -> str:
     """Return a sentence that says what distinguishes the failing pods from the healthy ones, or an empty string."""
-    healthy = [pod for app in apps for pod in healthy_pods(app, cluster)]
+    healthy = [pod for app in apps for pod in list_healthy_pods(app, cluster)]
     failing = [pod for app in apps for pod in app.pods if pod.is_active and not pod.ready]
     if not healthy or not failing:
         return ""
@@ -77,22 +77,24 @@ def difference(apps: list[App], cluster: Cluster) -> str:
     return _difference_in_age(failing, healthy)
 
 
-def _traits(apps: list[App], cluster: Cluster) -> list[_Trait]:
+def _traits(apps: list[App], cluster: InspectedCluster) -> list[_Trait]:
     owner = apps[0].owner
-    revisions = history(owner, apps[0].stored)[::-1] if len(apps) == 1 and isinstance(owner, Workload) else []
+    revisions = (
+        list_workload_revisions(owner, apps[0].stored)[::-1] if len(apps) == 1 and isinstance(owner, Workload) else []
+    )
 
     def revision_of(pod: Pod) -> str:
         return next((str(revision.number) for revision in revisions if revision.made(pod)), "")
 
     return [
         _Trait("of revision", revision_of),
-        _Trait("on the architecture", lambda pod: label_of(pod, ARCHITECTURE, cluster)),
+        _Trait("on the architecture", lambda pod: get_node_label(pod, ARCHITECTURE, cluster)),
         _Trait("on node", lambda pod: pod.spec.node_name, _MIN_PODS_TO_BLAME_LOCATION, is_node=True),
-        _Trait("in zone", lambda pod: label_of(pod, ZONE, cluster), _MIN_PODS_TO_BLAME_LOCATION),
+        _Trait("in zone", lambda pod: get_node_label(pod, ZONE, cluster), _MIN_PODS_TO_BLAME_LOCATION),
     ]
 
 
-def _difference_in(trait: _Trait, failing: list[Pod], healthy: list[Pod], cluster: Cluster) -> str:
+def _difference_in(trait: _Trait, failing: list[Pod], healthy: list[Pod], cluster: InspectedCluster) -> str:
     """Return a sentence if all failing pods have one value of a trait that no healthy pod has."""
     failing_values = {trait.read(pod) for pod in failing}
     healthy_values = {trait.read(pod) for pod in healthy}
@@ -101,8 +103,10 @@ def _difference_in(trait: _Trait, failing: list[Pod], healthy: list[Pod], cluste
     (value,) = failing_values
     if value in healthy_values or "" in failing_values | healthy_values:
         return ""
-    others = f"those {trait.phrase} {listed(sorted(healthy_values))}" if len(healthy_values) == 1 else "the others"
-    missing = missing_agents(value, healthy, cluster) if trait.is_node else ""
+    others = (
+        f"those {trait.phrase} {join_with_and(sorted(healthy_values))}" if len(healthy_values) == 1 else "the others"
+    )
+    missing = describe_missing_daemon_sets(value, healthy, cluster) if trait.is_node else ""
     return f"Only the pods {trait.phrase} {value} fail, and {others} are healthy. {missing}".strip()
 
 

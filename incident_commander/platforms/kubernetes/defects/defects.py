@@ -8,51 +8,57 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.defects.checking import run_checks
 from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect
 
 from .checks import CHECKS
 from .checks.control_plane import is_component
-from .checks.operators import with_reports
-from .contrast import difference
-from .effects import without_effects
+from .checks.operators import add_operator_reports
+from .contrast import describe_pod_difference
+from .effects import merge_effects_into_causes
 from .failing_pods import FailingPods
 from .operators import Operators
-from .rollouts import introduced_by, with_rollback
-from .safety import made_safe
-from .used_objects import PASSIVE_KINDS, Key, key_of
-from .view import Cluster
+from .rollouts import add_rollback_fix, find_bad_rollout
+from .safety import replace_unsafe_fix
+from .used_objects import PASSIVE_KINDS, Key, get_object_key
+from .view import InspectedCluster
 
 _MAX_GAP_FOR_SHARED_ADDRESS = timedelta(minutes=15)
 """Workloads share one defect if they stop reaching the same address within this time of each other."""
 
 
-def defects_in(state: ClusterState, logs: Sequence[LogRecord] = (), *, latent: bool = False) -> tuple[Defect, ...]:
+def find_cluster_defects(
+    state: ClusterState, logs: Sequence[LogRecord] = (), *, latent: bool = False
+) -> tuple[Defect, ...]:
     """Return the current defects in a cluster, with the most certain and widespread first.
 
     Args:
         logs: The logs of the cluster's containers, which are used to explain crashes.
         latent: If true, return only the defects that have no known impact.
     """
-    return tuple(defect.stored for defect in causes_in(Cluster(state, logs)) if defect.is_latent == latent)
+    return tuple(
+        defect.stored for defect in find_cluster_causes(InspectedCluster(state, logs)) if defect.is_latent == latent
+    )
 
 
-def causes_in(cluster: Cluster) -> list[DetectedDefect]:
+def find_cluster_causes(cluster: InspectedCluster) -> list[DetectedDefect]:
     """Return one defect for each cause in a cluster, with the most certain and widespread first.
 
     Workloads that fail for the same reason share one defect. A workload that fails because of a dependency shares that
     dependency's defect.
     """
-    near_alerts = cluster.alerting.union(*(reached_from(each, cluster.dependencies) for each in cluster.alerting))
+    near_alerts = cluster.alerting.union(
+        *(find_reachable_services(each, cluster.dependencies) for each in cluster.alerting)
+    )
     defects = _with_shared_addresses(list(_detect(cluster)))
-    defects = [_merged(group, near_alerts, cluster) for group in _grouped_by_cause(defects)]
-    defects = without_effects(defects, cluster)
+    defects = [_merge_defects(group, near_alerts, cluster) for group in _grouped_by_cause(defects)]
+    defects = merge_effects_into_causes(defects, cluster)
     defects = _linked_to_alerts(defects, near_alerts, cluster)
     return sorted(defects, key=lambda defect: (-defect.certainty, -len(defect.affected), defect.subject))
 
 
-def _detect(cluster: Cluster) -> Iterator[DetectedDefect]:
+def _detect(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Yield the defects of all checks, except those whose pods or reports an earlier defect already covers."""
     operators = cluster.index(Operators)
     explained: set[FailingPods] = set()
@@ -62,11 +68,11 @@ def _detect(cluster: Cluster) -> Iterator[DetectedDefect]:
         is_explained = defect.explains and explained.issuperset(defect.explains)
         if is_explained or (is_operator_failure and quoted.issuperset(defect.quotes)):
             continue
-        defect = made_safe(with_reports(defect, operators), cluster)
+        defect = replace_unsafe_fix(add_operator_reports(defect, operators), cluster)
         if not is_operator_failure and not defect.is_latent:
             quoted.update(defect.quotes)
         if not is_operator_failure and defect.about and defect.about.kind in PASSIVE_KINDS:
-            quoted.add(key_of(defect.about))
+            quoted.add(get_object_key(defect.about))
         explained.update(defect.explains)
         yield _with_control_plane(defect)
 
@@ -105,7 +111,9 @@ def _grouped_by_cause(defects: list[DetectedDefect]) -> list[list[DetectedDefect
     return list(groups.values())
 
 
-def _merged(group: list[DetectedDefect], near_alerts: frozenset[ServiceName], cluster: Cluster) -> DetectedDefect:
+def _merge_defects(
+    group: list[DetectedDefect], near_alerts: frozenset[ServiceName], cluster: InspectedCluster
+) -> DetectedDefect:
     """Merge defects that have the same cause into one, whose fix is a rollback if a rollout introduced it.
 
     A defect of a node is preferred as the main one. The next choice is a defect of an alerting service or one of its
@@ -121,10 +129,10 @@ def _merged(group: list[DetectedDefect], near_alerts: frozenset[ServiceName], cl
         cluster=cluster.state.name,
     )
     apps = list(dict.fromkeys(failing.app for each in group for failing in each.explains))
-    if defect.is_symptom and apps and (contrast := difference(apps, cluster)):
+    if defect.is_symptom and apps and (contrast := describe_pod_difference(apps, cluster)):
         defect = replace(defect, what=f"{defect.what} {contrast}")
-    if defect.app and not defect.is_latent and (rollout := introduced_by(defect, cluster)):
-        defect = with_rollback(defect, defect.app, rollout)
+    if defect.app and not defect.is_latent and (rollout := find_bad_rollout(defect, cluster)):
+        defect = add_rollback_fix(defect, defect.app, rollout)
     return replace(defect, aspect=None)  # a lambda could not be pickled
 
 
@@ -136,19 +144,19 @@ def _directly_affected(defect: DetectedDefect) -> Iterator[ServiceName]:
 
 
 def _linked_to_alerts(
-    defects: list[DetectedDefect], near_alerts: frozenset[ServiceName], cluster: Cluster
+    defects: list[DetectedDefect], near_alerts: frozenset[ServiceName], cluster: InspectedCluster
 ) -> list[DetectedDefect]:
     """Record whether each defect explains the alerts. `near_alerts` has the alerting services and all they need."""
     namespaces = {app.namespace for app in cluster.apps if app.service in near_alerts}
-    linked = [_linked(defect, near_alerts, namespaces, cluster) for defect in defects]
+    linked = [_link_to_alerts(defect, near_alerts, namespaces, cluster) for defect in defects]
     if any(defect.explains_alert and _is_origin(defect) for defect in linked):
         # The alerts need no other cause, so no unknown dependency is assumed.
         return [replace(defect, explains_alert=bool(defect.explains_alert)) for defect in linked]
     return linked
 
 
-def _linked(
-    defect: DetectedDefect, near_alerts: frozenset[ServiceName], namespaces: set[str], cluster: Cluster
+def _link_to_alerts(
+    defect: DetectedDefect, near_alerts: frozenset[ServiceName], namespaces: set[str], cluster: InspectedCluster
 ) -> DetectedDefect:
     if defect.is_global or defect.service in near_alerts or not near_alerts.isdisjoint(defect.affected):
         return replace(defect, explains_alert=True)

@@ -6,10 +6,10 @@ from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
-from incident_commander.diagnosis.call_graph import reached_from
+from incident_commander.diagnosis.call_graph import find_reachable_services
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 
-from .view import Cluster
+from .view import InspectedCluster
 
 _MAX_GAP = timedelta(hours=1)
 """Two problems are treated as unrelated if their start times differ by more than this."""
@@ -18,7 +18,7 @@ _Remaining = dict[DetectedDefect, frozenset[ServiceName]]
 """The defects that have not been merged into another, with the services that each one affects."""
 
 
-def without_effects(defects: list[DetectedDefect], cluster: Cluster) -> list[DetectedDefect]:
+def merge_effects_into_causes(defects: list[DetectedDefect], cluster: InspectedCluster) -> list[DetectedDefect]:
     """Merge each defect that is only a symptom into the defect that explains it.
 
     That defect may be in the same service or in a dependency, or it may affect the whole cluster.
@@ -42,7 +42,7 @@ def _merge_waiting(remaining: _Remaining, with_impact: list[DetectedDefect]) -> 
             merged_into[waiting] = cause
 
 
-def _merge_symptoms(remaining: _Remaining, with_impact: list[DetectedDefect], cluster: Cluster) -> None:
+def _merge_symptoms(remaining: _Remaining, with_impact: list[DetectedDefect], cluster: InspectedCluster) -> None:
     cluster_wide = [defect for defect in with_impact if defect.is_global]
     by_service = _by_service(with_impact)
     for symptom in [defect for defect in remaining if defect.is_symptom]:
@@ -61,10 +61,10 @@ def _by_service(defects: list[DetectedDefect]) -> Mapping[ServiceName, list[Dete
 
 
 def _at_or_behind(
-    service: ServiceName, by_service: Mapping[ServiceName, list[DetectedDefect]], cluster: Cluster
+    service: ServiceName, by_service: Mapping[ServiceName, list[DetectedDefect]], cluster: InspectedCluster
 ) -> Iterator[DetectedDefect]:
     """Yield the defects of a service, and then those of its dependencies, the most distant first."""
-    for name in (service, *reversed(reached_from(service, cluster.dependencies))):
+    for name in (service, *reversed(find_reachable_services(service, cluster.dependencies))):
         yield from by_service.get(name, ())
 
 

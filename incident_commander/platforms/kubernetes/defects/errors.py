@@ -5,17 +5,17 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.kubernetes import Container, Service, ServiceAccount
+from incident_commander.core.kubernetes import Container, KubernetesService, ServiceAccount
 from incident_commander.diagnosis.defects.detected import DetectedDefect
-from incident_commander.diagnosis.meaning.errors import fault_in
+from incident_commander.diagnosis.meaning.errors import find_stated_fault
 from incident_commander.diagnosis.meaning.observation_kinds import NOT_REACHED, OF_CLOUD_ROLE
 
-from .addresses import Address, addresses_in
+from .addresses import CalledAddress, find_pod_addresses
 from .apps import App
 from .failing_pods import SETTLED, FailingPods
-from .kubectl import kubectl, on
-from .output import is_error, kind_of, quote_fully
-from .view import Cluster
+from .kubectl import format_kubectl, format_object_command
+from .output import classify_error_message, is_error, quote_full_message
+from .view import InspectedCluster
 
 _ROLE_ANNOTATION = "eks.amazonaws.com/role-arn"
 _ACTION = re.compile(r"perform:? ([a-z0-9-]+:\w+)|calling the (\w+) operation")
@@ -37,23 +37,23 @@ _ERROR_NAMES: dict[FaultKind | None, str] = {
 """How a title refers to an error that states a kind of fault."""
 
 
-def title_with_error(title: str, line: str) -> str:
+def add_error_to_title(title: str, line: str) -> str:
     """Add the kind of error that a log line states to a title, as in `cart keeps crashing with a full disk`."""
-    name = _ERROR_NAMES.get(fault_of(line))
+    name = _ERROR_NAMES.get(classify_error_fault(line))
     return f"{title} with {name}" if name else title
 
 
-def fault_of(text: str) -> FaultKind | None:
+def classify_error_fault(text: str) -> FaultKind | None:
     """Return the kind of fault that an error states. A denial by AWS or by the API server is one of authentication."""
-    return "authentication_failure" if _is_denial(text) else fault_in(text)
+    return "authentication_failure" if _is_denial(text) else find_stated_fault(text)
 
 
-def with_cause(
+def add_error_cause(
     defect: DetectedDefect,
     failing: FailingPods,
     container: Container,
     line: str,
-    cluster: Cluster,
+    cluster: InspectedCluster,
     *,
     earlier: str = "",
 ) -> DetectedDefect:
@@ -64,7 +64,7 @@ def with_cause(
     """
     if _is_denial(line):
         return _with_identity(defect, failing, container, line, cluster)
-    if kind_of(line) in NOT_REACHED:
+    if classify_error_message(line) in NOT_REACHED:
         addresses = _addresses_of(container, failing)
         defect = _with_target(defect, addresses, failing.app, line, cluster)
         if defect.unreachable or _ENDPOINT.search(line):
@@ -77,25 +77,27 @@ def with_cause(
 
 def _is_denial(text: str) -> bool:
     """Return whether an error is about the identity of a pod, in AWS or in the cluster."""
-    kind = kind_of(text)
+    kind = classify_error_message(text)
     names_request = _ACTION.search(text) or _BY_RBAC.search(text)
     return kind in OF_CLOUD_ROLE or (kind == "forbidden" and names_request is not None)
 
 
-def _addresses_of(container: Container, failing: FailingPods) -> list[Address]:
-    return [address for address in addresses_in(failing.pod) if address.container == container.name]
+def _addresses_of(container: Container, failing: FailingPods) -> list[CalledAddress]:
+    return [address for address in find_pod_addresses(failing.pod) if address.container == container.name]
 
 
 def _of_control_plane(
-    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: Cluster
+    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: InspectedCluster
 ) -> DetectedDefect:
     """Attribute a sidecar's error to a service that the sidecar calls, if that service logs the same kind of fault."""
-    fault = fault_of(line)
+    fault = classify_error_fault(line)
     if not fault:
         return defect
     for server in _servers_called_by(container, failing, cluster):
         if error := _recent_error(server, fault, cluster):
-            what = f"The {container.name} sidecars fail because of {server.name}, which logs {quote_fully(error)}."
+            what = (
+                f"The {container.name} sidecars fail because of {server.name}, which logs {quote_full_message(error)}."
+            )
             return replace(
                 defect,
                 app=server,
@@ -104,28 +106,28 @@ def _of_control_plane(
                 what=what,
                 fix=f"Correct the error that {server.name} logs.",
                 aspect=None,
-                command=on(server.owner, "logs"),
+                command=format_object_command(server.owner, "logs"),
                 shared=f"server {server.owner.path}",
             )
     return defect
 
 
-def _servers_called_by(container: Container, failing: FailingPods, cluster: Cluster) -> Iterator[App]:
+def _servers_called_by(container: Container, failing: FailingPods, cluster: InspectedCluster) -> Iterator[App]:
     for address in _addresses_of(container, failing):
-        if service := cluster.find(Service, *address.service(failing.app.namespace)):
+        if service := cluster.find(KubernetesService, *address.service(failing.app.namespace)):
             yield from cluster.behind(service)
 
 
-def _recent_error(app: App, fault: FaultKind, cluster: Cluster) -> str:
+def _recent_error(app: App, fault: FaultKind, cluster: InspectedCluster) -> str:
     """Return a workload's latest error that states this kind of fault, or an empty string."""
     for record in cluster.output(app, cluster.now - SETTLED):
-        if is_error(record) and fault_of(record.message) == fault:
+        if is_error(record) and classify_error_fault(record.message) == fault:
             return record.message
     return ""
 
 
 def _with_identity(
-    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: Cluster
+    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: InspectedCluster
 ) -> DetectedDefect:
     """Add the service account and the IAM role whose request was denied."""
     namespace = failing.app.namespace
@@ -144,7 +146,7 @@ def _with_identity(
         title=title,
         what=f"{defect.what} It runs as the service account {name}{about_role}.",
         fix=fix,
-        command=kubectl(namespace, "describe", "serviceaccount", name),
+        command=format_kubectl(namespace, "describe", "serviceaccount", name),
     )
 
 
@@ -175,11 +177,11 @@ def _denied_action(line: str) -> str:
 
 
 def _with_target(
-    defect: DetectedDefect, addresses: list[Address], app: App, line: str, cluster: Cluster
+    defect: DetectedDefect, addresses: list[CalledAddress], app: App, line: str, cluster: InspectedCluster
 ) -> DetectedDefect:
     """Add the configured address or the Service that a connection error is about, if it can be identified."""
     hosts = {host for host, _ in _ENDPOINT.findall(line)}
-    service = next((each for each in cluster.state.of(Service) if each.spec.cluster_ip in hosts), None)
+    service = next((each for each in cluster.state.of(KubernetesService) if each.spec.cluster_ip in hosts), None)
     address = _mentioned_address(addresses, app.namespace, line, service) or _implied_address(addresses, line, service)
     if address:
         target = str(address)
@@ -195,7 +197,9 @@ def _with_target(
     return replace(defect, title=f"{app.name} cannot reach {name}", what=what, fix=fix, unreachable=target)
 
 
-def _mentioned_address(addresses: list[Address], namespace: str, line: str, service: Service | None) -> Address | None:
+def _mentioned_address(
+    addresses: list[CalledAddress], namespace: str, line: str, service: KubernetesService | None
+) -> CalledAddress | None:
     """Return the first address that an error gives by its host name, or by the IP address of its `service`."""
     for address in addresses:
         is_of_service = service and address.service(namespace) == (service.namespace, service.name)
@@ -204,7 +208,9 @@ def _mentioned_address(addresses: list[Address], namespace: str, line: str, serv
     return None
 
 
-def _implied_address(addresses: list[Address], line: str, service: Service | None) -> Address | None:
+def _implied_address(
+    addresses: list[CalledAddress], line: str, service: KubernetesService | None
+) -> CalledAddress | None:
     """Return the only address that fits the port or the client library in an error."""
     endpoints = _ENDPOINT.findall(line)
     if not endpoints:
@@ -217,7 +223,7 @@ def _implied_address(addresses: list[Address], line: str, service: Service | Non
     return candidates[0] if len(candidates) == 1 else None
 
 
-def _mentions_client(line: str, address: Address) -> bool:
+def _mentions_client(line: str, address: CalledAddress) -> bool:
     """Return whether an error names the client for an address, such as org.postgresql for jdbc:postgresql://."""
     scheme = _SCHEME.search(address.value)
     return scheme is not None and scheme[1] in line.lower()

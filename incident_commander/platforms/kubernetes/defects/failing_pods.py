@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import Container, ContainerStatus, Event, Object, Pod
+from incident_commander.core.kubernetes import Container, ContainerStatus, KubernetesEvent, Object, Pod
 
 from .apps import App
 
@@ -36,7 +36,7 @@ class FailingPods:
     pod: Pod
     count: int
     since: datetime
-    warnings: tuple[Event, ...]
+    warnings: tuple[KubernetesEvent, ...]
 
     def warning(self, *reasons: str) -> str:
         """Return the message of the latest warning with one of these reasons, or an empty string."""
@@ -69,7 +69,9 @@ class FailingPods:
         return bool(self.pod.spec.node_name) and starting
 
 
-def failing_pods_of(app: App, now: datetime, events: Callable[[Object], Sequence[Event]]) -> Iterator[FailingPods]:
+def group_failing_pods(
+    app: App, now: datetime, events: Callable[[Object], Sequence[KubernetesEvent]]
+) -> Iterator[FailingPods]:
     """Yield the pods of a workload that are not ready or have just restarted, grouped by their state."""
     groups: dict[Hashable, list[Pod]] = {}
     for pod in app.pods:
@@ -89,7 +91,7 @@ def has_just_ended(status: ContainerStatus, now: datetime) -> bool:
     return status.state.running is None or now - (ended.finished_at or now) < SETTLED
 
 
-def keeps_ending(status: ContainerStatus, now: datetime) -> bool:
+def is_down_or_crash_looping(status: ContainerStatus, now: datetime) -> bool:
     """Return whether a container is down or in a crash loop.
 
     A container is not in a crash loop if it has been running much longer than it ran before its last crash.
@@ -116,7 +118,7 @@ def _group_key(pod: Pod) -> Hashable:
     return pod.owner and pod.owner.uid, pod.spec.node_name, pod.spec.claims, reasons
 
 
-def _since(pod: Pod, warnings: Sequence[Event], now: datetime) -> datetime:
+def _since(pod: Pod, warnings: Sequence[KubernetesEvent], now: datetime) -> datetime:
     """Return when the problem began."""
     times = [_first_crash(status, warnings, now) for status in pod.statuses if has_just_ended(status, now)]
     if not pod.ready:
@@ -125,13 +127,13 @@ def _since(pod: Pod, warnings: Sequence[Event], now: datetime) -> datetime:
     return max(pod.created, min(times))
 
 
-def _first_crash(status: ContainerStatus, warnings: Sequence[Event], now: datetime) -> datetime:
+def _first_crash(status: ContainerStatus, warnings: Sequence[KubernetesEvent], now: datetime) -> datetime:
     """Estimate when a container began to crash, because its status shows only the latest crash."""
     last_crash = (status.ended and status.ended.finished_at) or now
     back_offs = [event for event in warnings if event.reason == "BackOff"]
     if back_offs:
         return min(last_crash, *(max(event.first, event.last - event.count * _MAX_BACK_OFF) for event in back_offs))
-    if not keeps_ending(status, now):
+    if not is_down_or_crash_looping(status, now):
         return last_crash
     slow_restarts = max(0, status.restart_count - _RESTARTS_UNTIL_MAX_BACK_OFF)
     return last_crash - slow_restarts * _MAX_BACK_OFF

@@ -13,16 +13,16 @@ from incident_commander.core.kubernetes import (
     Object,
     Pod,
     PodSpec,
-    Template,
-    quantity,
+    PodTemplate,
+    parse_kubernetes_quantity,
 )
-from incident_commander.core.kubernetes.revisions import history
+from incident_commander.core.kubernetes.revisions import list_workload_revisions
 from incident_commander.core.kubernetes.workloads import Workload
 from incident_commander.diagnosis.defects.detected import DetectedDefect, PodValue
 
 from .apps import App
 from .failing_pods import FailingPods
-from .view import Cluster
+from .view import InspectedCluster
 
 _VPA = "VerticalPodAutoscaler"
 _VPA_UPDATE = re.compile(r"Pod resources updated by ([a-z0-9.-]+):")
@@ -89,7 +89,7 @@ class Mutation:
     source: Object
 
 
-def mutation_behind(defect: DetectedDefect, cluster: Cluster) -> Mutation | None:
+def find_pod_mutation(defect: DetectedDefect, cluster: InspectedCluster) -> Mutation | None:
     """Return how a defect's pod differs from its template in a value that the defect depends on, or None."""
     if not defect.explains:
         return None
@@ -98,10 +98,10 @@ def mutation_behind(defect: DetectedDefect, cluster: Cluster) -> Mutation | None
     if isinstance(failing.app.owner, DaemonSet):  # its controller adds the affinity for each pod's node
         traits = [trait for trait in traits if trait.name != "affinity"]
     difference = next(_differences(traits, failing, failing.app.template), None)
-    return _explained(difference, failing, cluster) if difference else None
+    return _explain_difference(difference, failing, cluster) if difference else None
 
 
-def _differences(traits: list[_Trait], failing: FailingPods, template: Template) -> Iterator[_Difference]:
+def _differences(traits: list[_Trait], failing: FailingPods, template: PodTemplate) -> Iterator[_Difference]:
     declared = {container.name: container for container in template.spec.every}
     for container in failing.failing_containers or failing.pod.spec.every:
         if container.name not in declared:
@@ -115,11 +115,11 @@ def _differences(traits: list[_Trait], failing: FailingPods, template: Template)
 
 def _are_equal(trait: _Trait, one: object, other: object) -> bool:
     if trait.autoscaler_advice and isinstance(one, str) and isinstance(other, str):
-        return quantity(one) == quantity(other)
+        return parse_kubernetes_quantity(one) == parse_kubernetes_quantity(other)
     return one == other
 
 
-def _explained(difference: _Difference, failing: FailingPods, cluster: Cluster) -> Mutation:
+def _explain_difference(difference: _Difference, failing: FailingPods, cluster: InspectedCluster) -> Mutation:
     trait, in_pod, in_template = difference
     app, pod = failing.app, failing.pod
     differs = f"The pod differs from the template of {app.name} in its {trait.name}"
@@ -141,12 +141,12 @@ def _explained(difference: _Difference, failing: FailingPods, cluster: Cluster) 
 def _is_outdated(trait: _Trait, failing: FailingPods) -> bool:
     """Return whether a pod has the value of the earlier revision that created it."""
     app = failing.app
-    revisions = history(app.owner, app.stored) if isinstance(app.owner, Workload) else []
-    templates = (Template.model_validate(each.template) for each in revisions if each.made(failing.pod))
+    revisions = list_workload_revisions(app.owner, app.stored) if isinstance(app.owner, Workload) else []
+    templates = (PodTemplate.model_validate(each.template) for each in revisions if each.made(failing.pod))
     return any(not any(_differences([trait], failing, each)) for each in templates)
 
 
-def _vertical_autoscaler(pod: Pod, app: App, cluster: Cluster) -> Custom | None:
+def _vertical_autoscaler(pod: Pod, app: App, cluster: InspectedCluster) -> Custom | None:
     """Return the VerticalPodAutoscaler that a pod's annotation names, or else the one that targets its workload."""
     annotated = _VPA_UPDATE.match(pod.metadata.annotations.get("vpaUpdates", ""))
     scalers = (each for each in cluster.state.of(Custom) if (each.kind, each.namespace) == (_VPA, app.namespace))

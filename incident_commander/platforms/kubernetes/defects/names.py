@@ -11,7 +11,7 @@ _MAX_NAME_LENGTH = 63
 """The maximum length of a Service's name."""
 
 
-class Names:
+class SimilarNameIndex:
     """An index for finding similar names. The cost of a search does not depend on the number of names."""
 
     def __init__(self, names: Iterable[str]) -> None:
@@ -19,7 +19,7 @@ class Names:
         self._by_misspelling: defaultdict[str, list[str]] = defaultdict(list)
         self._by_part: defaultdict[str, list[str]] = defaultdict(list)
         for name in sorted(names):
-            normalised = core(name)
+            normalised = normalise_object_name(name)
             self._by_core[normalised].append(name)
             for each in _misspellings(normalised):
                 self._by_misspelling[each].append(name)
@@ -28,11 +28,11 @@ class Names:
 
     def same(self, name: str) -> list[str]:
         """Return the names that differ from `name` only in case, separators or a common suffix."""
-        return self._by_core.get(core(name), [])
+        return self._by_core.get(normalise_object_name(name), [])
 
     def like(self, name: str) -> list[str]:
         """Return the names that differ from `name` by a letter, a prefix or a suffix, closest first."""
-        normalised = core(name)
+        normalised = normalise_object_name(name)
         misspelt = sorted(other for each in _misspellings(normalised) for other in self._by_misspelling.get(each, ()))
         shorter = (other for each in _parts(normalised) for other in self._by_core.get(each, ()))
         longer = self._by_part.get(normalised, [])
@@ -40,7 +40,7 @@ class Names:
         return [other for other in dict.fromkeys(candidates) if other != name]
 
 
-def core(name: str) -> str:
+def normalise_object_name(name: str) -> str:
     """Normalise a name by removing case, separators and common suffixes.
 
     For example, `CART_SERVICE_ADDR` becomes `cart`.

@@ -4,10 +4,10 @@ import re
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import KINDS, Condition, Custom, Event
+from incident_commander.core.kubernetes import KINDS, Custom, KubernetesEvent, StatusCondition
 from incident_commander.core.kubernetes.custom import PHASE
 
-from .output import quote_fully
+from .output import quote_full_message
 
 _MAX_WARNING_AGE = timedelta(minutes=20)
 """The maximum age of a warning that still applies. Controllers retry at least every 1000 seconds."""
@@ -45,7 +45,7 @@ _IN_PROGRESS = re.compile(
 
 
 @dataclass(frozen=True, slots=True)
-class Report:
+class OperatorReport:
     """A failure that an operator reports for one of its objects.
 
     Attributes:
@@ -65,10 +65,10 @@ class Report:
         return not self.is_firm or any(_ERROR.search(each) for each in (*self.messages, *reasons))
 
     def __str__(self) -> str:
-        return f"{self.about.kind} {self.about.name} reports {' and '.join(map(quote_fully, self.messages))}."
+        return f"{self.about.kind} {self.about.name} reports {' and '.join(map(quote_full_message, self.messages))}."
 
 
-def read_report(resource: Custom, events: list[Event], now: datetime) -> Report | None:
+def read_report(resource: Custom, events: list[KubernetesEvent], now: datetime) -> OperatorReport | None:
     """Return the failure that a custom resource reports now, if there is one. `events` are sorted latest first."""
     failed = _failed_conditions(resource, now)
     warning = _current_warning(events, now)
@@ -83,15 +83,15 @@ def read_report(resource: Custom, events: list[Event], now: datetime) -> Report 
     if warning:
         times.append(warning.first)
     since = min((time for time in times if time), default=resource.created)
-    return Report(about=resource, messages=messages, since=since, is_firm=bool(failed))
+    return OperatorReport(about=resource, messages=messages, since=since, is_firm=bool(failed))
 
 
-def is_routine(warning: Event) -> bool:
+def is_routine(warning: KubernetesEvent) -> bool:
     """Return whether a warning also occurs while its object works."""
     return bool(_ROUTINE.search(warning.reason))
 
 
-def _failed_conditions(resource: Custom, now: datetime) -> list[Condition]:
+def _failed_conditions(resource: Custom, now: datetime) -> list[StatusCondition]:
     conditions = resource.status.conditions
     states = " ".join(each.reason if each.type == PHASE else each.type for each in conditions if each.status == "True")
     return [
@@ -99,14 +99,14 @@ def _failed_conditions(resource: Custom, now: datetime) -> list[Condition]:
     ]
 
 
-def _current_warning(events: list[Event], now: datetime) -> Event | None:
+def _current_warning(events: list[KubernetesEvent], now: datetime) -> KubernetesEvent | None:
     for event in events:
         if event.type == "Warning" and now - event.last < _MAX_WARNING_AGE and not is_routine(event):
             return event
     return None
 
 
-def _is_ongoing(warning: Event, resource: Custom, events: list[Event]) -> bool:
+def _is_ongoing(warning: KubernetesEvent, resource: Custom, events: list[KubernetesEvent]) -> bool:
     """Return whether a warning is repeated, and the resource has shown no sign of recovery since."""
     is_repeated = max(warning.count, warning.series.count) > 1 or warning.first < warning.last
     if not is_repeated or _WAITING.search(warning.message):
@@ -117,7 +117,7 @@ def _is_ongoing(warning: Event, resource: Custom, events: list[Event]) -> bool:
     return not any(time and time > warning.last for time in recoveries)
 
 
-def _messages(failed: list[Condition], warning: Event | None) -> tuple[str, ...]:
+def _messages(failed: list[StatusCondition], warning: KubernetesEvent | None) -> tuple[str, ...]:
     """Return the messages of the most informative condition and of the warning, unless one contains the other."""
     if not failed:
         return (warning.message,) if warning else ()
@@ -130,12 +130,12 @@ def _messages(failed: list[Condition], warning: Event | None) -> tuple[str, ...]
     return message, warning.message
 
 
-def _state(condition: Condition) -> str:
+def _state(condition: StatusCondition) -> str:
     state = "" if condition.type == PHASE else f"{condition.type}={condition.status}"
     return f"{state} {condition.reason}".strip()
 
 
-def _has_failed(condition: Condition, states: str, age: timedelta) -> bool:
+def _has_failed(condition: StatusCondition, states: str, age: timedelta) -> bool:
     """Return whether a condition reports a failure. `states` names the object's phase and its true conditions."""
     if condition.type == PHASE:
         return _is_failed_phase(condition, age)
@@ -148,20 +148,20 @@ def _has_failed(condition: Condition, states: str, age: timedelta) -> bool:
     return _states_error(condition) or _is_overdue(condition, states, age)
 
 
-def _is_failed_phase(phase: Condition, age: timedelta) -> bool:
+def _is_failed_phase(phase: StatusCondition, age: timedelta) -> bool:
     if _ERROR.search(phase.reason) or re.search("Unable to|cannot|^Unavailable", phase.reason):
         return True
     return bool(_IN_PROGRESS.search(phase.reason) and age > _MAX_UNREADY_TIME and _ERROR.search(phase.message))
 
 
-def _states_error(condition: Condition) -> bool:
+def _states_error(condition: StatusCondition) -> bool:
     if _ERROR.search(condition.reason) and not re.match("No[A-Z]", condition.reason):
         return True
     # The reason why a node was not launched is the cloud's error, such as Unauthorized.
     return condition.type == "Launched" and condition.reason not in ("", "AwaitingReconciliation")
 
 
-def _is_overdue(condition: Condition, states: str, age: timedelta) -> bool:
+def _is_overdue(condition: StatusCondition, states: str, age: timedelta) -> bool:
     """Return whether a condition that should be true, such as Ready, has not been true for too long."""
     if condition.type.endswith("Healthy") and (condition.status != "False" or "Progressing" in states):
         return False  # a NodePool has not launched a node yet, or a Rollout is still within its own deadline

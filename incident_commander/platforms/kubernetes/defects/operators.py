@@ -6,12 +6,19 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from incident_commander.core.kubernetes import KINDS, Custom, Event, Metadata, PersistentVolume, Reference
+from incident_commander.core.kubernetes import (
+    KINDS,
+    Custom,
+    KubernetesEvent,
+    Metadata,
+    ObjectReference,
+    PersistentVolume,
+)
 
 from .apps import App
-from .operator_reports import Report, read_report
-from .used_objects import PASSIVE_KINDS, Key, key_of, used_by, with_owner
-from .view import Cluster
+from .operator_reports import OperatorReport, read_report
+from .used_objects import PASSIVE_KINDS, Key, get_object_key, list_object_and_owner_keys, list_used_objects
+from .view import InspectedCluster
 
 _MAX_DEPTH = 5
 """How many levels of references are followed. A Certificate's Challenge, for example, is on the fourth."""
@@ -24,33 +31,33 @@ _PROVISIONS_NODES = re.compile(r"Node(Pool|Claim|Class)$")
 class Operators:
     """The custom resources of a cluster, indexed by the objects that they are connected to."""
 
-    cluster: Cluster
-    _reports: dict[Key, Report | None] = field(default_factory=dict, init=False)
+    cluster: InspectedCluster
+    _reports: dict[Key, OperatorReport | None] = field(default_factory=dict, init=False)
 
     @cached_property
     def objects(self) -> list[Custom]:
         """The custom resources, and the objects whose failures are known only from a controller's warnings."""
         state = self.cluster.state
-        resources = {key_of(each): each for each in state.of(Custom)}
+        resources = {get_object_key(each): each for each in state.of(Custom)}
         kinds_read = {kind for kind, _, _ in resources}
-        for about in (event.involved_object for event in state.of(Event) if event.type == "Warning"):
+        for about in (event.involved_object for event in state.of(KubernetesEvent) if event.type == "Warning"):
             is_unread = "." in about.qualified_kind and about.kind not in {*kinds_read, *KINDS}
             if is_unread or (about.kind in PASSIVE_KINDS and about.kind not in kinds_read):
                 resources[about.kind, about.namespace, about.name] = self._known_from_events(about)
         return [*resources.values()]
 
     @cached_property
-    def of_nodes(self) -> list[Report]:
+    def of_nodes(self) -> list[OperatorReport]:
         """The failures of the objects from which new nodes are created, with the node classes first."""
         reports = self.failures(each for each in self.objects if _PROVISIONS_NODES.search(each.kind))
         return sorted(reports, key=lambda report: not report.about.kind.endswith("Class"))
 
-    def failures(self, resources: Iterable[Custom]) -> list[Report]:
+    def failures(self, resources: Iterable[Custom]) -> list[OperatorReport]:
         """Return the failures that these objects report themselves, unless they are being deleted."""
         reports = (self.report(each) for each in resources if not each.metadata.deletion_timestamp)
         return [report for report in reports if report]
 
-    def of_apis_in(self, text: str) -> list[Report]:
+    def of_apis_in(self, text: str) -> list[OperatorReport]:
         """Return the failures of the aggregated APIs, such as `metrics.k8s.io`, that a message mentions."""
         named = (each for each in self._apis if each.name.partition(".")[2] in text)
         return self.reports(sorted(named, key=lambda each: len(each.name))[-1:])
@@ -92,34 +99,36 @@ class Operators:
         for kind, namespace, name in keys:
             resources += self._index.get((kind, namespace, name), ())
             resources += self._index.get(("", namespace, name), ())
-        return list({key_of(each): each for each in resources}.values())
+        return list({get_object_key(each): each for each in resources}.values())
 
-    def reports(self, objects: Iterable[Custom]) -> list[Report]:
+    def reports(self, objects: Iterable[Custom]) -> list[OperatorReport]:
         """Return the failures of these objects and of those that they depend on, the most distant one first."""
-        visited: dict[Key, Report | None] = {}
+        visited: dict[Key, OperatorReport | None] = {}
         failed: set[Key] = set()
         level = list(objects)
         for _ in range(_MAX_DEPTH):
-            unvisited = {key_of(each): each for each in level if key_of(each) not in visited}
+            unvisited = {get_object_key(each): each for each in level if get_object_key(each) not in visited}
             visited |= {key: self.report(each) for key, each in unvisited.items()}
             # What a failed object owns may only be pending, while something that it owns in turn reports the error.
             failed |= {
-                key for key, each in unvisited.items() if visited[key] or not failed.isdisjoint(with_owner(each))
+                key
+                for key, each in unvisited.items()
+                if visited[key] or not failed.isdisjoint(list_object_and_owner_keys(each))
             }
             level = [other for key, each in unvisited.items() for other in self._below(each, has_failed=key in failed)]
         return [report for report in reversed(visited.values()) if report]
 
-    def reports_behind(self, app: App) -> list[Report]:
+    def reports_behind(self, app: App) -> list[OperatorReport]:
         """Return the failures of the custom resources that a workload depends on, the most distant one first."""
-        return self.reports(self.connected(used_by(app, self.cluster)))
+        return self.reports(self.connected(list_used_objects(app, self.cluster)))
 
-    def report(self, resource: Custom) -> Report | None:
+    def report(self, resource: Custom) -> OperatorReport | None:
         """Return the failure that an object reports now, if there is one."""
-        if (key := key_of(resource)) not in self._reports:
+        if (key := get_object_key(resource)) not in self._reports:
             self._reports[key] = read_report(resource, self.cluster.events(resource), self.cluster.now)
         return self._reports[key]
 
-    def _known_from_events(self, about: Reference) -> Custom:
+    def _known_from_events(self, about: ObjectReference) -> Custom:
         """Return a stand-in for an object. If the object was read, the events of an earlier namesake do not count."""
         read = self.cluster.find(KINDS[about.kind].type, about.namespace, about.name) if about.kind in KINDS else None
         metadata = Metadata(name=about.name, namespace=about.namespace, uid=read.metadata.uid if read else about.uid)
@@ -134,7 +143,7 @@ class Operators:
         yield from self._referenced_by(resource)
         yield from self._blamed_by(resource)
         if has_failed:
-            owned = sorted(self._owned.get(key_of(resource), ()), key=lambda each: each.created)
+            owned = sorted(self._owned.get(get_object_key(resource), ()), key=lambda each: each.created)
             yield from {each.kind: each for each in owned}.values()
 
     def _referenced_by(self, resource: Custom) -> Iterator[Custom]:
@@ -173,7 +182,7 @@ class Operators:
         by_key: defaultdict[tuple[str, ...], list[Custom]] = defaultdict(list)
         for each in self.objects:
             owners = each.metadata.owner_references
-            by_key[key_of(each)].append(each)
+            by_key[get_object_key(each)].append(each)
             if "Secret" in each.kind or each.kind == "Certificate":  # its Secret has the same name by default
                 by_key["Secret", each.namespace, each.name].append(each)
             if "Volume" in each.kind and each.kind not in KINDS:  # storage operators name it after the PersistentVolume

@@ -5,11 +5,11 @@ from datetime import timedelta
 from itertools import filterfalse, islice
 
 from incident_commander.core.telemetry import LAST_WORDS, LogRecord
-from incident_commander.diagnosis.meaning.errors import fault_in, parse_error
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.meaning.errors import find_stated_fault, parse_error
+from incident_commander.diagnosis.words import quote_log_message
 
 from .failing_pods import SETTLED, FailingPods
-from .view import Cluster
+from .view import InspectedCluster
 
 _MAX_SEARCHED_LINES = 200
 """The number of a workload's most recent log lines to search."""
@@ -26,7 +26,7 @@ _STACK_FRAME = re.compile(r"\s*(at \S+ ?\(|File \"|Traceback |\.\.\. \d+)")
 _CAUSED_BY = re.compile(r"^\s*Caused by: ", re.MULTILINE | re.IGNORECASE)
 
 
-def recent_output(failing: FailingPods, cluster: Cluster, container: str = "") -> list[LogRecord]:
+def list_recent_output(failing: FailingPods, cluster: InspectedCluster, container: str = "") -> list[LogRecord]:
     """Return the workload's logs starting shortly before these pods began to fail, newest first.
 
     If a container is named, the lines that are known to come from other containers are left out.
@@ -41,13 +41,13 @@ def recent_output(failing: FailingPods, cluster: Cluster, container: str = "") -
     return list(islice(filterfalse(is_from_other_container, cluster.output(failing.app, since)), _MAX_SEARCHED_LINES))
 
 
-def line_with(pattern: re.Pattern[str], output: list[LogRecord]) -> str:
+def find_matching_line(pattern: re.Pattern[str], output: list[LogRecord]) -> str:
     """Return the latest log line that matches the pattern, or an empty string."""
     lines = (line for record in output if pattern.search(record.message) for line in record.message.splitlines())
     return next((line for line in lines if pattern.search(line)), "")
 
 
-def last_words(output: list[LogRecord]) -> str:
+def find_exit_line(output: list[LogRecord]) -> str:
     """Return the log line that best explains why a process exited.
 
     Prefer a line that names a fault, then the last "Caused by", the last error and the last line. A line that
@@ -56,7 +56,7 @@ def last_words(output: list[LogRecord]) -> str:
     if not output:
         return ""
     candidates = _exit_candidates(output)
-    record = next((each for each in candidates if fault_in(_innermost(each.message))), candidates[0])
+    record = next((each for each in candidates if find_stated_fault(_innermost(each.message))), candidates[0])
     line = _innermost(record.message)
     return f"{line} {_line_after(record, output)}".strip() if line.endswith(":") else line
 
@@ -78,7 +78,7 @@ def _line_after(record: LogRecord, output: list[LogRecord]) -> str:
     return ""
 
 
-def errors_before(line: str, output: list[LogRecord]) -> list[str]:
+def list_errors_before_exit(line: str, output: list[LogRecord]) -> list[str]:
     """Return the other errors that a process logged shortly before it exited, newest first."""
     recent = (each.message for each in output if is_error(each) and output[0].at - each.at <= _LAST_RUN)
     lines = (
@@ -92,28 +92,30 @@ def is_error(record: LogRecord) -> bool:
     return record.level in ("ERROR", "FATAL") or _ERROR.search(record.message) is not None
 
 
-def kind_of(message: str) -> str:
+def classify_error_message(message: str) -> str:
     """Return the kind of error that a message states or suggests, or an empty string."""
     error = parse_error(message)
     return error.kind if error else ""
 
 
-def quote(text: str) -> str:
+def quote_message(text: str) -> str:
     """Quote a message from Kubernetes or a container.
 
     Only the end of a long message is kept, because it usually contains the reason.
     """
-    return quoted(text if len(text) <= _MAX_QUOTE_CHARS else f"…{text[-_MAX_QUOTE_CHARS:].partition(' ')[2]}")
+    return quote_log_message(
+        text if len(text) <= _MAX_QUOTE_CHARS else f"…{text[-_MAX_QUOTE_CHARS:].partition(' ')[2]}"
+    )
 
 
 def quote_line(line: str) -> str:
     """Quote a log line, shortening it if necessary."""
-    return quoted(line, _MAX_QUOTE_CHARS)
+    return quote_log_message(line, _MAX_QUOTE_CHARS)
 
 
-def quote_fully(text: str) -> str:
+def quote_full_message(text: str) -> str:
     """Quote the message that states a cause. It is shortened only if it is longer than a paragraph."""
-    return quoted(text, _MAX_CAUSE_QUOTE_CHARS)
+    return quote_log_message(text, _MAX_CAUSE_QUOTE_CHARS)
 
 
 def _innermost(message: str) -> str:

@@ -11,12 +11,19 @@ from dataclasses import dataclass, field
 from functools import cached_property, partial
 from typing import NamedTuple
 
-from incident_commander.core.kubernetes import Claim, Node, PersistentVolume, Pod, Selector, quantity
+from incident_commander.core.kubernetes import (
+    Node,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    Pod,
+    Selector,
+    parse_kubernetes_quantity,
+)
 from incident_commander.core.kubernetes.placement import PodTerm, Spread, Taint
 
 from .provisioning import is_leaving
-from .quotas import requested
-from .view import Cluster
+from .quotas import compute_pod_requests
+from .view import InspectedCluster
 
 _CONTROL_PLANE = ("node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master")
 _BY_KUBERNETES = "node.kubernetes.io/"
@@ -24,7 +31,7 @@ _BY_KUBERNETES = "node.kubernetes.io/"
 
 
 @dataclass(frozen=True, slots=True)
-class Obstacle:
+class SchedulingObstacle:
     """The scheduling rule that excluded the last remaining nodes.
 
     Attributes:
@@ -44,7 +51,7 @@ class Obstacle:
 
 
 class _Rule(NamedTuple):
-    """A hard constraint of the scheduler. See `Obstacle` for the names and subjects."""
+    """A hard constraint of the scheduler. See `SchedulingObstacle` for the names and subjects."""
 
     name: str
     subject: str
@@ -52,13 +59,13 @@ class _Rule(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Placement:
+class PodPlacement:
     """The nodes of a cluster and their free capacity, calculated from the collected pods."""
 
-    cluster: Cluster
+    cluster: InspectedCluster
     _counts: dict[object, Counter[str]] = field(default_factory=dict, init=False)
 
-    def obstacle(self, pod: Pod) -> Obstacle | None:
+    def obstacle(self, pod: Pod) -> SchedulingObstacle | None:
         """Return the rule that prevents a pod from being scheduled, or None if the pod appears to fit on a node."""
         nodes = [node for node in self.cluster.nodes if not _is_reserved(node, pod)] or self.cluster.nodes
         if not nodes:
@@ -70,7 +77,7 @@ class Placement:
             if rule == "failed":
                 failed = tuple(node for node in nodes if not passes(node))
             if not remaining:
-                return Obstacle(rule=rule, subject=subject, nodes=tuple(nodes), failed=failed, volume=volume)
+                return SchedulingObstacle(rule=rule, subject=subject, nodes=tuple(nodes), failed=failed, volume=volume)
             if rule == "volume" and len(remaining) < len(nodes):
                 volume = subject
             nodes = remaining
@@ -78,12 +85,14 @@ class Placement:
 
     def free(self, node: Node, resource: str) -> float:
         """Return how much of a node's resource has not been requested by any pod."""
-        return quantity(node.status.allocatable.get(resource, "0")) - self._reserved[node.name].get(resource, 0.0)
+        return parse_kubernetes_quantity(node.status.allocatable.get(resource, "0")) - self._reserved[node.name].get(
+            resource, 0.0
+        )
 
     def _rules(self, pod: Pod) -> Iterator[_Rule]:
         yield from _label_rules(pod)
         yield from self._volume_rules(pod)
-        yield _Rule("taint", "", lambda node: not untolerated(node, pod))
+        yield _Rule("taint", "", lambda node: not find_untolerated_taints(node, pod))
         yield _Rule("failed", "", lambda node: node.name not in self._failed)
         yield _Rule("cordon", "", lambda node: not node.spec.unschedulable)
         yield from self._capacity_rules(pod)
@@ -91,7 +100,7 @@ class Placement:
 
     def _volume_rules(self, pod: Pod) -> Iterator[_Rule]:
         for name in pod.spec.claims:
-            claim = self.cluster.find(Claim, pod.namespace, name)
+            claim = self.cluster.find(PersistentVolumeClaim, pod.namespace, name)
             volume = self.cluster.find(PersistentVolume, "", claim.spec.volume_name) if claim else None
             if volume and (required := volume.spec.node_affinity.required):
                 yield _Rule("volume", f"{volume.name} ({required})", partial(_satisfies, required.matches))
@@ -99,7 +108,7 @@ class Placement:
     def _capacity_rules(self, pod: Pod) -> Iterator[_Rule]:
         for port in _host_ports(pod):
             yield _Rule("port", str(port), partial(self._has_free_port, port))
-        for resource, amount in requested(pod.spec).items():
+        for resource, amount in compute_pod_requests(pod.spec).items():
             if amount:
                 yield _Rule("resource", resource, partial(self._has_room, resource, amount))
 
@@ -179,12 +188,12 @@ class Placement:
     def _reserved(self) -> Mapping[str, dict[str, float]]:
         reserved: dict[str, dict[str, float]] = {name: {} for name in self._running}
         for name, pods in self._running.items():
-            for resource, amount in (each for pod in pods for each in requested(pod.spec).items()):
+            for resource, amount in (each for pod in pods for each in compute_pod_requests(pod.spec).items()):
                 reserved[name][resource] = reserved[name].get(resource, 0.0) + amount
         return reserved
 
 
-def untolerated(node: Node, pod: Pod) -> list[Taint]:
+def find_untolerated_taints(node: Node, pod: Pod) -> list[Taint]:
     """Return the custom taints on a node that prevent a pod from being scheduled there."""
     return [
         taint
@@ -219,7 +228,7 @@ def _is_reserved(node: Node, pod: Pod) -> bool:
     selects_nodes = bool(pod.spec.node_selector.keys() - {"kubernetes.io/os", "kubernetes.io/arch"})
     if selects_nodes and pod.spec.node_selector.items() <= labels.items():
         return False
-    return node.spec.unschedulable or bool(untolerated(node, pod))
+    return node.spec.unschedulable or bool(find_untolerated_taints(node, pod))
 
 
 def _host_ports(pod: Pod) -> list[int]:

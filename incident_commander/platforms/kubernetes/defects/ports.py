@@ -2,12 +2,12 @@
 
 import re
 
-from incident_commander.core.kubernetes import Template
+from incident_commander.core.kubernetes import PodTemplate
 
 _LISTEN_PORT_VARIABLE = re.compile(r"((SERVER|HTTP|GRPC|LISTEN|APP|MANAGEMENT_SERVER|METRICS|HEALTH|ADMIN)_)?PORT")
 
 
-def served_by(pod: Template) -> set[int]:
+def list_served_ports(pod: PodTemplate) -> set[int]:
     """Return the ports that a pod's containers declare or set in variables such as `HTTP_PORT`."""
     declared = {port.container_port for container in pod.spec.every for port in container.ports}
     variables = (each for container in pod.spec.every for each in container.env)
@@ -16,7 +16,7 @@ def served_by(pod: Template) -> set[int]:
     }
 
 
-def number_of(port: int | str, pod: Template) -> int | None:
+def resolve_port_number(port: int | str, pod: PodTemplate) -> int | None:
     """Resolve a port name or number to a number. Return None if no container declares the name."""
     if isinstance(port, int) or port.isdecimal():
         return int(port)

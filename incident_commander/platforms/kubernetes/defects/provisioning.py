@@ -24,7 +24,7 @@ def is_leaving(node: Node) -> bool:
     return node.metadata.deletion_timestamp is not None or any(_LEAVING.match(each.key) for each in node.spec.taints)
 
 
-def leaving_since(node: Node) -> datetime | None:
+def find_node_removal_start(node: Node) -> datetime | None:
     """Return when a node was cordoned or its removal began, if the node records it."""
     taints = (each for each in node.spec.taints if _LEAVING.match(each.key) or each.key.endswith("/unschedulable"))
     times = [node.metadata.deletion_timestamp, *map(_time_added, taints)]
@@ -36,7 +36,7 @@ def is_of_platform(key: str) -> bool:
     return _OF_PLATFORM.search(key) is not None
 
 
-def pool_of(node: Node) -> str:
+def find_node_pool(node: Node) -> str:
     """Return the Karpenter NodePool or the EKS node group that defines a node's labels and taints, if there is one."""
     return next((node.metadata.labels[key] for key in _POOL_LABELS if key in node.metadata.labels), "")
 

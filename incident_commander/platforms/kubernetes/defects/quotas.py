@@ -2,9 +2,9 @@
 
 from typing import NamedTuple
 
-from incident_commander.core.kubernetes import PodSpec, ResourceQuota, quantity
+from incident_commander.core.kubernetes import PodSpec, ResourceQuota, parse_kubernetes_quantity
 
-from .view import Cluster
+from .view import InspectedCluster
 
 
 class FullQuota(NamedTuple):
@@ -14,7 +14,7 @@ class FullQuota(NamedTuple):
     resource: str
 
 
-def requested(spec: PodSpec) -> dict[str, float]:
+def compute_pod_requests(spec: PodSpec) -> dict[str, float]:
     """Return the resources that the scheduler reserves for a pod.
 
     Init containers run one at a time, while sidecars run continuously. A request of the whole pod takes precedence.
@@ -25,24 +25,26 @@ def requested(spec: PodSpec) -> dict[str, float]:
         runs_alone = container in spec.init_containers and container.restart_policy != "Always"
         for name, text in (container.resources.limits | container.resources.requests).items():
             if runs_alone:
-                largest_init[name] = max(largest_init.get(name, 0.0), quantity(text))
+                largest_init[name] = max(largest_init.get(name, 0.0), parse_kubernetes_quantity(text))
             else:
-                concurrent[name] = concurrent.get(name, 0.0) + quantity(text)
+                concurrent[name] = concurrent.get(name, 0.0) + parse_kubernetes_quantity(text)
     reserved = {name: max(concurrent.get(name, 0.0), largest_init.get(name, 0.0)) for name in concurrent | largest_init}
-    return reserved | {name: quantity(text) for name, text in spec.resources.requests.items()}
+    return reserved | {name: parse_kubernetes_quantity(text) for name, text in spec.resources.requests.items()}
 
 
-def full_quota(cluster: Cluster, namespace: str, *resources: str, more: float = 1) -> FullQuota | None:
+def find_full_quota(cluster: InspectedCluster, namespace: str, *resources: str, more: float = 1) -> FullQuota | None:
     """Return the first quota that `more` extra units of any of `resources` would exceed, and that resource's name."""
     for quota in cluster.inside(ResourceQuota, namespace):
         for name, hard in quota.status.hard.items():
             is_relevant = name.removeprefix("count/").rpartition("/")[2] in resources
-            if is_relevant and quantity(quota.status.used.get(name, "0")) + more > quantity(hard):
+            if is_relevant and parse_kubernetes_quantity(
+                quota.status.used.get(name, "0")
+            ) + more > parse_kubernetes_quantity(hard):
                 return FullQuota(quota, name)
     return None
 
 
-def amount(resource: str, text: str) -> str:
+def format_resource_amount(resource: str, text: str) -> str:
     """Format an amount of a resource, for example `2 CPUs`, `250m of CPU` or `64Mi of memory`."""
     if resource != "cpu":
         return f"{text} of {resource}"
@@ -51,7 +53,7 @@ def amount(resource: str, text: str) -> str:
     return "1 CPU" if text == "1" else f"{text} CPUs"
 
 
-def usage(quota: ResourceQuota, resource: str) -> str:
+def describe_quota_usage(quota: ResourceQuota, resource: str) -> str:
     """Describe a quota's usage, for example `ResourceQuota team caps pods at 10, with 10 in use`."""
     used = quota.status.used.get(resource, "0")
     return f"ResourceQuota {quota.name} caps {resource} at {quota.status.hard[resource]}, with {used} in use"

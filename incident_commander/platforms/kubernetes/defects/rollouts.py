@@ -3,16 +3,16 @@
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import Container, Pod, Template, Workload, quantity
-from incident_commander.core.kubernetes.revisions import Revision, history, same_release
-from incident_commander.core.texts.wording import listed
-from incident_commander.diagnosis.defects.detected import Aspect, DetectedDefect, anything
+from incident_commander.core.kubernetes import Container, Pod, PodTemplate, Workload, parse_kubernetes_quantity
+from incident_commander.core.kubernetes.revisions import WorkloadRevision, is_same_release, list_workload_revisions
+from incident_commander.core.texts.wording import join_with_and
+from incident_commander.diagnosis.defects.detected import Aspect, DetectedDefect, select_whole_template
 from incident_commander.diagnosis.first_symptoms import is_clearly_after
 
 from .apps import App
-from .kubectl import on
-from .safety import describe, source_of
-from .view import Cluster
+from .kubectl import format_object_command
+from .safety import find_controlling_resource, format_describe_command
+from .view import InspectedCluster
 
 _MAX_DELAY_AFTER_ROLLOUT = timedelta(minutes=10)
 """A defect is attributed to a rollout if it appears within this time. Later defects may have other causes."""
@@ -22,7 +22,7 @@ _MAX_ROLLOUT_AGE = timedelta(hours=6)
 _UNLIMITED = "1E"
 """A quantity that is larger than any real limit."""
 
-_Release = list[Revision]
+_Release = list[WorkloadRevision]
 """A revision, followed by those that only restarted its pods."""
 
 
@@ -34,17 +34,17 @@ class BadRollout:
         later: The revisions that were rolled out after the problem began, and that a rollback undoes too.
     """
 
-    bad: Revision
-    good: Revision
-    later: tuple[Revision, ...]
+    bad: WorkloadRevision
+    good: WorkloadRevision
+    later: tuple[WorkloadRevision, ...]
 
 
-def introduced_by(defect: DetectedDefect, cluster: Cluster) -> BadRollout | None:
+def find_bad_rollout(defect: DetectedDefect, cluster: InspectedCluster) -> BadRollout | None:
     """Return the rollout that introduced a defect, or None if a rollback would not help."""
     app = defect.app
     if app is None or defect.aspect is None or not isinstance(app.owner, Workload):
         return None
-    releases = _releases(history(app.owner, app.stored))
+    releases = _releases(list_workload_revisions(app.owner, app.stored))
     responses, first_symptom = _responses(releases, app, cluster)
     before_symptoms = releases[: len(releases) - len(responses)]
     if len(before_symptoms) < 2:
@@ -59,10 +59,10 @@ def introduced_by(defect: DetectedDefect, cluster: Cluster) -> BadRollout | None
     return None
 
 
-def with_rollback(defect: DetectedDefect, app: App, rollout: BadRollout) -> DetectedDefect:
+def add_rollback_fix(defect: DetectedDefect, app: App, rollout: BadRollout) -> DetectedDefect:
     """Return a defect whose fix is to undo the rollout that introduced it."""
     advice = _rollback_advice(app, rollout)
-    if source := source_of(app.owner):
+    if source := find_controlling_resource(app.owner):
         advice += f" Do this in {source.kind} {source.name}, which controls its pods."
     connective = "Then" if defect.is_symptom else "Alternatively,"
     return replace(
@@ -70,7 +70,7 @@ def with_rollback(defect: DetectedDefect, app: App, rollout: BadRollout) -> Dete
         rollout="" if source else rollout.bad.reference,
         fault="bad_deploy" if defect.fault == "service_down" else defect.fault,
         fix=f"{advice} {connective} {defect.fix[0].lower()}{defect.fix[1:]}",
-        command=describe(source, app.namespace) if source else _rollback_command(app, rollout.good),
+        command=format_describe_command(source, app.namespace) if source else _rollback_command(app, rollout.good),
     )
 
 
@@ -83,31 +83,31 @@ def _rollback_advice(app: App, rollout: BadRollout) -> str:
     if not later:
         return advice
     noun = "revisions" if len(later) > 1 else "revision"
-    return f"{advice} This also undoes the later {noun} {listed(later)}."
+    return f"{advice} This also undoes the later {noun} {join_with_and(later)}."
 
 
-def _rollback_command(app: App, target: Revision) -> str:
-    undo = on(app.owner, "rollout undo", f"--to-revision={target.number}")
+def _rollback_command(app: App, target: WorkloadRevision) -> str:
+    undo = format_object_command(app.owner, "rollout undo", f"--to-revision={target.number}")
     if isinstance(app.owner, Workload) and app.owner.spec.paused:
-        return f"{on(app.owner, 'rollout resume')} && {undo}"
+        return f"{format_object_command(app.owner, 'rollout resume')} && {undo}"
     return undo
 
 
-def _releases(revisions: list[Revision]) -> list[_Release]:
+def _releases(revisions: list[WorkloadRevision]) -> list[_Release]:
     releases: list[_Release] = []
     for revision in revisions:
-        if releases and same_release(releases[-1][0].template, revision.template):
+        if releases and is_same_release(releases[-1][0].template, revision.template):
             releases[-1].append(revision)
         else:
             releases.append([revision])
     return releases
 
 
-def _revisions(releases: list[_Release]) -> list[Revision]:
+def _revisions(releases: list[_Release]) -> list[WorkloadRevision]:
     return [revision for release in releases for revision in release]
 
 
-def _responses(releases: list[_Release], app: App, cluster: Cluster) -> tuple[list[_Release], float | None]:
+def _responses(releases: list[_Release], app: App, cluster: InspectedCluster) -> tuple[list[_Release], float | None]:
     """Return the last releases if they began clearly after the first symptoms, and when those symptoms began."""
     first = len(releases)
     symptom = None
@@ -120,7 +120,7 @@ def _responses(releases: list[_Release], app: App, cluster: Cluster) -> tuple[li
     return releases[first:], symptom
 
 
-def _symptom_before(at: float, app: App, cluster: Cluster) -> float | None:
+def _symptom_before(at: float, app: App, cluster: InspectedCluster) -> float | None:
     """Return when a workload's problem began, if that was clearly before a time."""
     times = [cluster.first_symptoms.before(at, [app.service])]
     unavailable = app.owner.status.condition("Available", "False")
@@ -131,13 +131,15 @@ def _symptom_before(at: float, app: App, cluster: Cluster) -> float | None:
     return min((time for time in times if time), default=None)
 
 
-def _began(revision: Revision, preceding: Revision) -> datetime:
+def _began(revision: WorkloadRevision, preceding: WorkloadRevision) -> datetime:
     """Return when a revision was rolled out. A rollback reuses an older object, so its creation is no guide then."""
     stored = revision.stored
     return stored.created if stored.created >= preceding.stored.created else stored.written
 
 
-def _target(defect: DetectedDefect, app: App, *, earlier: list[Revision], suspects: list[Revision]) -> Revision | None:
+def _target(
+    defect: DetectedDefect, app: App, *, earlier: list[WorkloadRevision], suspects: list[WorkloadRevision]
+) -> WorkloadRevision | None:
     """Return the revision to roll back to, or None if the pods of earlier revisions fail too."""
     if not all(_is_made_by(failing.pod, suspects) for failing in defect.explains):
         return None
@@ -148,15 +150,15 @@ def _target(defect: DetectedDefect, app: App, *, earlier: list[Revision], suspec
     return serving[-1] if serving else None
 
 
-def _is_made_by(pod: Pod, revisions: list[Revision]) -> bool:
+def _is_made_by(pod: Pod, revisions: list[WorkloadRevision]) -> bool:
     return any(revision.made(pod) for revision in revisions)
 
 
-def _is_serving(revision: Revision, app: App) -> bool:
+def _is_serving(revision: WorkloadRevision, app: App) -> bool:
     return any(pod.ready and pod.is_active and revision.made(pod) for pod in app.pods)
 
 
-def _is_timely(began: datetime, defect: DetectedDefect, symptom: float | None, cluster: Cluster) -> bool:
+def _is_timely(began: datetime, defect: DetectedDefect, symptom: float | None, cluster: InspectedCluster) -> bool:
     """Return whether the problem began soon after a rollout. A later rollout resets the times in the pods' status."""
     if symptom is not None:
         return symptom - began.timestamp() < _MAX_DELAY_AFTER_ROLLOUT.total_seconds()
@@ -165,11 +167,13 @@ def _is_timely(began: datetime, defect: DetectedDefect, symptom: float | None, c
     )
 
 
-def _is_ruled_out(release: _Release, target: Revision, aspect: Aspect, app: App, cluster: Cluster) -> bool:
+def _is_ruled_out(
+    release: _Release, target: WorkloadRevision, aspect: Aspect, app: App, cluster: InspectedCluster
+) -> bool:
     """Return whether a release cannot have caused a defect that depends on this aspect of the pod template."""
-    before = Template.model_validate(target.template)
-    after = Template.model_validate(release[0].template)
-    if aspect is not anything:
+    before = PodTemplate.model_validate(target.template)
+    after = PodTemplate.model_validate(release[0].template)
+    if aspect is not select_whole_template:
         return aspect(before) == aspect(after)
     # Timing is the only link between the release and the failure, so look for evidence against it.
     # A restart loads changed ConfigMaps and Secrets, so it is a change of its own.
@@ -177,12 +181,12 @@ def _is_ruled_out(release: _Release, target: Revision, aspect: Aspect, app: App,
     return was_restarted or _has_working_pods(release, app, cluster) or _only_raises_limits(before, after)
 
 
-def _has_working_pods(release: _Release, app: App, cluster: Cluster) -> bool:
+def _has_working_pods(release: _Release, app: App, cluster: InspectedCluster) -> bool:
     failing_owners = {failing.pod.owner for failing in cluster.failing_pods if failing.app is app}
     return any(pod.ready and pod.owner not in failing_owners and _is_made_by(pod, release) for pod in app.pods)
 
 
-def _only_raises_limits(before: Template, after: Template) -> bool:
+def _only_raises_limits(before: PodTemplate, after: PodTemplate) -> bool:
     if len(before.spec.every) != len(after.spec.every):
         return False
     changed = [(old, new) for old, new in zip(before.spec.every, after.spec.every, strict=True) if old != new]
@@ -192,6 +196,7 @@ def _only_raises_limits(before: Template, after: Template) -> bool:
 def _only_got_more(old: Container, new: Container) -> bool:
     limits = old.resources.limits
     is_raised = all(
-        quantity(limit) >= quantity(limits.get(name, _UNLIMITED)) for name, limit in new.resources.limits.items()
+        parse_kubernetes_quantity(limit) >= parse_kubernetes_quantity(limits.get(name, _UNLIMITED))
+        for name, limit in new.resources.limits.items()
     )
     return is_raised and old == new.model_copy(update={"resources": old.resources})

@@ -4,31 +4,31 @@ import re
 import shlex
 from dataclasses import replace
 
-from incident_commander.core.kubernetes import KINDS, Object, Pod, Reference, Service
+from incident_commander.core.kubernetes import KINDS, KubernetesService, Object, ObjectReference, Pod
 from incident_commander.core.kubernetes.workloads import Managed
-from incident_commander.diagnosis.defects.detected import DetectedDefect, side_note_on_response
+from incident_commander.diagnosis.defects.detected import DetectedDefect, demote_to_side_note
 
-from .kubectl import kubectl, on
-from .mutations import mutation_behind
-from .view import Cluster
+from .kubectl import format_kubectl, format_object_command
+from .mutations import find_pod_mutation
+from .view import InspectedCluster
 
 _READ_ONLY_COMMAND = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
 
 
-def made_safe(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect:
+def replace_unsafe_fix(defect: DetectedDefect, cluster: InspectedCluster) -> DetectedDefect:
     """Return a defect whose fix names the source of a setting if changing the setting itself would not last."""
     if response := _of_response(defect, cluster):
         return response
     return _of_injected_container(defect) or _of_mutated_pod(defect, cluster) or _of_controlled_object(defect) or defect
 
 
-def _of_response(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect | None:
+def _of_response(defect: DetectedDefect, cluster: InspectedCluster) -> DetectedDefect | None:
     """Return a side note if someone stopped or isolated something clearly after the first symptoms."""
     if defect.app is None or defect.made_at is None:
         return None
     if cluster.first_symptoms.before(defect.made_at.timestamp(), [defect.service]) is None:
         return None
-    return side_note_on_response(defect, on(defect.about or defect.app.owner, "describe"))
+    return demote_to_side_note(defect, format_object_command(defect.about or defect.app.owner, "describe"))
 
 
 def _of_injected_container(defect: DetectedDefect) -> DetectedDefect | None:
@@ -48,17 +48,21 @@ def _of_injected_container(defect: DetectedDefect) -> DetectedDefect | None:
         f"{defect.fix} An admission webhook injects the container {container.name}, so make the change in the "
         "injector's configuration, or with the pod annotations that the injector reads."
     )
-    return replace(defect, fix=fix, command=on(failing.pod, "describe"))
+    return replace(defect, fix=fix, command=format_object_command(failing.pod, "describe"))
 
 
-def _of_mutated_pod(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect | None:
+def _of_mutated_pod(defect: DetectedDefect, cluster: InspectedCluster) -> DetectedDefect | None:
     """Replace a command that would change the template on the basis of a value that only the pod has."""
-    mutation = mutation_behind(defect, cluster) if defect.app else None
+    mutation = find_pod_mutation(defect, cluster) if defect.app else None
     if mutation is None or (isinstance(mutation.source, Pod) and _READ_ONLY_COMMAND.match(defect.command)):
         return None
     source = mutation.source
     return replace(
-        defect, what=f"{defect.what} {mutation.what}", fix=mutation.fix, command=on(source, "describe"), about=source
+        defect,
+        what=f"{defect.what} {mutation.what}",
+        fix=mutation.fix,
+        command=format_object_command(source, "describe"),
+        about=source,
     )
 
 
@@ -68,23 +72,23 @@ def _of_controlled_object(defect: DetectedDefect) -> DetectedDefect | None:
         return None
     workload = defect.app.owner if defect.app else None
     for target in filter(None, (defect.about, workload)):
-        if target.argument in shlex.split(defect.command) and (source := source_of(target, workload)):
+        if target.argument in shlex.split(defect.command) and (source := find_controlling_resource(target, workload)):
             fix = f"{defect.fix} Make the change in {source.kind} {source.name}, because its controller would undo it."
-            return replace(defect, fix=fix, command=describe(source, target.namespace))
+            return replace(defect, fix=fix, command=format_describe_command(source, target.namespace))
     return None
 
 
-def source_of(target: Object, workload: Object | None = None) -> Reference | None:
+def find_controlling_resource(target: Object, workload: Object | None = None) -> ObjectReference | None:
     """Return the custom resource from which a controller writes an object, or None if people write it."""
     if isinstance(target, Managed):
         return target.controller
-    if isinstance(target, Service) and isinstance(workload, Managed):
+    if isinstance(target, KubernetesService) and isinstance(workload, Managed):
         is_steered = any(key.endswith("pod-template-hash") for key in target.spec.selector)
         return workload.controller if is_steered else None
     owner = target.owner
     return owner if owner and owner.kind not in KINDS and not isinstance(target, Pod) else None
 
 
-def describe(source: Reference, namespace: str) -> str:
+def format_describe_command(source: ObjectReference, namespace: str) -> str:
     """Return the command that shows a custom resource."""
-    return kubectl(namespace, "describe", f"{source.qualified_kind.lower()}/{source.name}")
+    return format_kubectl(namespace, "describe", f"{source.qualified_kind.lower()}/{source.name}")

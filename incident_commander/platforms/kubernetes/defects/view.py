@@ -13,20 +13,20 @@ from incident_commander.core.kubernetes import (
     ClusterState,
     DaemonSet,
     EndpointSlice,
-    Event,
+    KubernetesEvent,
+    KubernetesService,
     Node,
     Object,
     Pod,
     Selector,
-    Service,
 )
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 
-from .addresses import Address, addresses_in
-from .apps import App, apps_in
-from .failing_pods import FailingPods, failing_pods_of
-from .names import Names
+from .addresses import CalledAddress, find_pod_addresses
+from .apps import App, list_cluster_apps
+from .failing_pods import FailingPods, group_failing_pods
+from .names import SimilarNameIndex
 from .provisioning import is_leaving
 
 T = TypeVar("T", bound=Object)
@@ -40,16 +40,16 @@ _MAX_SEARCHED_CHARS = 1000
 
 
 @dataclass(frozen=True, slots=True)
-class Call:
+class ServiceCall:
     """An address in a workload's environment, and the Service that it refers to (None if no Service matches)."""
 
     caller: App
-    address: Address
-    service: Service | None
+    address: CalledAddress
+    service: KubernetesService | None
 
 
 @dataclass(frozen=True, eq=False)
-class Cluster:
+class InspectedCluster:
     """The state of a cluster, combined with logs, dependencies and alerts from other sources.
 
     Attributes:
@@ -62,10 +62,10 @@ class Cluster:
     callees: Mapping[ServiceName, frozenset[ServiceName]] = field(default_factory=dict)
     alerting: frozenset[ServiceName] = frozenset()
     first_symptoms: FirstSymptoms = field(default_factory=FirstSymptoms)
-    _names: dict[str, Names] = field(default_factory=dict, init=False)
+    _names: dict[str, SimilarNameIndex] = field(default_factory=dict, init=False)
     _indexes: dict[object, object] = field(default_factory=dict, init=False)
 
-    def index(self, build: Callable[["Cluster"], Index]) -> Index:
+    def index(self, build: Callable[["InspectedCluster"], Index]) -> Index:
         """Return an index that another module defines, and build it only once."""
         if build not in self._indexes:
             self._indexes[build] = build(self)
@@ -79,7 +79,7 @@ class Cluster:
     @cached_property
     def apps(self) -> list[App]:
         """The workloads with their pods."""
-        return apps_in(self.state)
+        return list_cluster_apps(self.state)
 
     @cached_property
     def failing_pods(self) -> list[FailingPods]:
@@ -89,7 +89,7 @@ class Cluster:
         def is_expected(group: FailingPods) -> bool:
             return isinstance(group.app.owner, DaemonSet) and group.pod.spec.node_name in leaving
 
-        groups = (group for app in self.apps for group in failing_pods_of(app, self.now, self.events))
+        groups = (group for app in self.apps for group in group_failing_pods(app, self.now, self.events))
         return [group for group in groups if not is_expected(group)]
 
     @cached_property
@@ -107,13 +107,13 @@ class Cluster:
         return by_node
 
     @cached_property
-    def calls(self) -> list[Call]:
+    def calls(self) -> list[ServiceCall]:
         """The addresses in the environment of every workload that should be running."""
         return [
-            Call(app, address, self.find(Service, *address.service(app.namespace)))
+            ServiceCall(app, address, self.find(KubernetesService, *address.service(app.namespace)))
             for app in self.apps
             if app.desired_pods
-            for address in addresses_in(app.template)
+            for address in find_pod_addresses(app.template)
         ]
 
     @cached_property
@@ -154,33 +154,33 @@ class Cluster:
         candidates = min((self._labelled.get(key, []) for key in keys), key=len)
         return [*dict.fromkeys(app for app, labels in candidates if selector.matches(labels))]
 
-    def behind(self, service: Service) -> list[App]:
+    def behind(self, service: KubernetesService) -> list[App]:
         """Return the workloads that a Service selects."""
         return self._behind.get(service.path, [])
 
-    def calls_to(self, service: Service) -> list[Call]:
+    def calls_to(self, service: KubernetesService) -> list[ServiceCall]:
         """Return the configured addresses that refer to a Service."""
         return self._calls_by_service.get(service.path, [])
 
-    def has_endpoints(self, service: Service) -> bool:
+    def has_endpoints(self, service: KubernetesService) -> bool:
         """Return whether the EndpointSlices of a Service list a ready endpoint."""
         return (service.namespace, service.name) in self._with_endpoints
 
-    def services_of(self, app: App) -> list[Service]:
+    def services_of(self, app: App) -> list[KubernetesService]:
         """Return the Services that select a workload."""
         return self._services.get(app, [])
 
-    def services_named(self, name: str) -> list[Service]:
+    def services_named(self, name: str) -> list[KubernetesService]:
         """Return the Services with this name in any namespace."""
         return self._services_by_name.get(name, [])
 
-    def service_names(self, namespace: str) -> Names:
+    def service_names(self, namespace: str) -> SimilarNameIndex:
         """Return a searchable index of the Service names in a namespace."""
         if namespace not in self._names:
-            self._names[namespace] = Names(each.name for each in self.inside(Service, namespace))
+            self._names[namespace] = SimilarNameIndex(each.name for each in self.inside(KubernetesService, namespace))
         return self._names[namespace]
 
-    def events(self, about: Object) -> list[Event]:
+    def events(self, about: Object) -> list[KubernetesEvent]:
         """Return an object's events, latest first, excluding those of an earlier object with the same name."""
         by_name = self._events.get((about.kind, about.namespace, about.name), ())
         events = [event for event in by_name if _is_about_instance(event, about)]
@@ -190,7 +190,7 @@ class Cluster:
         """Return a workload's logs since the given time, latest first."""
         return [record for record in reversed(self._output.get(app.service, ())) if record.at >= since]
 
-    def _servers(self, call: Call) -> list[App]:
+    def _servers(self, call: ServiceCall) -> list[App]:
         """Return the workloads behind an address, or else the workload that has the name of its host."""
         if call.service and self.behind(call.service):
             return self.behind(call.service)
@@ -202,15 +202,15 @@ class Cluster:
     def _named(self) -> Mapping[tuple[str, str], dict[str, Object]]:
         by_name: defaultdict[tuple[str, str], dict[str, Object]] = defaultdict(dict)
         for kind, objects in self.state.objects.items():
-            if kind == Event.kind:
+            if kind == KubernetesEvent.kind:
                 continue
             for each in objects:
                 by_name[kind, each.namespace][each.name] = each
         return by_name
 
     @cached_property
-    def _calls_by_service(self) -> Mapping[str, list[Call]]:
-        by_service: defaultdict[str, list[Call]] = defaultdict(list)
+    def _calls_by_service(self) -> Mapping[str, list[ServiceCall]]:
+        by_service: defaultdict[str, list[ServiceCall]] = defaultdict(list)
         for call in self.calls:
             if call.service:
                 by_service[call.service.path].append(call)
@@ -226,23 +226,23 @@ class Cluster:
 
     @cached_property
     def _behind(self) -> Mapping[str, list[App]]:
-        selecting = (each for each in self.state.of(Service) if each.spec.selector)
+        selecting = (each for each in self.state.of(KubernetesService) if each.spec.selector)
         return {
             each.path: self.selected(each.namespace, Selector(matchLabels=each.spec.selector)) for each in selecting
         }
 
     @cached_property
-    def _services(self) -> Mapping[App, list[Service]]:
-        by_app: defaultdict[App, list[Service]] = defaultdict(list)
-        for service in self.state.of(Service):
+    def _services(self) -> Mapping[App, list[KubernetesService]]:
+        by_app: defaultdict[App, list[KubernetesService]] = defaultdict(list)
+        for service in self.state.of(KubernetesService):
             for app in self.behind(service):
                 by_app[app].append(service)
         return by_app
 
     @cached_property
-    def _services_by_name(self) -> Mapping[str, list[Service]]:
-        by_name: defaultdict[str, list[Service]] = defaultdict(list)
-        for service in self.state.of(Service):
+    def _services_by_name(self) -> Mapping[str, list[KubernetesService]]:
+        by_name: defaultdict[str, list[KubernetesService]] = defaultdict(list)
+        for service in self.state.of(KubernetesService):
             by_name[service.name].append(service)
         return by_name
 
@@ -265,9 +265,9 @@ class Cluster:
         return by_label
 
     @cached_property
-    def _events(self) -> Mapping[tuple[str, str, str], list[Event]]:
-        by_object: defaultdict[tuple[str, str, str], list[Event]] = defaultdict(list)
-        for event in self.state.of(Event):
+    def _events(self) -> Mapping[tuple[str, str, str], list[KubernetesEvent]]:
+        by_object: defaultdict[tuple[str, str, str], list[KubernetesEvent]] = defaultdict(list)
+        for event in self.state.of(KubernetesEvent):
             about = event.involved_object
             by_object[about.kind, about.namespace, about.name].append(event)
         return by_object
@@ -280,7 +280,7 @@ class Cluster:
         return by_service
 
 
-def _is_about_instance(event: Event, about: Object) -> bool:
+def _is_about_instance(event: KubernetesEvent, about: Object) -> bool:
     if event.involved_object.uid:
         return event.involved_object.uid == about.metadata.uid
     return event.last >= about.created

@@ -10,21 +10,21 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from incident_commander.core.kubernetes import ClusterState, Event, Pod
-from incident_commander.core.telemetry import LAST_WORDS, LogRecord, Window, as_sample
-from incident_commander.telemetry.fields import moment
-from incident_commander.telemetry.log_parsing.continuations import with_headers_joined
+from incident_commander.core.kubernetes import ClusterState, KubernetesEvent, Pod
+from incident_commander.core.telemetry import LAST_WORDS, LogRecord, Window, mark_logs_as_sample
+from incident_commander.telemetry.fields import parse_time_field
+from incident_commander.telemetry.log_parsing.continuations import join_header_lines
 from incident_commander.telemetry.log_parsing.lines import read_line
-from incident_commander.telemetry.log_parsing.records import fields_in, time_in
+from incident_commander.telemetry.log_parsing.records import find_time_field, parse_line_fields
 
 from ..client.client import Kube
 from ..client.errors import KubeError
 from ..client.redaction import Redactors
-from .states import chronic_pods, has_failed
+from .states import find_chronic_pods, has_failed
 
-MOST_LOGS = 48
+MAX_LOGS = 48
 _PODS_IN_TROUBLE = 2
-_LINES, _MOST_BYTES, _BASELINE_BYTES = 300, 2_000_000, 60_000
+_LINES, _MAX_LOG_BYTES, _BASELINE_BYTES = 300, 2_000_000, 60_000
 _LAST_SECONDS = 10.0
 _STAMPED = re.compile(r"^(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d)) (.*\S)", re.MULTILINE)
 _NO_LOG = ("Request log error:", "unable to retrieve container logs")
@@ -41,62 +41,64 @@ class _Log:
     troubled: bool
 
 
-async def container_logs(kube: Kube, state: ClusterState, window: Window) -> tuple[list[LogRecord], list[KubeError]]:
+async def read_container_logs(
+    kube: Kube, state: ClusterState, window: Window
+) -> tuple[list[LogRecord], list[KubeError]]:
     """Return the containers' log records and the errors from reading them.
 
     If several errors have the same remedy, only the first is returned.
     """
-    wanted = await asyncio.to_thread(_wanted, state, window)
+    wanted = await asyncio.to_thread(_choose_logs, state, window)
     redact = await asyncio.to_thread(Redactors, state)
     errors: dict[str, KubeError] = {}
 
     async def read(log: _Log) -> list[LogRecord]:
         try:
-            lines = _stamped(await _text(kube, log, window))
+            lines = _parse_stamped_lines(await _text(kube, log, window))
             return await asyncio.to_thread(_records, log, lines, state, redact, window)
         except KubeError as error:
             if log.troubled or error.status not in (400, 404):  # a healthy pod may have ended since the list
                 errors.setdefault(error.remedy, error)
             return []
 
-    found = await asyncio.gather(*map(read, wanted[:MOST_LOGS]))
-    if left := sum(log.troubled for log in wanted[MOST_LOGS:]):
+    found = await asyncio.gather(*map(read, wanted[:MAX_LOGS]))
+    if left := sum(log.troubled for log in wanted[MAX_LOGS:]):
         reason = f"Kubernetes {kube.name}: the logs of {left} more failing containers were not read"
         errors[""] = KubeError(reason, "read fewer namespaces, or connect a log store")
     return [record for records in found for record in records], list(errors.values())
 
 
-def dumped_logs(texts: Mapping[tuple[str, str], str], state: ClusterState, window: Window) -> list[LogRecord]:
+def parse_dumped_logs(texts: Mapping[tuple[str, str], str], state: ClusterState, window: Window) -> list[LogRecord]:
     """Parse the logs from `kubectl cluster-info dump`. `texts` is keyed by `namespace/pod` and container name."""
     if not texts:
         return []
     redact, records = Redactors(state), list[LogRecord]()
-    for rank, log in enumerate(_wanted(with_chronic_pods(state), window)):
+    for rank, log in enumerate(_choose_logs(include_chronic_pods(state), window)):
         status = next(each for each in log.pod.statuses if each.name == log.container)
         running, ended = status.state.running, status.ended
         # The dump has one log for each container: that of its present run, or of its last if it is not running.
-        if (log.ended and running) or (rank >= MOST_LOGS and not log.troubled):
+        if (log.ended and running) or (rank >= MAX_LOGS and not log.troubled):
             continue
         began = running and running.started_at
         at = (ended.finished_at if log.ended and ended else None if log.troubled else began) or state.at
-        lines = _dated(texts.get((log.pod.path, log.container), ""), at, state.at)
+        lines = _date_unstamped_lines(texts.get((log.pod.path, log.container), ""), at, state.at)
         records += _records(log, lines, state, redact, window)
     return records
 
 
-def with_chronic_pods(state: ClusterState) -> ClusterState:
+def include_chronic_pods(state: ClusterState) -> ClusterState:
     """Return the cluster state without its events.
 
     Events are used to recognise and skip pods that have been crashing for a long time. Without the events, the logs of
     those pods are read too.
     """
-    return replace(state, objects={**state.objects, Event.kind: ()})
+    return replace(state, objects={**state.objects, KubernetesEvent.kind: ()})
 
 
-def _wanted(state: ClusterState, window: Window) -> list[_Log]:
+def _choose_logs(state: ClusterState, window: Window) -> list[_Log]:
     ranked: list[tuple[bool, int, _Log]] = []
     taken: Counter[tuple[str, str, str, bool]] = Counter()
-    chronic = chronic_pods(state, window)
+    chronic = find_chronic_pods(state, window)
     for pod in sorted(state.of(Pod), key=lambda each: each.created, reverse=True):
         if pod.metadata.deletion_timestamp is not None or f"Pod {pod.path}" in chronic:
             continue
@@ -127,18 +129,18 @@ async def _text(kube: Kube, log: _Log, window: Window) -> str:
         body = await kube.request("get", "pods/log", log.pod.metadata.namespace, log.pod.metadata.name, query | limits)
         return body if len(body) < most else body.rpartition(b"\n")[0]  # half of a secret would not be recognised
 
-    text = await part(_MOST_BYTES, tailLines=str(_LINES))
+    text = await part(_MAX_LOG_BYTES, tailLines=str(_LINES))
     if text.count(b"\n") >= _LINES:
         # Without the start of the window, an error that is always there would look new.
         text = await part(_BASELINE_BYTES) + b"\n" + text
     return text.decode("utf-8", "replace")
 
 
-def _stamped(text: str) -> Iterator[tuple[datetime, str]]:
+def _parse_stamped_lines(text: str) -> Iterator[tuple[datetime, str]]:
     return ((datetime.fromisoformat(stamp), line) for stamp, line in dict.fromkeys(_STAMPED.findall(text)))
 
 
-def _dated(text: str, undated: datetime, latest: datetime) -> Iterator[tuple[datetime, str]]:
+def _date_unstamped_lines(text: str, undated: datetime, latest: datetime) -> Iterator[tuple[datetime, str]]:
     """Yield the last lines of a log that lacks kubelet timestamps, as (time, line) pairs.
 
     A line that contains no time gets the time of the previous line.
@@ -147,7 +149,7 @@ def _dated(text: str, undated: datetime, latest: datetime) -> Iterator[tuple[dat
     for line in text.rstrip().rsplit("\n", _LINES)[-_LINES:]:
         if line.strip() and not line.startswith(_NO_LOG):
             stamped = _STAMPED.match(line)
-            at = (moment(stamped[1]) if stamped else time_in(fields_in(line) or {})[1]) or at
+            at = (parse_time_field(stamped[1]) if stamped else find_time_field(parse_line_fields(line) or {})[1]) or at
             yield min(at, latest), stamped[2] if stamped else line
 
 
@@ -157,7 +159,7 @@ def _records(
     service = state.service(log.pod)
     about = f"container {log.container} of Pod {log.pod.path}"
     records, read = [], list(lines)
-    for written, line in with_headers_joined(read):
+    for written, line in join_header_lines(read):
         at = written.astimezone(window.start.tzinfo)
         if window.start <= at < window.end:
             record = read_line(redact(service, line), at, service, state.source)
@@ -165,7 +167,7 @@ def _records(
     if log.ended and records:
         last = _last_words(records)
         records[last] = replace(records[last], attributes=(*records[last].attributes, (LAST_WORDS, about)))
-    return as_sample(records) if len(read) >= _LINES else records
+    return mark_logs_as_sample(records) if len(read) >= _LINES else records
 
 
 def _last_words(records: list[LogRecord]) -> int:

@@ -7,7 +7,7 @@ from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..client.client import Kube
 from ..client.errors import KubeError
-from ..client.mirror import Mirror
+from ..client.mirror import ObjectMirror
 
 _DISCOVERY_SECONDS = 300.0
 """How long it may take until a newly installed operator is noticed."""
@@ -19,7 +19,7 @@ class CustomResources:
     def __init__(self, kube: Kube) -> None:
         self._kube = kube
         self._served: TtlCache[None, dict[str, bool]] = TtlCache(_DISCOVERY_SECONDS)
-        self._mirrors: dict[tuple[str, str], Mirror[Custom]] = {}
+        self._mirrors: dict[tuple[str, str], ObjectMirror[Custom]] = {}
 
     async def read(self) -> tuple[dict[str, list[Object]], list[KubeError]]:
         """Return the unredacted objects, keyed by their qualified kind, and any errors."""
@@ -33,8 +33,8 @@ class CustomResources:
             for resource, is_namespaced in served.items()
             for namespace in (kube.cluster.namespaces if is_namespaced else ()) or ("",)
         ]
-        self._mirrors = {key: self._mirrors.get(key) or Mirror(kube, Custom, *key) for key in keys}
-        answers = await asyncio.gather(*map(_listed, self._mirrors.values()))
+        self._mirrors = {key: self._mirrors.get(key) or ObjectMirror(kube, Custom, *key) for key in keys}
+        answers = await asyncio.gather(*map(_read_mirror, self._mirrors.values()))
         objects: dict[str, list[Object]] = {}
         for found in (each for answer in answers if isinstance(answer, list) for each in answer):
             objects.setdefault(found.qualified_kind, []).append(found)
@@ -45,7 +45,7 @@ class CustomResources:
         self._served.close()
 
 
-async def _listed(mirror: Mirror[Custom]) -> list[Custom] | KubeError:
+async def _read_mirror(mirror: ObjectMirror[Custom]) -> list[Custom] | KubeError:
     try:
         return await mirror.read()
     except KubeError as error:

@@ -12,7 +12,7 @@ from incident_commander.core.kubernetes import Object
 from incident_commander.core.kubernetes.parts import Part
 from incident_commander.core.telemetry import Change, Gap, GitOps
 from incident_commander.diagnosis.changes.reverting import COMMIT
-from incident_commander.telemetry.repositories.revisions import revision_of
+from incident_commander.telemetry.repositories.revisions import find_deployed_revision
 
 from ..client.client import Kube
 from ..client.errors import KubeError
@@ -25,7 +25,7 @@ _SLACK, _HEALTH_CHECKS = timedelta(seconds=30), timedelta(minutes=10)
 `_SLACK` is the maximum delay between an Argo CD sync and the creation of its ReplicaSet. `_HEALTH_CHECKS` is the
 maximum delay between a rollout and Flux recording the result.
 """
-_MOST_OWNERS = 50
+_MAX_OWNERS = 50
 _NAME = re.compile(r"(?:([a-z0-9-]{1,63})/)?([a-z0-9][a-z0-9.-]{0,252})")
 _FULL_COMMIT = re.compile(r"(?<![0-9a-f])[0-9a-f]{40}$")
 """A pattern for the commit at the end of an Argo CD revision or of Flux's `main@sha1:...`.
@@ -74,21 +74,23 @@ class _Owner(Object):
     status: _Status = _Status()
 
 
-async def with_commits(kube: Kube, changes: Sequence[Change]) -> tuple[list[Change], tuple[Gap, ...]]:
+async def add_gitops_commits(kube: Kube, changes: Sequence[Change]) -> tuple[list[Change], tuple[Gap, ...]]:
     """Add the commit to each rollout that Argo CD or Flux manages.
 
     No gap is reported if the Argo CD or Flux object does not exist or access to it is denied.
     """
     latest_first = (each.gitops for each in reversed(changes) if each.gitops)
-    owners = list(dict.fromkeys((each.kind, each.name) for each in latest_first))[:_MOST_OWNERS]
+    owners = list(dict.fromkeys((each.kind, each.name) for each in latest_first))[:_MAX_OWNERS]
     read = dict(zip(owners, await asyncio.gather(*(_read(kube, *each) for each in owners)), strict=True))
     found = []
     for change in changes:
         if gitops := change.gitops:
-            built = revision_of(change)
+            built = find_deployed_revision(change)
             gitops = gitops.updated({"built_from": next(filter(COMMIT.fullmatch, built.names if built else ()), "")})
             if isinstance(owner := read.get((gitops.kind, gitops.name)), _Owner):
-                gitops = (_synced if gitops.tool == "Argo CD" else _reconciled)(gitops, owner.status, change.at)
+                gitops = (_add_argo_commit if gitops.tool == "Argo CD" else _add_flux_commit)(
+                    gitops, owner.status, change.at
+                )
         found.append(change.updated({"gitops": gitops}) if gitops else change)
     errors = {each.remedy: each for each in read.values() if isinstance(each, KubeError)}
     return found, tuple(Gap(signal="details", reason=each.reason, remedy=each.remedy) for each in errors.values())
@@ -109,7 +111,7 @@ async def _read(kube: Kube, kind: str, path: str) -> _Owner | KubeError | None:
     return await _read(kube, "Kustomization", "/".join(applied_by))
 
 
-def _synced(gitops: GitOps, status: _Status, at: datetime) -> GitOps:
+def _add_argo_commit(gitops: GitOps, status: _Status, at: datetime) -> GitOps:
     """Add the commit of the Argo CD sync during which the rollout began. A running sync is not yet in the history."""
     operation = status.operation_state
     syncs = [(operation.started_at, operation.finished_at or at, operation.sync_result)]
@@ -122,7 +124,7 @@ def _synced(gitops: GitOps, status: _Status, at: datetime) -> GitOps:
     return gitops
 
 
-def _reconciled(gitops: GitOps, status: _Status, at: datetime) -> GitOps:
+def _add_flux_commit(gitops: GitOps, status: _Status, at: datetime) -> GitOps:
     """Add the commit that Flux first applied around the time of the rollout. Fall back to Flux's latest commit."""
     near = [
         (abs(each.first_reconciled - at), each.metadata)

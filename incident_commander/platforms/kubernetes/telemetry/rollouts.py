@@ -9,11 +9,16 @@ from pydantic import JsonValue
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
-from incident_commander.core.kubernetes import ClusterState, Manager, Pod, StoredRevision, Template, Workload
-from incident_commander.core.kubernetes.revisions import Revision, history, restarted, same_release
+from incident_commander.core.kubernetes import ClusterState, Manager, Pod, PodTemplate, StoredRevision, Workload
+from incident_commander.core.kubernetes.revisions import (
+    WorkloadRevision,
+    add_restart_annotation,
+    is_same_release,
+    list_workload_revisions,
+)
 from incident_commander.core.privacy.secret_patterns import HIDDEN
-from incident_commander.core.telemetry import Change, ChangeKind, ReleaseStep, Window, steps_from
-from incident_commander.diagnosis.changes.managers import gitops_of
+from incident_commander.core.telemetry import Change, ChangeKind, ReleaseStep, Window, build_release_steps
+from incident_commander.diagnosis.changes.managers import find_gitops_owner
 
 from ..client.redaction import is_setting
 from .states import is_failing
@@ -22,11 +27,11 @@ _Path = tuple[str, ...]
 _FREE_TEXT = frozenset({"env", "args", "command", "annotations", "httpHeaders", "volumeAttributes", "options"})
 """The fields that might contain secrets."""
 _FLAG = re.compile(r"--([a-z][\w.-]*)=(.*)", re.DOTALL)
-_MOST_FIELDS = 40
-_LONGEST_START = timedelta(minutes=5)
+_MAX_FIELDS = 40
+_MAX_STARTUP_TIME = timedelta(minutes=5)
 
 
-def rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
+def list_rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
     """Yield the rollouts that began in the window.
 
     Creations and restarts are given the kind `scaling`, because they cannot be rolled back.
@@ -36,7 +41,7 @@ def rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
     for workload in state.of(Workload):
         stored_revisions = stored[workload.metadata.uid]
         pods = [pod for owner in (workload, *stored_revisions) for pod in active_pods[owner.metadata.uid]]
-        yield from _rollouts_of(state, workload, history(workload, stored_revisions), pods, window)
+        yield from _rollouts_of(state, workload, list_workload_revisions(workload, stored_revisions), pods, window)
 
 
 def _revisions_by_owner(state: ClusterState) -> defaultdict[str, list[StoredRevision]]:
@@ -56,7 +61,7 @@ def _active_pods_by_owner(state: ClusterState) -> defaultdict[str, list[Pod]]:
 
 
 def _rollouts_of(
-    state: ClusterState, workload: Workload, revisions: list[Revision], pods: list[Pod], window: Window
+    state: ClusterState, workload: Workload, revisions: list[WorkloadRevision], pods: list[Pod], window: Window
 ) -> Iterator[Change]:
     """Yield a change for each revision of one workload that was rolled out in the window."""
     for index, revision in enumerate(revisions):
@@ -78,18 +83,18 @@ def _rollouts_of(
             source=state.source or "kubernetes",  # The objects of a recorded case name no source.
             failure=_failure(workload, [revision, *later], pods, window) if is_release else "",
             steps=_steps(revision, pods, at) if is_release and not later else (),
-            gitops=gitops_of(workload),
+            gitops=find_gitops_owner(workload),
         )
 
 
 class _Rollout:
     """Describes how a revision differs from the pod template before it, which is None if it is no longer stored."""
 
-    def __init__(self, revision: Revision, previous: JsonObject | None) -> None:
+    def __init__(self, revision: WorkloadRevision, previous: JsonObject | None) -> None:
         self._template = revision.template
         self._previous = previous
         self._is_creation = revision.number == 1
-        self._is_restart = previous is not None and same_release(previous, self._template)
+        self._is_restart = previous is not None and is_same_release(previous, self._template)
 
     @property
     def is_release(self) -> bool:
@@ -120,27 +125,27 @@ class _Rollout:
         return "\n".join(lines)
 
 
-def _steps(revision: Revision, pods: list[Pod], began: datetime) -> tuple[ReleaseStep, ...]:
+def _steps(revision: WorkloadRevision, pods: list[Pod], began: datetime) -> tuple[ReleaseStep, ...]:
     """Return the times at which a revision's pods first became ready.
 
-    Each time is capped at `_LONGEST_START` after the pod was created. Kubernetes records only a pod's latest transition
+    Each time is capped at `_MAX_STARTUP_TIME` after the pod was created. Kubernetes records only a pod's latest transition
     to ready. A transition long after creation therefore means that the pod had already been ready earlier.
     """
     ready = ((pod, pod.status.condition("Ready", "True")) for pod in pods if revision.made(pod))
-    return steps_from(
-        (max(began, min(condition.last_transition_time or pod.created, pod.created + _LONGEST_START)), pod.name)
+    return build_release_steps(
+        (max(began, min(condition.last_transition_time or pod.created, pod.created + _MAX_STARTUP_TIME)), pod.name)
         for pod, condition in ready
         if condition is not None
     )
 
 
-def _failure(workload: Workload, release: list[Revision], pods: list[Pod], window: Window) -> str:
+def _failure(workload: Workload, release: list[WorkloadRevision], pods: list[Pod], window: Window) -> str:
     """Describe how a rollout is failing, for `Change.failure`. Return an empty string if it is not failing.
 
     `release` contains the rollout's revision and all later revisions. A failure is reported only if the later revisions
     are merely restarts.
     """
-    if not all(same_release(each.template, workload.spec.template) for each in release):
+    if not all(is_same_release(each.template, workload.spec.template) for each in release):
         return ""
     new: list[Pod] = []
     old: list[Pod] = []
@@ -173,7 +178,9 @@ def _writer(workload: Workload) -> Manager:
     return max(writers, key=lambda each: each.time or workload.created, default=Manager())
 
 
-def _began(revision: Revision, earlier: list[Revision], later: list[Revision], writer: Manager) -> datetime | None:
+def _began(
+    revision: WorkloadRevision, earlier: list[WorkloadRevision], later: list[WorkloadRevision], writer: Manager
+) -> datetime | None:
     """Return the time at which a rollout began, or None if it can no longer be determined.
 
     A rollback reuses the object that stores an old revision, and Kubernetes does not record when that happened. The
@@ -191,21 +198,21 @@ def _began(revision: Revision, earlier: list[Revision], later: list[Revision], w
 
 def _images(old: JsonObject | None, new: JsonObject) -> list[tuple[str, str]]:
     """Return the changed images as (old, new) pairs."""
-    before = {each.name: each.image for each in Template.model_validate(old or {}).spec.every}
-    pairs = ((before.get(each.name, ""), each.image) for each in Template.model_validate(new).spec.every)
+    before = {each.name: each.image for each in PodTemplate.model_validate(old or {}).spec.every}
+    pairs = ((before.get(each.name, ""), each.image) for each in PodTemplate.model_validate(new).spec.every)
     return [(was, image) for was, image in dict.fromkeys(pairs) if was != image]
 
 
 def _diff(old: JsonObject, new: JsonObject) -> Iterator[str]:
     """Yield the lines of a YAML diff of all changed fields except images."""
-    before, after = (dict(_fields(restarted(each, ""), ())) for each in (old, new))
+    before, after = (dict(_fields(add_restart_annotation(each, ""), ())) for each in (old, new))
     changed = [path for path in before | after if before.get(path) != after.get(path) and path[-1] != "image"]
-    for path in sorted(changed, key=lambda each: each[0] != "spec")[:_MOST_FIELDS]:
+    for path in sorted(changed, key=lambda each: each[0] != "spec")[:_MAX_FIELDS]:
         yield f"@@ template.yaml {'.'.join(path[:-1])} @@"
         for sign, age, fields in (("-", "old", before), ("+", "new", after)):
             if path in fields:
                 yield f"{sign}{path[-1]}: {fields[path] if _may_show(path, fields[path]) else f'{age} {HIDDEN}'}"
-    if len(changed) > _MOST_FIELDS:
+    if len(changed) > _MAX_FIELDS:
         yield CUT_NOTE
 
 

@@ -9,25 +9,34 @@ from decimal import Decimal
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.kubernetes import KINDS, ClusterState, Object
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window, gaps_of
-from incident_commander.core.texts.wording import counted, listed
-from incident_commander.diagnosis.defects.lasting import lasting
+from incident_commander.core.telemetry import (
+    Change,
+    Gap,
+    Incomplete,
+    LogRecord,
+    Signal,
+    Topology,
+    Window,
+    get_result_gaps,
+)
+from incident_commander.core.texts.wording import format_count, join_with_and
+from incident_commander.diagnosis.defects.lasting import select_lasting_defects
 from incident_commander.telemetry.source import LastSeen, SourceState
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from ..client.answers import Page
+from ..client.answers import ObjectPage
 from ..client.client import Kube
 from ..client.errors import KubeError
-from ..client.mirror import Mirror
-from ..client.redaction import redacted
+from ..client.mirror import ObjectMirror
+from ..client.redaction import redact_cluster_state
 from ..client.rights import READ, WORKLOADS
-from ..defects.defects import causes_in
-from ..defects.view import Cluster
-from .container_logs import container_logs, with_chronic_pods
+from ..defects.defects import find_cluster_causes
+from ..defects.view import InspectedCluster
+from .container_logs import include_chronic_pods, read_container_logs
 from .custom_resources import CustomResources
-from .gitops import with_commits
-from .rollouts import rollouts
-from .topology import topology_of
+from .gitops import add_gitops_commits
+from .rollouts import list_rollouts
+from .topology import build_cluster_topology
 
 _List = tuple[str, str]
 """The (kind, namespace) key of an object list. An empty namespace means all namespaces."""
@@ -46,7 +55,7 @@ class KubernetesSource:
     def __init__(self, kube: Kube, fresh_seconds: float = 10.0) -> None:
         self._kube = kube
         self._mirrors = {
-            (name, namespace): Mirror(kube, kind.type, kind.resource, namespace)
+            (name, namespace): ObjectMirror(kube, kind.type, kind.resource, namespace)
             for name, kind in KINDS.items()
             for namespace in (kube.cluster.namespaces if kind.is_namespaced else ()) or ("",)
         }
@@ -72,27 +81,27 @@ class KubernetesSource:
             if not state.complete:
                 raise SourceUnavailable(*gaps)
             if self._redacted is None or self._redacted[0] != state.objects:
-                self._redacted = state.objects, (await asyncio.to_thread(redacted, state)).objects
+                self._redacted = state.objects, (await asyncio.to_thread(redact_cluster_state, state)).objects
             return Incomplete((replace(state, objects=self._redacted[1]),), gaps)
 
         return await self._cluster.get(None, read)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         state, gaps = await self._read("logs", "pods", "events")
-        lines, errors = await container_logs(self._kube, state, window)
+        lines, errors = await read_container_logs(self._kube, state, window)
         return Incomplete(sorted(lines, key=lambda each: each.at), (*gaps, *_gaps("logs", errors)))
 
     async def output(self, window: Window) -> tuple[LogRecord, ...]:
         """Return a window's container logs, including logs from pods that were crashing before the window began."""
         state, _ = await self._state(("Pod",))  # `cluster` reports what cannot be listed
-        lines, errors = await container_logs(self._kube, with_chronic_pods(state), window)
+        lines, errors = await read_container_logs(self._kube, include_chronic_pods(state), window)
         return Incomplete(sorted(lines, key=lambda each: each.at), _gaps("logs", errors))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         """Return the rollouts that began in a window."""
         state, gaps = await self._read("changes", "replicasets", "controllerrevisions", "pods")
-        found = await asyncio.to_thread(lambda: sorted(rollouts(state, window), key=lambda each: each.at))
-        found, unread = await with_commits(self._kube, found)
+        found = await asyncio.to_thread(lambda: sorted(list_rollouts(state, window), key=lambda each: each.at))
+        found, unread = await add_gitops_commits(self._kube, found)
         return Incomplete(found, (*gaps, *unread))
 
     async def topology(self) -> Topology:
@@ -100,7 +109,7 @@ class KubernetesSource:
 
         async def read() -> Topology:
             state, gaps = await self._read("topology", "services", "ingresses")
-            return (await asyncio.to_thread(topology_of, state)).updated({"gaps": gaps})
+            return (await asyncio.to_thread(build_cluster_topology, state)).updated({"gaps": gaps})
 
         return await self._topology.get(None, read)
 
@@ -115,8 +124,10 @@ class KubernetesSource:
     async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
         """Return the lasting defects. The checks compare objects with each other, so every scan reads all kinds."""
         (state,) = states = await self.cluster()
-        defects = await asyncio.to_thread(lambda: lasting(causes_in(Cluster(state, ())), state.at))
-        return Capacities(defects=defects, queries=len(self._mirrors), gaps=gaps_of(states))
+        defects = await asyncio.to_thread(
+            lambda: select_lasting_defects(find_cluster_causes(InspectedCluster(state, ())), state.at)
+        )
+        return Capacities(defects=defects, queries=len(self._mirrors), gaps=get_result_gaps(states))
 
     async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
         """Return nothing, because the API server keeps no history of usage."""
@@ -133,7 +144,7 @@ class KubernetesSource:
             resource = KINDS[kind].resource
             try:
                 body = await self._kube.request("list", resource, namespace, query={"limit": "1"})
-                found = self._kube.parsed(Page[Object], body).items
+                found = self._kube.parsed(ObjectPage[Object], body).items
                 self._errors.pop((kind, namespace), None)
                 if resource == "pods" and found:
                     pod = found[0].metadata
@@ -200,7 +211,7 @@ class KubernetesSource:
             reads = f"reads {', '.join(self._kube.cluster.namespaces) or 'all namespaces'}"
             return self._seen.note("degraded" if ignored else "ok", reads + ignored)
         first, *more = _gaps("cluster", self._with_one_denial(errors))
-        detail = f"{first.reason}; {first.remedy}" + (f"; {counted(len(more), 'more problem')}" if more else "")
+        detail = f"{first.reason}; {first.remedy}" + (f"; {format_count(len(more), 'more problem')}" if more else "")
         return self._seen.note("down" if all(key in self._errors for key in asked) else "degraded", detail + ignored)
 
     def _with_one_denial(self, errors: Sequence[KubeError]) -> Sequence[KubeError]:
@@ -210,7 +221,7 @@ class KubernetesSource:
         if len(denied) < 2:
             return errors
         denial = KubeError(
-            f"Kubernetes {name}: the role does not allow listing {listed(denied)}, so they were not checked",
+            f"Kubernetes {name}: the role does not allow listing {join_with_and(denied)}, so they were not checked",
             f"apply the roles that `incident-commander doctor --kubernetes` prints, with `--cluster {name}` if "
             "IC_KUBERNETES_FILE lists several clusters",
         )

@@ -2,7 +2,7 @@
 
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import ClusterState, ContainerStatus, Event, Pod
+from incident_commander.core.kubernetes import ClusterState, ContainerStatus, KubernetesEvent, Pod
 from incident_commander.core.telemetry import Window
 
 _STARTING = ("ContainerCreating", "PodInitializing")
@@ -10,13 +10,13 @@ _SETTLED = timedelta(minutes=10)
 """The Kubernetes default for both the rollout progress deadline and the crash back-off reset period."""
 
 
-def chronic_pods(state: ClusterState, window: Window) -> set[str]:
+def find_chronic_pods(state: ClusterState, window: Window) -> set[str]:
     """Return the pods that were in back-off both before and during the window, as `Pod namespace/name`.
 
     Most clusters have a few pods that crash all the time. Their logs show only the latest crash, which would look like
     the start of an incident.
     """
-    backing_off = (event for event in state.of(Event) if event.reason == "BackOff")
+    backing_off = (event for event in state.of(KubernetesEvent) if event.reason == "BackOff")
     return {event.about for event in backing_off if event.first < window.start <= event.last}
 
 

@@ -5,10 +5,10 @@ from collections import defaultdict
 
 from incident_commander.core import telemetry
 from incident_commander.core.base import ServiceName
-from incident_commander.core.kubernetes import ClusterState, Ingress, Service, Template, Workload
+from incident_commander.core.kubernetes import ClusterState, Ingress, KubernetesService, PodTemplate, Workload
 from incident_commander.core.telemetry import ServiceKind, Topology
 
-from ..defects.addresses import addresses_in
+from ..defects.addresses import find_pod_addresses
 
 _IMAGES: dict[ServiceKind, str] = {
     "database": r"postgres(ql)?|spilo.*|mysql|mariadb|mongo(db)?|cassandra|cockroach|(elastic|open)search|etcd",
@@ -18,10 +18,10 @@ _IMAGES: dict[ServiceKind, str] = {
 }
 
 
-def topology_of(state: ClusterState) -> Topology:
+def build_cluster_topology(state: ClusterState) -> Topology:
     """Return a topology with a service for each workload and an edge service for each ingress."""
-    templates: defaultdict[str, list[tuple[ServiceName, Template]]] = defaultdict(list)
-    labelled: defaultdict[tuple[str, str, str], list[tuple[ServiceName, Template]]] = defaultdict(list)
+    templates: defaultdict[str, list[tuple[ServiceName, PodTemplate]]] = defaultdict(list)
+    labelled: defaultdict[tuple[str, str, str], list[tuple[ServiceName, PodTemplate]]] = defaultdict(list)
     for workload in state.of(Workload):
         entry = state.service(workload), workload.template
         templates[workload.namespace].append(entry)
@@ -35,10 +35,12 @@ def topology_of(state: ClusterState) -> Topology:
             )
             if each.spec.selector.items() <= template.metadata.labels.items()
         ]
-        for each in state.of(Service)
+        for each in state.of(KubernetesService)
     }
     served = {name for names in behind.values() for name in names}
-    public = {name for each in state.of(Service) if each.spec.type == "LoadBalancer" for name in behind[each.path]}
+    public = {
+        name for each in state.of(KubernetesService) if each.spec.type == "LoadBalancer" for name in behind[each.path]
+    }
     services: dict[ServiceName, telemetry.Service] = {}
     calls: set[tuple[ServiceName, ServiceName]] = set()
     for ingress in state.of(Ingress):
@@ -52,7 +54,7 @@ def topology_of(state: ClusterState) -> Topology:
         for name, template in found:
             kind = _stores(template) or ("edge" if name in public else "api" if name in served else "worker")
             services[name] = telemetry.Service(name=name, kind=kind, tier=1 if name in first_tier else 2)
-            paths = ("/".join(address.service(namespace)) for address in addresses_in(template))
+            paths = ("/".join(address.service(namespace)) for address in find_pod_addresses(template))
             calls |= {(name, callee) for path in paths for callee in behind.get(path, ())}
     return Topology(
         services=tuple(services.values()),
@@ -61,6 +63,6 @@ def topology_of(state: ClusterState) -> Topology:
     )
 
 
-def _stores(template: Template) -> ServiceKind | None:
+def _stores(template: PodTemplate) -> ServiceKind | None:
     image = re.split("[:@]", template.main.image.rpartition("/")[2])[0]
     return next((kind for kind, names in _IMAGES.items() if re.fullmatch(names, image)), None)

@@ -11,23 +11,33 @@ from pathlib import Path
 import typer
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import migrate
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store import upgrade_schema
+from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.telemetry import Window
-from incident_commander.demo.backtest.history import practice_subject
+from incident_commander.demo.backtest.history import build_practice_subject
 from incident_commander.demo.backtest.past import PERIOD, PracticePast
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.backtest.exports import read_export
-from incident_commander.incidents.backtest.folder import Backtests, Folder, Request
+from incident_commander.incidents.backtest.folder import BacktestRequest, Backtests, Folder
 from incident_commander.incidents.backtest.history import read_connected
 from incident_commander.incidents.backtest.outcomes import Outcomes
 from incident_commander.incidents.backtest.past import Patience
-from incident_commander.incidents.backtest.running import ASK_FIRST, Progress, Subject, recording_progress, run_backtest
-from incident_commander.incidents.backtest.sheet import outcomes_in
+from incident_commander.incidents.backtest.running import (
+    ASK_FIRST,
+    BacktestSubject,
+    Progress,
+    add_progress_recording,
+    run_backtest,
+)
+from incident_commander.incidents.backtest.sheet import parse_outcome_sheet
 from incident_commander.incidents.workers import Workers
-from incident_commander.server.connections import live_environment_of, service_names, sources_of
+from incident_commander.server.connections import (
+    create_live_environment,
+    create_telemetry_sources,
+    load_aws_service_names,
+)
 from incident_commander.server.operating.data_folder import prepare_data_folder
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.recorded_changes import RecordedChanges
@@ -36,16 +46,16 @@ from incident_commander.web.setup.saved import load_saved
 from ..installed import open_database
 
 
-def run(settings: Settings, request: Request, sheet: bytes | None, fresh: bool) -> Folder:
+def run_or_resume_backtest(settings: Settings, request: BacktestRequest, sheet: bytes | None, fresh: bool) -> Folder:
     """Run a backtest to completion, or resume an unfinished backtest of the same request.
 
     Raises:
         Stopped, BadSheet: the backtest cannot continue, or a file cannot be read.
     """
     log_to_stderr()
-    stated = None if sheet is None else Outcomes(outcomes=outcomes_in(sheet))
+    stated = None if sheet is None else Outcomes(outcomes=parse_outcome_sheet(sheet))
     prepare_data_folder(settings)
-    backtests, now = Backtests(settings.data_dir), utc_now().replace(microsecond=0)
+    backtests, now = Backtests(settings.data_dir), get_utc_now().replace(microsecond=0)
     with backtests.alone(), _progress_bar() as shown:
         folder = None if fresh else backtests.unfinished(request)
         exported = [] if folder else [alert for name in request.exports for alert in read_export(Path(name), now)]
@@ -54,7 +64,7 @@ def run(settings: Settings, request: Request, sheet: bytes | None, fresh: bool) 
             folder = backtests.create(request, window)
         if stated is not None:
             folder.save(stated)
-        asyncio.run(_run(settings, folder, exported, recording_progress(folder, shown)))
+        asyncio.run(_run(settings, folder, exported, add_progress_recording(folder, shown)))
     return folder
 
 
@@ -63,26 +73,30 @@ async def _run(settings: Settings, folder: Folder, exported: Sequence[Alert], pr
     async with contextlib.AsyncExitStack() as stack:
         analysts = stack.enter_context(contextlib.closing(Workers(1, patient=True)))
         if request.practice:
-            subject = practice_subject(PracticePast(request.practice, request.seed, partial(progress, "Simulating")))
+            subject = build_practice_subject(
+                PracticePast(request.practice, request.seed, partial(progress, "Simulating"))
+            )
         else:
-            subject = await stack.enter_async_context(_connected(settings, exported if request.exports else None))
+            subject = await stack.enter_async_context(_open_subject(settings, exported if request.exports else None))
         await run_backtest(folder, subject, analysts, progress)
 
 
 @contextlib.asynccontextmanager
-async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> AsyncIterator[Subject]:
+async def _open_subject(settings: Settings, exported: Sequence[Alert] | None) -> AsyncIterator[BacktestSubject]:
     """Connect a backtest to the real system.
 
     The backtest cannot run actions. The action configuration is used only to find out which targets have a resource.
     """
     url = settings.resolved_database_url()
-    if (file := sqlite_file(url)) is not None and not file.exists():  # needed to read the reported changes
-        await asyncio.to_thread(migrate, url)
+    if (file := find_sqlite_file(url)) is not None and not file.exists():  # needed to read the reported changes
+        await asyncio.to_thread(upgrade_schema, url)
     async with open_database(settings) as database, contextlib.AsyncExitStack() as stack:
         reported, patience = RecordedChanges(database), Patience()
-        sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
+        sources = create_telemetry_sources(
+            settings, reported, reported.deploys_before, await load_saved(database, settings)
+        )
         stack.push_async_callback(sources.close)
-        environment, executor = live_environment_of(settings, sources, load_catalogue(), database, ASK_FIRST)
+        environment, executor = create_live_environment(settings, sources, load_catalogue(), database, ASK_FIRST)
         if executor is not None:
             await executor.close()
 
@@ -93,10 +107,10 @@ async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> As
             "Without a policy file, every action counts as allowed once a person approves.": not settings.policy_file,
             "No language model was asked.": settings.ai != "off",
         }
-        yield Subject(
+        yield BacktestSubject(
             environment=environment,
             firings=firings,
-            names=service_names(settings),
+            names=load_aws_service_names(settings),
             memory=settings.memory,
             patience=patience,
             notes=tuple(note for note, holds in notes.items() if holds),

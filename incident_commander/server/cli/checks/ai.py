@@ -13,16 +13,16 @@ import typer
 
 from incident_commander.core.health import SETUP_PATH, HealthRow
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.store import Database, migrate
-from incident_commander.llm.endpoints.endpoint import missing_package
-from incident_commander.llm.services import configured
-from incident_commander.server.operating.saved_settings import existing_database, with_saved_model
+from incident_commander.core.store import Database, upgrade_schema
+from incident_commander.llm.endpoints.endpoint import describe_missing_package
+from incident_commander.llm.services import list_ai_service_states
+from incident_commander.server.operating.saved_settings import apply_saved_model, open_existing_database
 
 _SETUP_STEP = f"{SETUP_PATH}#ai"
 _HOW_TO_TEST = "test it with `doctor --aws`"
 
 
-def ai_rows(settings: Settings) -> tuple[HealthRow, ...]:
+def check_ai_configuration(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row for the models, and rows that show whether each of the eight AI services is enabled."""
     if settings.ai not in ("off", "aws"):
         return _endpoint_rows(settings)
@@ -32,20 +32,20 @@ def ai_rows(settings: Settings) -> tuple[HealthRow, ...]:
         else HealthRow(
             name=each.name, state="off", detail=f"{each.use}; it needs {', '.join(each.missing)}: {each.have}"
         )
-        for each in configured(settings.model_dump())
+        for each in list_ai_service_states(settings.model_dump())
     )
     return (_models(settings), *services)
 
 
-def model_test_row(settings: Settings) -> HealthRow:
+def run_model_test(settings: Settings) -> HealthRow:
     """Have the model investigate a recorded incident, print the progress, and return the result."""
     from incident_commander.llm.models import ModelsError
     from incident_commander.web.setup.model_check import check_model
 
-    settings = with_saved_model(settings)
+    settings = apply_saved_model(settings)
     if settings.ai == "off":
         return HealthRow(name="models", state="down", detail="No language model is connected.", link=_SETUP_STEP)
-    if problem := missing_package(settings.ai):
+    if problem := describe_missing_package(settings.ai):
         return HealthRow(name="models", state="down", detail=problem)
 
     async def report(progress: str) -> None:
@@ -64,13 +64,13 @@ def model_test_row(settings: Settings) -> HealthRow:
 @contextlib.asynccontextmanager
 async def _usage_database(settings: Settings) -> AsyncIterator[Database]:
     """Open the installation's database, which has the day's spending, or a temporary one if there is none."""
-    async with existing_database(settings) as database:
+    async with open_existing_database(settings) as database:
         if database is not None:
             yield database
             return
     with tempfile.TemporaryDirectory(prefix="incident-commander-model-") as folder:
         url = f"sqlite:///{Path(folder) / 'usage.db'}"
-        await asyncio.to_thread(migrate, url)
+        await asyncio.to_thread(upgrade_schema, url)
         database = Database(url, Path(folder) / "ledger.key")
         await database.open()
         try:
@@ -82,11 +82,11 @@ async def _usage_database(settings: Settings) -> AsyncIterator[Database]:
 def _endpoint_rows(settings: Settings) -> tuple[HealthRow, ...]:
     from incident_commander.llm.costs.prices import load_prices
     from incident_commander.llm.endpoints.check import check_endpoint
-    from incident_commander.llm.endpoints.endpoint import endpoint_of
+    from incident_commander.llm.endpoints.endpoint import build_model_endpoint
     from incident_commander.llm.endpoints.provider import EndpointProvider
 
     try:
-        endpoint = endpoint_of(settings)
+        endpoint = build_model_endpoint(settings)
     except BadSettings as error:
         return (HealthRow(name="models", state="down", detail=str(error)),)
     return (asyncio.run(check_endpoint(EndpointProvider(endpoint, load_prices()))),) if endpoint else ()

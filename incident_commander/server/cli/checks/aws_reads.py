@@ -11,15 +11,21 @@ import typer
 
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.llm.services_check import ServicesCheck
-from incident_commander.platforms.aws.checkup.results import AccountCheck, Finding, Outcome, ReadCheck, bug_report
+from incident_commander.platforms.aws.checkup.results import (
+    AccountCheck,
+    CheckupFinding,
+    Outcome,
+    ReadCheck,
+    build_checkup_bug_report,
+)
 from incident_commander.platforms.aws.checkup.trial_reads import SCANNED_MINUTES
 from incident_commander.platforms.aws.telemetry.logs import MAX_SAMPLED_GROUPS
 from incident_commander.web.setup.checks import check_ai_services
-from incident_commander.web.views.terminal.layout import shortlist, wrapped
+from incident_commander.web.views.terminal.layout import format_name_shortlist, wrap_paragraph
 
-from .aws_services import aws_sources_or_default, told
+from .aws_services import choose_aws_sources, format_service_checks
 
 _COST = (
     "The reads change nothing. In each region, they cost less than USD 0.01, plus AWS's charge for searching the last "
@@ -43,9 +49,9 @@ def check_aws(settings: Settings, report: Path | None, *, as_json: bool) -> bool
     if as_json:
         typer.echo(_as_json(services, accounts))
     else:
-        service_lines = told(services) if _has_enabled(services) else [_NO_AI_SERVICE]
+        service_lines = format_service_checks(services) if _has_enabled(services) else [_NO_AI_SERVICE]
         typer.echo("\n".join((*service_lines, *(line for account in accounts for line in _account_lines(account)))))
-    typer.echo("\n".join(("", *wrapped(note, ""))), err=as_json)
+    typer.echo("\n".join(("", *wrap_paragraph(note, ""))), err=as_json)
     if report is not None:
         _write(report, accounts)
         typer.echo(f"Wrote {report}. It has no names or values, so you can attach it to a bug report.", err=as_json)
@@ -66,7 +72,7 @@ async def _check_accounts(settings: Settings, *, is_wanted: bool) -> tuple[list[
     if not is_wanted and settings.resources_file is None and not settings.aws_regions:
         return [], _NOT_CONFIGURED
     try:
-        sources = await aws_sources_or_default(settings)
+        sources = await choose_aws_sources(settings)
     except AwsError:  # finding the default region makes no call
         return [], _NO_REGION
     try:
@@ -85,7 +91,7 @@ def _as_json(services: ServicesCheck, accounts: Sequence[AccountCheck]) -> str:
 
 def _write(report: Path, accounts: Sequence[AccountCheck]) -> None:
     try:
-        report.write_text(json.dumps(bug_report(accounts), indent=1) + "\n", encoding="utf-8")
+        report.write_text(json.dumps(build_checkup_bug_report(accounts), indent=1) + "\n", encoding="utf-8")
     except OSError as error:
         raise typer.BadParameter(f"{report} cannot be written: {error.strerror}", param_hint="--report") from error
 
@@ -97,29 +103,29 @@ def _account_lines(account: AccountCheck) -> Iterator[str]:
     if len(account.reads) == 1:
         yield f"Nothing could be read in {account.account}, because the check of the credentials failed."
     else:
-        yield from wrapped(
-            f"{counted(len(account.reads), 'kind')} of read in {account.account}: {totals['passed']} passed, "
+        yield from wrap_paragraph(
+            f"{format_count(len(account.reads), 'kind')} of read in {account.account}: {totals['passed']} passed, "
             f"{totals['denied']} denied, {totals['unexpected']} unexpected, and {totals['skipped']} skipped for lack "
             "of something to read.",
             "",
         )
     if actions := sorted({action for read in account.reads for action in read.actions}):
         advice = f"Allow {', '.join(actions)}. `incident-commander doctor --iam` prints the whole policy."
-        yield from wrapped(advice, "  denied      ")
+        yield from wrap_paragraph(advice, "  denied      ")
     for sentence in _unexpected_sentences(account.with_outcome("unexpected")):
-        yield from wrapped(sentence, "  unexpected  ")
+        yield from wrap_paragraph(sentence, "  unexpected  ")
     if idle := [timing for timing in account.metrics if timing.is_idle]:
         ages = ", ".join(f"{timing.namespace} ({timing.delay_seconds // 60} minutes ago)" for timing in idle)
         note = (
             f"The last values of these metrics are old: {ages}. That is normal if their resources are idle. If they "
             "are busy, their metrics arrive too late to help a diagnosis."
         )
-        yield from wrapped(note, "  note        ")
+        yield from wrap_paragraph(note, "  note        ")
 
 
 def _unexpected_sentences(reads: Sequence[ReadCheck]) -> Iterator[str]:
     """Yield a sentence for each unexpected field, and one for all calls that failed in the same way."""
-    failures: defaultdict[tuple[str, tuple[str, ...]], dict[str, Finding]] = defaultdict(dict)
+    failures: defaultdict[tuple[str, tuple[str, ...]], dict[str, CheckupFinding]] = defaultdict(dict)
     for read in reads:
         for finding in read.findings:
             if finding.field:
@@ -128,4 +134,4 @@ def _unexpected_sentences(reads: Sequence[ReadCheck]) -> Iterator[str]:
                 failures[finding.mismatch, read.error_codes][read.call] = finding
     for (mismatch, _), by_call in failures.items():
         example = next(iter(by_call.values()))
-        yield f"{shortlist(list(by_call))} {mismatch}. {example.detail}"
+        yield f"{format_name_shortlist(list(by_call))} {mismatch}. {example.detail}"

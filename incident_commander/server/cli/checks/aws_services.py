@@ -7,24 +7,24 @@ from pathlib import Path
 
 import typer
 
-from incident_commander.core.aws.permission import policy_document
+from incident_commander.core.aws.permission import build_iam_policy
 from incident_commander.core.aws.sdk import Aws, AwsError, Handlers
 from incident_commander.core.aws.sdk.fixtures import FixtureRecorder
 from incident_commander.core.llm.usage import Cost
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.llm.services_check import Check, ServicesCheck
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult
 from incident_commander.platforms.aws.telemetry import AwsSource
-from incident_commander.server.connections import aws_sources_of
-from incident_commander.telemetry.sources import Sources, connected, with_aws
+from incident_commander.server.connections import create_configured_aws_sources
+from incident_commander.telemetry.sources import Sources, add_aws_sources, open_live_environment
 from incident_commander.web.setup.checks import check_ai_services
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:
     """Check the AWS AI services and print the result. Return whether all enabled services work."""
     found = asyncio.run(check_ai_services(settings, handlers))
-    typer.echo(found.model_dump_json(indent=2) if as_json else "\n".join(told(found)))
+    typer.echo(found.model_dump_json(indent=2) if as_json else "\n".join(format_service_checks(found)))
     return found.well
 
 
@@ -59,32 +59,32 @@ async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
     Return a message for each failed read.
     """
     try:
-        places = await aws_sources_or_default(settings, handlers)
+        places = await choose_aws_sources(settings, handlers)
     except AwsError as error:
         return [str(error)]
     now = datetime.now(UTC)
-    async with connected(lambda: with_aws(Sources(), places), DenyAll()) as live:
-        seen, _ = await observe(live, now, now)
+    async with open_live_environment(lambda: add_aws_sources(Sources(), places), DenyAll()) as live:
+        seen, _ = await collect_telemetry(live, now, now)
     return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
 
 
-async def aws_sources_or_default(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
+async def choose_aws_sources(settings: Settings, handlers: Handlers | None = None) -> tuple[AwsSource, ...]:
     """Return the sources of the configured accounts or, if there are none, the source of the default region.
 
     Raises:
         AwsError: No region is set.
     """
-    if places := aws_sources_of(settings, handlers):
+    if places := create_configured_aws_sources(settings, handlers):
         return places
     aws = Aws(settings.ai_region or None)
     try:
         region = (await aws.place("cloudwatch")).region
     finally:
         aws.close()
-    return aws_sources_of(settings.model_copy(update={"aws_regions": [region]}), handlers)
+    return create_configured_aws_sources(settings.model_copy(update={"aws_regions": [region]}), handlers)
 
 
-def told(found: ServicesCheck) -> list[str]:
+def format_service_checks(found: ServicesCheck) -> list[str]:
     """Format the result of the check as lines of text."""
     lines = []
     if found.identity or found.trouble:
@@ -95,7 +95,7 @@ def told(found: ServicesCheck) -> list[str]:
         if check.remedy:
             lines.append(f"{'':10}-> {check.remedy}")
         if check.statement is not None:
-            policy = json.dumps(policy_document([check.statement]), indent=2)
+            policy = json.dumps(build_iam_policy([check.statement]), indent=2)
             lines += [f"{'':13}{line}" for line in policy.splitlines()]
     costs = [check.cost for check in found.checks if check.cost is not None]
     if costs:
@@ -107,7 +107,7 @@ def told(found: ServicesCheck) -> list[str]:
     return lines
 
 
-def _line(check: Check) -> str:
+def _line(check: ServiceTestResult) -> str:
     measured = "" if check.latency_ms is None else f"{check.latency_ms:.0f} ms, {_price(check.cost)}, {check.source}: "
     subject = f"{check.subject}: " if check.subject else ""
     return f"{subject}{measured}{check.detail}"

@@ -7,8 +7,8 @@ import yaml  # type: ignore[import-untyped]
 
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.platforms.kubernetes.actions.roles import roles_for
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+from incident_commander.platforms.kubernetes.actions.roles import build_cluster_roles
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 
 
 def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
@@ -17,7 +17,7 @@ def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
     Without a clusters file, print roles that can read everything.
     """
     file = settings.kubernetes_file
-    clusters = {"": Cluster(in_cluster=True)} if file is None else load_clusters(file)
+    clusters = {"": ClusterSettings(in_cluster=True)} if file is None else load_clusters(file)
     name = next(iter(clusters)) if len(clusters) == 1 and not cluster else cluster
     if name not in clusters:
         known = ", ".join(clusters) or "it is not set"
@@ -27,6 +27,8 @@ def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
         raise typer.BadParameter("give the pod's account as NAMESPACE:NAME", param_hint="--service-account")
     typer.echo(
         yaml.safe_dump_all(
-            roles_for(clusters[name], load_catalogue(), service_account), sort_keys=False, default_flow_style=None
+            build_cluster_roles(clusters[name], load_catalogue(), service_account),
+            sort_keys=False,
+            default_flow_style=None,
         )
     )

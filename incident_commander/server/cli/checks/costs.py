@@ -4,18 +4,18 @@ import asyncio
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.impact.assessor import ROW, known_services
+from incident_commander.incidents.impact.assessor import ROW, collect_known_services
 from incident_commander.incidents.impact.cost_file import CostFileError, load_costs
 from incident_commander.incidents.impact.impact import INDUSTRY_DEFAULT
-from incident_commander.server.connections import service_names, sources_of
-from incident_commander.telemetry.sources import connected
+from incident_commander.server.connections import create_telemetry_sources, load_aws_service_names
+from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.saved import Saved
 
 
-def cost_row(settings: Settings, saved: Saved) -> HealthRow:
+def check_cost_file(settings: Settings, saved: Saved) -> HealthRow:
     """Check that the cost file can be read, and that all of its services appear in the telemetry."""
     if settings.cost_file is None:
         detail = f"a minute of outage is assumed to cost {INDUSTRY_DEFAULT.amount.text()}; set IC_COST_FILE"
@@ -29,9 +29,11 @@ def cost_row(settings: Settings, saved: Saved) -> HealthRow:
     except CostFileError as error:
         return HealthRow(name=ROW, state="down", detail=str(error))
     unchecked = "" if known else "; without metrics the names of services are not checked"
-    return HealthRow.valid(ROW, f"{settings.cost_file}: {counted(len(prices), 'price')}{unchecked}")
+    return HealthRow.valid(ROW, f"{settings.cost_file}: {format_count(len(prices), 'price')}{unchecked}")
 
 
 async def _known(settings: Settings, saved: Saved) -> frozenset[str]:
-    async with connected(lambda: sources_of(settings, NoTelemetry(), None, saved), DenyAll()) as live:
-        return await known_services(live, service_names(settings).values())
+    async with open_live_environment(
+        lambda: create_telemetry_sources(settings, NoTelemetry(), None, saved), DenyAll()
+    ) as live:
+        return await collect_known_services(live, load_aws_service_names(settings).values())

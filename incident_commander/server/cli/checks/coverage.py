@@ -7,28 +7,28 @@ import typer
 from incident_commander.core.settings import Settings
 from incident_commander.core.telemetry import Gap
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.server.connections import sources_of
-from incident_commander.server.operating.saved_settings import saved_settings
+from incident_commander.server.connections import create_telemetry_sources
+from incident_commander.server.operating.saved_settings import read_saved_settings
 from incident_commander.telemetry.prometheus import PrometheusSource
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.coverage import Coverage, read_coverage
 from incident_commander.web.setup.saved import Saved
-from incident_commander.web.views.setup.coverage import coverage_text
+from incident_commander.web.views.setup.coverage import format_coverage
 
 
 def print_coverage(settings: Settings, *, as_json: bool) -> bool:
     """Print which telemetry is available for each service. Return whether any service was found."""
-    coverage, advice = asyncio.run(_last_hour(settings, saved_settings(settings)))
+    coverage, advice = asyncio.run(_last_hour(settings, read_saved_settings(settings)))
     if as_json:
         typer.echo(coverage.updated({"gaps": (*coverage.gaps, *advice)}).model_dump_json())
     else:
-        typer.echo(coverage_text(coverage, advice))
+        typer.echo(format_coverage(coverage, advice))
     return bool(coverage.services)
 
 
 async def _last_hour(settings: Settings, saved: Saved) -> tuple[Coverage, list[Gap]]:
     """Return the coverage, and advice about the configuration of Prometheus."""
-    sources = sources_of(settings, NoTelemetry(), None, saved)
+    sources = create_telemetry_sources(settings, NoTelemetry(), None, saved)
     try:
         coverage = await read_coverage(sources.live(DenyAll()))
         advice = [gap for each in sources.every if isinstance(each, PrometheusSource) for gap in await each.advice()]

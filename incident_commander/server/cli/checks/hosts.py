@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 from incident_commander.core.health import HealthRow
 from incident_commander.core.hosts import HostReport
 from incident_commander.core.settings import Settings
-from incident_commander.core.telemetry import gaps_of
+from incident_commander.core.telemetry import get_result_gaps
 from incident_commander.platforms.hosts.client.client import Fleet, ListedHost, ProbeFailed
 from incident_commander.platforms.hosts.client.fleet import load_fleet
 from incident_commander.platforms.hosts.client.hosts_file import HostsError
@@ -22,7 +22,7 @@ MIN_RECENT_SAMPLES = 3
 MAX_CLOCK_OFFSET = timedelta(minutes=1)
 
 
-def host_rows(settings: Settings) -> tuple[HealthRow, ...]:
+def check_host_probes(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row for the hosts file, and one for each host that was checked."""
     try:
         fleet = load_fleet(settings)
@@ -39,7 +39,7 @@ async def fleet_rows(fleet: Fleet) -> tuple[HealthRow, ...]:
 
 
 def _file_row(hosts: tuple[ListedHost, ...]) -> HealthRow:
-    if gaps := gaps_of(hosts):
+    if gaps := get_result_gaps(hosts):
         detail = "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)
         return HealthRow(name="hosts file", state="down", detail=detail)
     if not hosts:

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 
 import typer
 
-from incident_commander.core.aws.permission import Statement, Where, policy_document
-from incident_commander.core.aws.sdk import Aws, AwsError, Limits
+from incident_commander.core.aws.permission import IamStatement, Where, build_iam_policy
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.aws.actions import load_resources
-from incident_commander.server.operating.saved_settings import saved_settings
+from incident_commander.server.operating.saved_settings import read_saved_settings
 
-from .permissions import lookup_statements, statements_for
+from .permissions import build_identity_statements, list_lookup_statements
 
 MANAGED_CHARACTERS, INLINE_CHARACTERS = 6_144, 10_240
 """The size limits of a managed policy and of all inline policies of a role, without whitespace."""
@@ -26,13 +26,13 @@ def print_policy(settings: Settings, account: str, *, model_lookups: bool = Fals
     Args:
         model_lookups: Whether to print the optional statement instead. With it, the policy could exceed IAM's limit.
     """
-    saved = saved_settings(settings)
+    saved = read_saved_settings(settings)
     settings = saved.with_model(settings)
     where = asyncio.run(where_asked(settings))
     if saved.prometheus:  # it may be Amazon Managed Prometheus
         settings = settings.model_copy(update={"prometheus_url": saved.prometheus.url, "prometheus_sigv4": ""})
-    statements = statements_for(settings, where, account)
-    optional = lookup_statements(statements)
+    statements = build_identity_statements(settings, where, account)
+    optional = list_lookup_statements(statements)
     if model_lookups:
         _print_optional(optional)
         return
@@ -45,10 +45,10 @@ def print_policy(settings: Settings, account: str, *, model_lookups: bool = Fals
         )
         raise typer.Exit(0)
     for name, example in _EXAMPLES.items():
-        is_in_policy = statements_for(settings, where.updated({name: example}), account) != statements
+        is_in_policy = build_identity_statements(settings, where.updated({name: example}), account) != statements
         if getattr(where, name) == "*" and is_in_policy:
             typer.echo(f"the AWS {name} could not be read and is * in the policy; replace it with yours", err=True)
-    policy = policy_document(statements)
+    policy = build_iam_policy(statements)
     characters = len(json.dumps(policy, separators=(",", ":")))
     if characters > MANAGED_CHARACTERS:
         fits = "a role's inline policy" if characters <= INLINE_CHARACTERS else "no single policy, so split it"
@@ -59,9 +59,9 @@ def print_policy(settings: Settings, account: str, *, model_lookups: bool = Fals
     typer.echo(json.dumps(policy, indent=2))
 
 
-def _print_optional(statements: Sequence[Statement]) -> None:
+def _print_optional(statements: Sequence[IamStatement]) -> None:
     if statements:
-        typer.echo(json.dumps(policy_document(statements), indent=2))
+        typer.echo(json.dumps(build_iam_policy(statements), indent=2))
     else:
         advice = "Set IC_AWS_REGIONS, or select the role of an account with --account."
         typer.echo(f"This identity reads no AWS account, so a model cannot look anything up. {advice}", err=True)
@@ -69,7 +69,7 @@ def _print_optional(statements: Sequence[Statement]) -> None:
 
 async def where_asked(settings: Settings) -> Where:
     """Return the AWS account and region of this process's credentials, with `*` for an unknown value."""
-    aws = Aws(settings.ai_region or None, Limits(connect_seconds=2, read_seconds=5, reads=1))
+    aws = Aws(settings.ai_region or None, AwsCallLimits(connect_seconds=2, read_seconds=5, reads=1))
     try:
         region = (await aws.place("bedrock-runtime")).region
     except AwsError:

@@ -6,21 +6,21 @@ import httpx
 from pydantic import SecretStr
 
 from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
-from incident_commander.alerts.webhooks.examples import every_example_problem
+from incident_commander.alerts.webhooks.examples import check_all_sender_examples
 from incident_commander.alerts.webhooks.sender_file import SenderFileError, load_senders
-from incident_commander.core.access.open_intake import intake_row
+from incident_commander.core.access.open_intake import check_alert_authentication
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
-from .machine import running_server
+from .machine import find_running_server
 
 
-def intake_rows(settings: Settings) -> tuple[HealthRow, ...]:
+def check_alert_intake(settings: Settings) -> tuple[HealthRow, ...]:
     """Return the rows for the senders' secrets, PagerDuty's routing keys and the installation's sender files."""
-    row = intake_row(settings)
-    if row.state == "ok" and (server := running_server(settings)):
-        row = _tested(row, server)
+    row = check_alert_authentication(settings)
+    if row.state == "ok" and (server := find_running_server(settings)):
+        row = _check_secret_required(row, server)
     return (row, _pagerduty(settings.pagerduty_routing_keys), *_sender_files(settings))
 
 
@@ -32,14 +32,16 @@ def _sender_files(settings: Settings) -> tuple[HealthRow, ...]:
         senders = load_senders(settings.alert_senders)
     except SenderFileError as error:
         return (HealthRow(name=name, state="down", detail=str(error)),)
-    problems = every_example_problem(senders) if senders else ["IC_ALERT_SENDERS names a folder without .toml files"]
+    problems = (
+        check_all_sender_examples(senders) if senders else ["IC_ALERT_SENDERS names a folder without .toml files"]
+    )
     if problems:
         return tuple(HealthRow(name=name, state="degraded", detail=problem) for problem in problems)
     names = ", ".join(sender.name for sender in senders)
     return (HealthRow.valid(name, f"the examples of {names} are read as expected"),)
 
 
-def _tested(row: HealthRow, server: httpx.URL) -> HealthRow:
+def _check_secret_required(row: HealthRow, server: httpx.URL) -> HealthRow:
     """Check that the local server rejects a request without a secret. The request contains no alert."""
     try:
         answer = httpx.post(server.join("/api/alerts/alertmanager"), json={"alerts": []}, trust_env=False)
@@ -60,8 +62,8 @@ def _pagerduty(keys: Sequence[SecretStr]) -> HealthRow:
     wrong = sum(len(key.get_secret_value()) != ROUTING_KEY_CHARACTERS for key in keys)
     if wrong:
         detail = (
-            f"IC_PAGERDUTY_ROUTING_KEYS has {counted(wrong, 'invalid key')}; "
+            f"IC_PAGERDUTY_ROUTING_KEYS has {format_count(wrong, 'invalid key')}; "
             f"each key must be {ROUTING_KEY_CHARACTERS} characters long"
         )
         return HealthRow(name="routing keys", state="degraded", detail=detail)
-    return HealthRow.valid("routing keys", f"{counted(len(keys), 'routing key')} may send to /v2/enqueue")
+    return HealthRow.valid("routing keys", f"{format_count(len(keys), 'routing key')} may send to /v2/enqueue")

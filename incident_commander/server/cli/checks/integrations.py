@@ -5,15 +5,15 @@ from urllib.parse import urlsplit
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.texts.messages import as_sentence
+from incident_commander.core.texts.messages import format_as_sentence
 from incident_commander.oncall.channels.slack import BadSlack, SlackRefused
-from incident_commander.oncall.channels.trackers import TrackerError, tracker_of
-from incident_commander.server.connections import slack_of
+from incident_commander.oncall.channels.trackers import TrackerError, create_issue_tracker
+from incident_commander.server.connections import create_slack_client
 
 _TEST_MESSAGE = "This is a test of Incident Commander's connection to Slack. You do not need to do anything."
 
 
-def integration_rows(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ...]:
+def check_integrations(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ...]:
     """Test each integration with read-only requests. Invalid settings produce no row, because `up` rejects them.
 
     Args:
@@ -28,7 +28,7 @@ def integration_rows(settings: Settings, *, deliver: bool = False) -> tuple[Heal
 
 async def _slack(settings: Settings, deliver: bool) -> HealthRow | None:
     try:
-        if (slack := slack_of(settings)) is None:
+        if (slack := create_slack_client(settings)) is None:
             return None
         if deliver:
             section = {"type": "plain_text", "text": _TEST_MESSAGE}
@@ -39,7 +39,7 @@ async def _slack(settings: Settings, deliver: bool) -> HealthRow | None:
     except BadSlack:
         return None
     except SlackRefused as refusal:
-        return HealthRow(name="slack", state="down", detail=as_sentence(str(refusal)))
+        return HealthRow(name="slack", state="down", detail=format_as_sentence(str(refusal)))
     if settings.slack_signing_secret:
         return row
     detail = f"{row.detail} The buttons do not work until IC_SLACK_SIGNING_SECRET is set."
@@ -48,26 +48,26 @@ async def _slack(settings: Settings, deliver: bool) -> HealthRow | None:
 
 async def _tracker(settings: Settings) -> HealthRow | None:
     try:
-        tracker = tracker_of(settings)
+        tracker = create_issue_tracker(settings)
         return await tracker.check() if tracker else None
     except BadSettings:
         return None
     except TrackerError as error:
-        return HealthRow(name="issues", state="down", detail=as_sentence(str(error)))
+        return HealthRow(name="issues", state="down", detail=format_as_sentence(str(error)))
 
 
 async def _sign_on(settings: Settings) -> HealthRow | None:
     if not settings.oidc_issuer:
         return None
     from incident_commander.core.access.authenticator import Unauthenticated
-    from incident_commander.core.access.oidc import Provider
+    from incident_commander.core.access.oidc import OidcProvider
 
     try:
-        await Provider(settings).begin()
+        await OidcProvider(settings).begin()
     except BadSettings:
         return None
     except Unauthenticated as error:
-        return HealthRow(name="sign-on", state="down", detail=as_sentence(str(error)))
+        return HealthRow(name="sign-on", state="down", detail=format_as_sentence(str(error)))
     return HealthRow.untested("sign-on", "The provider's configuration was read. Sign in once to test the client.")
 
 

@@ -5,15 +5,19 @@ from collections.abc import Iterator
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import BadSettings, Settings
-from incident_commander.core.texts.wording import counted
-from incident_commander.llm.investigation.mcp_tools.offering import Offer, offered, specification_bytes
+from incident_commander.core.texts.wording import format_count
+from incident_commander.llm.investigation.mcp_tools.offering import (
+    OfferedTools,
+    measure_specification_bytes,
+    open_mcp_tools,
+)
 from incident_commander.llm.investigation.team_knowledge import TeamKnowledge
-from incident_commander.llm.retrieval.library import runbooks
+from incident_commander.llm.retrieval.library import load_runbook_passages
 
 _BYTES_PER_TOKEN = 4
 
 
-def knowledge_rows(settings: Settings) -> tuple[HealthRow, ...]:
+def check_knowledge_sources(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row for each configured source of runbooks, and for each MCP server."""
     try:
         team = TeamKnowledge.of(settings)
@@ -28,11 +32,11 @@ def knowledge_rows(settings: Settings) -> tuple[HealthRow, ...]:
 def _runbook_rows(team: TeamKnowledge) -> Iterator[HealthRow]:
     if team.folder is not None:
         try:
-            files = {each.where for each in runbooks(team.folder)}
+            files = {each.where for each in load_runbook_passages(team.folder)}
         except OSError as error:
             yield HealthRow(name="runbooks", state="down", detail=f"{error.filename} cannot be read: {error.strerror}")
         else:
-            detail = f"{team.folder} has {counted(len(files), 'Markdown file')} with text"
+            detail = f"{team.folder} has {format_count(len(files), 'Markdown file')} with text"
             yield (
                 HealthRow.valid("runbooks", detail)
                 if files
@@ -44,15 +48,18 @@ def _runbook_rows(team: TeamKnowledge) -> Iterator[HealthRow]:
 
 
 async def _server_rows(team: TeamKnowledge) -> list[HealthRow]:
-    async with offered(team.servers) as offers:
+    async with open_mcp_tools(team.servers) as offers:
         return [_server_row(offer) for offer in offers]
 
 
-def _server_row(offer: Offer) -> HealthRow:
+def _server_row(offer: OfferedTools) -> HealthRow:
     name = f"MCP {offer.server.name}"
     if not offer.tools:
         return HealthRow(name=name, state="down", detail=" ".join(offer.problems))
-    tools, tokens = ", ".join(each.name for each in offer.tools), specification_bytes(offer.tools) // _BYTES_PER_TOKEN
+    tools, tokens = (
+        ", ".join(each.name for each in offer.tools),
+        measure_specification_bytes(offer.tools) // _BYTES_PER_TOKEN,
+    )
     usable = f"The model can call {tools}. This adds about {tokens:,} tokens to each request."
     return HealthRow(
         name=name, state="degraded" if offer.problems else "ok", detail=" ".join((usable, *offer.problems))

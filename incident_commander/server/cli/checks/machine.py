@@ -13,7 +13,7 @@ from pathlib import Path
 import httpx
 from sqlalchemy.exc import SQLAlchemyError
 
-from incident_commander.core.access import SetToken, TokenUnusable, WeakToken, token_source
+from incident_commander.core.access import SetToken, TokenUnusable, WeakToken, find_token_source
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
@@ -24,28 +24,28 @@ from incident_commander.core.store import (
     UnsupportedDatabase,
     check_data_version,
     check_database,
-    shown_url,
+    describe_database_url,
 )
 from incident_commander.core.store.database import has_events
-from incident_commander.core.store.upkeep.outage import brief
-from incident_commander.core.store.upkeep.workflow_database import check_workflow_file, workflow_problem
-from incident_commander.core.store.url import sqlite_file
+from incident_commander.core.store.upkeep.outage import summarise_database_error
+from incident_commander.core.store.upkeep.workflow_database import check_workflow_file, describe_workflow_failure
+from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.fixes.consensus.keys import FileKeys
-from incident_commander.fixes.consensus.known_keys import UnusableKey, known_keys
-from incident_commander.server.operating.preflight import ignored_settings, port_problem
+from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
+from incident_commander.server.operating.preflight import describe_ignored_settings, find_port_problem
 
 from ..installed import open_database
 
 NODE_SECONDS = 30.0
 
 
-def machine_rows(settings: Settings) -> tuple[HealthRow, ...]:
+def check_machine(settings: Settings) -> tuple[HealthRow, ...]:
     """Check that this machine meets the server's requirements. The checks leave no files behind."""
     return (
         HealthRow(name="version", state="ok", detail=str(RELEASE)),
         HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
         _node(),
-        *(HealthRow(name="settings", state="degraded", detail=each) for each in ignored_settings()),
+        *(HealthRow(name="settings", state="degraded", detail=each) for each in describe_ignored_settings()),
         _port(settings),
         _data(settings.data_dir),
         _database(settings),
@@ -56,10 +56,10 @@ def machine_rows(settings: Settings) -> tuple[HealthRow, ...]:
     )
 
 
-def running_server(settings: Settings) -> httpx.URL | None:
+def find_running_server(settings: Settings) -> httpx.URL | None:
     """Return the local URL of the Incident Commander server on the configured port, or None if it is not running."""
     host, port = settings.host, settings.port
-    if not port_problem(host, port) or port_problem(host, 0):  # it is free, or not an address of this machine
+    if not find_port_problem(host, port) or find_port_problem(host, 0):  # it is free, or not an address of this machine
         return None
     url = httpx.URL(scheme="http", host={"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host), port=port)
     with contextlib.suppress(httpx.HTTPError):  # then it is another program
@@ -70,9 +70,9 @@ def running_server(settings: Settings) -> httpx.URL | None:
 
 def _port(settings: Settings) -> HealthRow:
     host, port = settings.host, settings.port
-    if not (problem := port_problem(host, port)):
+    if not (problem := find_port_problem(host, port)):
         return HealthRow(name="port", state="ok", detail=f"{port} of {host} is free")
-    if running_server(settings):
+    if find_running_server(settings):
         return HealthRow(name="port", state="ok", detail=f"Incident Commander serves on {port} of {host}")
     return HealthRow(name="port", state="down", detail=problem)
 
@@ -106,9 +106,9 @@ def _database(settings: Settings) -> HealthRow:
         check_data_version(settings.resolved_database_url())
     except (UnsupportedDatabase, DatabaseUnusable) as error:
         return HealthRow(name="database", state="down", detail=str(error))
-    shown = shown_url(settings.resolved_database_url())
+    shown = describe_database_url(settings.resolved_database_url())
     version = f"; SQLite {sqlite3.sqlite_version}" if shown.startswith("sqlite") else ""
-    if (file := sqlite_file(settings.resolved_database_url())) and not os.path.exists(file):
+    if (file := find_sqlite_file(settings.resolved_database_url())) and not os.path.exists(file):
         return HealthRow.untested("database", f"{shown} will be created at the first start{version}")
     return HealthRow(name="database", state="ok", detail=shown + version)
 
@@ -118,12 +118,12 @@ def _workflow_database(settings: Settings) -> tuple[HealthRow, ...]:
     url = settings.resolved_workflow_database_url()
     try:
         if url != settings.resolved_database_url():
-            (check_workflow_file if sqlite_file(url) else check_database)(url)
+            (check_workflow_file if find_sqlite_file(url) else check_database)(url)
         return ()
     except UnsupportedDatabase as error:
         detail = f"IC_WORKFLOW_DATABASE_URL: {error}"
     except (DatabaseUnusable, sqlite3.Error) as error:
-        detail = workflow_problem(url, brief(error.__cause__ or error))
+        detail = describe_workflow_failure(url, summarise_database_error(error.__cause__ or error))
     return (HealthRow(name="workflow engine", state="down", detail=detail),)
 
 
@@ -157,7 +157,7 @@ def _voters(settings: Settings) -> HealthRow:
             for voter in VOTERS:
                 if (directory / f"{voter}.pem").exists():
                     FileKeys(directory).load(voter)
-        made = len(known_keys(directory)) if any(directory.glob("*.pub")) else 0
+        made = len(read_public_keys(directory)) if any(directory.glob("*.pub")) else 0
     except UnusableKey as error:
         return HealthRow(name="voters", state="down", detail=str(error))
     left = "" if made == len(VOTERS) else f"; {len(VOTERS) - made} of {len(VOTERS)} keys are created at the next start"
@@ -168,7 +168,7 @@ def _voters(settings: Settings) -> HealthRow:
 
 def _operator_token(settings: Settings) -> HealthRow:
     try:
-        token = token_source(settings.operator_token, settings.keys_dir)
+        token = find_token_source(settings.operator_token, settings.keys_dir)
         known = token.digest() is not None
     except (WeakToken, TokenUnusable) as error:
         return HealthRow(name="operator token", state="down", detail=str(error))

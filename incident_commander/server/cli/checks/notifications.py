@@ -7,38 +7,38 @@ from typing import Literal, NamedTuple
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.health import HealthRow
 from incident_commander.core.oncall.notification import Notification
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.channels.channel import Channel
 from incident_commander.oncall.channels.message import Message
 from incident_commander.oncall.channels.probes import Probed
 from incident_commander.oncall.confirmed_sending import Tested, send_and_confirm
 from incident_commander.oncall.duty.overrides import load_overrides
-from incident_commander.oncall.health import NAME, notification_rows, trial_mode_rows
+from incident_commander.oncall.health import NAME, build_notification_health_rows, build_trial_mode_rows
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.phone_health import PhoneFailures, PhoneHealth
-from incident_commander.oncall.replies.health import replies_row
+from incident_commander.oncall.replies.health import check_twilio_replies
 from incident_commander.oncall.replies.sent_pages import SentPages
-from incident_commander.oncall.routes.reloading import difference_from_leader, returned_routes_warning
-from incident_commander.oncall.routes.renamed import renamed_services
+from incident_commander.oncall.routes.reloading import check_returned_routes, compare_routes_with_leader
+from incident_commander.oncall.routes.renamed import check_renamed_services
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.routes.routing_file import RoutingError
-from incident_commander.oncall.silences import silences
-from incident_commander.server.connections import routing_of
-from incident_commander.server.operating.leadership import SILENT, leader_status
-from incident_commander.server.operating.saved_settings import existing_database
+from incident_commander.oncall.silences import list_silences
+from incident_commander.server.connections import create_routing
+from incident_commander.server.operating.leadership import SILENT, read_leader_status
+from incident_commander.server.operating.saved_settings import open_existing_database
 from incident_commander.web.setup.saved import NOTHING_SAVED, SavedWithRoutes
 
-_MOST_NAMED = 3
+_MAX_NAMES = 3
 _RECENT_ALERTS = 2000
 _TEST_MESSAGE = Message(
     "TEST: This is a test message",
@@ -48,7 +48,7 @@ _TEST_MESSAGE = Message(
 )
 
 
-def notifications(
+def check_notifications(
     settings: Settings, saved: SavedWithRoutes = NOTHING_SAVED, test: Literal["", "connect", "deliver"] = ""
 ) -> tuple[HealthRow, ...]:
     """Return the rows for notifications. This reads the on-call schedules.
@@ -57,32 +57,32 @@ def notifications(
         test: How the channels are tested. Only `deliver` sends a message.
     """
     try:
-        routing = routing_of(settings, saved)
+        routing = create_routing(settings, saved)
     except (BadChannel, RoutingError) as error:
         return (HealthRow(name=NAME, state="down", detail=str(error)),)
 
-    stored = asyncio.run(stored_state(settings, routing))
-    first, *others = notification_rows(routing, stored.waiting, phones=stored.phones)
-    others += trial_mode_rows(stored.trial_mode)
+    stored = asyncio.run(load_notification_state(settings, routing))
+    first, *others = build_notification_health_rows(routing, stored.waiting, phones=stored.phones)
+    others += build_trial_mode_rows(stored.trial_mode)
     if stored.routes_difference:
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
-    if renamed := renamed_services(routing, stored.alerts, utc_now()):
+    if renamed := check_renamed_services(routing, stored.alerts, get_utc_now()):
         others.append(HealthRow(name="service names", state="degraded", detail=" ".join(renamed)))
-    if replies := replies_row(settings, routing):
+    if replies := check_twilio_replies(settings, routing):
         others.append(replies)
     if not test or not routing.channels:
         return (first, *others)
     deliver = test == "deliver"
     results = asyncio.run(_deliver_tests(settings, routing) if deliver else _probe_channels(routing))
     if deliver and stored.phones:  # a delivered message has ended its channel's failure
-        stored = asyncio.run(stored_state(settings, routing))
-        first = notification_rows(routing, stored.waiting, phones=stored.phones)[0]
+        stored = asyncio.run(load_notification_state(settings, routing))
+        first = build_notification_health_rows(routing, stored.waiting, phones=stored.phones)[0]
     return (*_describe_tests(first, results, deliver=deliver), *others)
 
 
 async def _deliver_tests(settings: Settings, routing: Routing) -> dict[str, Probed]:
     """Send a test message to every channel. The result for a text or a call without a delivery report is empty."""
-    async with existing_database(settings) as database:
+    async with open_existing_database(settings) as database:
         health = PhoneHealth(database, routing) if database else None
         pages = SentPages(database, settings.backend_url or settings.public_url) if database else None
 
@@ -120,13 +120,15 @@ def _describe_tests(known: HealthRow, results: Mapping[str, Probed], *, deliver:
     untested = [name for name, each in results.items() if each == Probed()]
     said = [known.detail]
     if proved:
-        said.append(f"{counted(proved, 'channel')} accepted {'a test message' if deliver else 'the login'}.")
+        said.append(f"{format_count(proved, 'channel')} accepted {'a test message' if deliver else 'the login'}.")
     if failed:
-        said.append(f"{counted(len(failed), 'channel')} failed the test.")
+        said.append(f"{format_count(len(failed), 'channel')} failed the test.")
     if untested and deliver:
-        said.append(f"No report of the delivery came for {some_of(untested, _MOST_NAMED)}. Check that it has arrived.")
+        said.append(
+            f"No report of the delivery came for {format_shortened_list(untested, _MAX_NAMES)}. Check that it has arrived."
+        )
     elif untested:
-        said.append(f"This check sends no messages, so it did not test {some_of(untested, _MOST_NAMED)}.")
+        said.append(f"This check sends no messages, so it did not test {format_shortened_list(untested, _MAX_NAMES)}.")
         said.append("Test all channels with `doctor --deliver`, or page one with `notify test NAME`.")
     detail = " ".join(said)
     if failed or known.state != "ok":
@@ -134,7 +136,7 @@ def _describe_tests(known: HealthRow, results: Mapping[str, Probed], *, deliver:
     return (HealthRow.untested(NAME, detail) if untested else HealthRow(name=NAME, state="ok", detail=detail),)
 
 
-class Stored(NamedTuple):
+class StoredPaging(NamedTuple):
     """What the database knows about paging. `routes_difference` says how the routes differ from the leader's."""
 
     waiting: Mapping[int, Notification] = {}
@@ -147,31 +149,33 @@ class Stored(NamedTuple):
 
 async def has_leader(database: Database) -> bool:
     """Return whether a server that pages people has recently reported to the database."""
-    leader = await leader_status(database)
+    leader = await read_leader_status(database)
     return leader is not None and database.now() - leader.at <= SILENT
 
 
-async def stored_state(settings: Settings, routing: Routing) -> Stored:
+async def load_notification_state(settings: Settings, routing: Routing) -> StoredPaging:
     """Refresh the on-call schedules and the personal channels, and read the outbox and the silences from the database.
 
     If the database cannot be read, the result is empty. `doctor` reports that problem in a separate row.
     """
     if routing.on_call is not None:
         await routing.on_call.refresh()
-    async with existing_database(settings) as database:
+    async with open_existing_database(settings) as database:
         if database is None:
-            return Stored()
+            return StoredPaging()
         try:
             if routing.on_call is not None:
                 await load_overrides(database, routing.on_call)
             await PersonalChannels(database, routing, settings, removes_expired=False).load()
-            difference = await difference_from_leader(database, routing) if await has_leader(database) else ""
+            difference = await compare_routes_with_leader(database, routing) if await has_leader(database) else ""
             if routing.is_saved and not difference:
-                difference = await returned_routes_warning(database)
+                difference = await check_returned_routes(database)
             async with database.read() as unit:
                 alerts = [each.alert for each in await unit.alerts.recent(_RECENT_ALERTS)]
-                waiting, trial = await unit.outbox.waiting(), await active_trial_mode(unit, database.now())
+                waiting, trial = await unit.outbox.waiting(), await load_active_trial_mode(unit, database.now())
                 phones = await PhoneHealth(database, routing).read_failures(unit)
-                return Stored(waiting, await silences(unit, database.now()), difference, alerts, trial, phones)
+                return StoredPaging(
+                    waiting, await list_silences(unit, database.now()), difference, alerts, trial, phones
+                )
         except SQLAlchemyError:  # an older schema, which the next start migrates
-            return Stored()
+            return StoredPaging()

@@ -2,20 +2,20 @@
 
 from collections.abc import Sequence, Set
 
-from incident_commander.alerts.queue_messages import Queue
-from incident_commander.core.aws.permission import Statement, Where, merged
-from incident_commander.core.aws.sdk import Account
+from incident_commander.alerts.queue_messages import SqsQueue
+from incident_commander.core.aws.permission import IamStatement, Where, merge_iam_statements
+from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.llm.models import load_models
-from incident_commander.llm.permissions import statements_of
+from incident_commander.llm.permissions import build_ai_iam_statements
 from incident_commander.llm.services import load_services
-from incident_commander.platforms.aws.actions import Resources, load_resources, statements_in
-from incident_commander.platforms.aws.telemetry.lookups.permissions import lookup_statement
+from incident_commander.platforms.aws.actions import ResourcesFile, build_action_statements, load_resources
+from incident_commander.platforms.aws.telemetry.lookups.permissions import build_lookup_statement
 from incident_commander.platforms.aws.telemetry.permissions import READING, READING_APIS
 from incident_commander.platforms.hosts.client.hosts_file import Ec2Selection, load_hosts_file
-from incident_commander.platforms.hosts.client.ssm_documents import statements_to_reach
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+from incident_commander.platforms.hosts.client.ssm_documents import build_probe_statements
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 from incident_commander.server.operating import mirror
 from incident_commander.server.operating.cloudwatch.definitions import NAMESPACE
 from incident_commander.telemetry.prometheus.sigv4 import Signing
@@ -25,7 +25,7 @@ class NoAccount(ValueError):
     """Raised when an account has no role. The message lists the accounts that have a role."""
 
 
-def statements_for(settings: Settings, where: Where, account: str = "") -> tuple[Statement, ...]:
+def build_identity_statements(settings: Settings, where: Where, account: str = "") -> tuple[IamStatement, ...]:
     """Return the IAM statements that this process's own identity needs, or that the role in an account needs.
 
     Args:
@@ -37,7 +37,7 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
         NoAccount: there is no such account, or it has no role.
         ResourcesError, HostsError, BadQueue: the resources file, the hosts file or a queue URL is invalid.
     """
-    resources = Resources() if settings.resources_file is None else load_resources(settings.resources_file)
+    resources = ResourcesFile() if settings.resources_file is None else load_resources(settings.resources_file)
     by_role = {name: each for name, each in resources.accounts.items() if each.role is not None}
     clusters = {} if settings.kubernetes_file is None else load_clusters(settings.kubernetes_file)
     selections = () if settings.hosts_file is None else load_hosts_file(settings.hosts_file).ec2
@@ -45,9 +45,9 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
         return _of_role(settings, resources, selections, account)
     signing = Signing.of(settings.prometheus_url, settings.prometheus_sigv4)
     own = (name for name in resources.accounts if name not in by_role)
-    return merged(
+    return merge_iam_statements(
         (
-            *statements_of(load_services(), settings.model_dump(), load_models(), where),
+            *build_ai_iam_statements(load_services(), settings.model_dump(), load_models(), where),
             *((READING, READING_APIS) if settings.aws_regions else ()),
             *((signing.statement(),) if signing else ()),
             *(each for name in own for each in _in_account(settings, resources, name, resources.accounts[name])),
@@ -63,15 +63,15 @@ def statements_for(settings: Settings, where: Where, account: str = "") -> tuple
     )
 
 
-def lookup_statements(needed: Sequence[Statement]) -> tuple[Statement, ...]:
+def list_lookup_statements(needed: Sequence[IamStatement]) -> tuple[IamStatement, ...]:
     """Return the optional statement for a model's lookups, or nothing for an identity that reads no telemetry."""
     reads_telemetry = any(statement.sid == READING.sid for statement in needed)
-    return (lookup_statement(READING.actions),) if reads_telemetry else ()
+    return (build_lookup_statement(READING.actions),) if reads_telemetry else ()
 
 
 def _of_role(
-    settings: Settings, resources: Resources, selections: Sequence[Ec2Selection], account: str
-) -> tuple[Statement, ...]:
+    settings: Settings, resources: ResourcesFile, selections: Sequence[Ec2Selection], account: str
+) -> tuple[IamStatement, ...]:
     """Return the statements for the role in an account, including those for the hosts that it reaches."""
     named = [*resources.accounts.items(), *((each.account.id, each.account) for each in selections)]
     roles = {each.role for name, each in named if name == account and each.role}
@@ -83,35 +83,39 @@ def _of_role(
     for name, each in resources.accounts.items():
         if account in (name, each.id) and each.role in roles:
             statements += _in_account(settings, resources, name, each)
-    return merged(statements)
+    return merge_iam_statements(statements)
 
 
-def _hosts(selections: Sequence[Ec2Selection], roles: Set[str | None]) -> list[Statement]:
+def _hosts(selections: Sequence[Ec2Selection], roles: Set[str | None]) -> list[IamStatement]:
     """Return the statements for the EC2 instances that one of the roles reaches. None is the process's own identity."""
-    return [statement for each in selections if each.account.role in roles for statement in statements_to_reach(each)]
+    return [
+        statement for each in selections if each.account.role in roles for statement in build_probe_statements(each)
+    ]
 
 
-def _in_account(settings: Settings, resources: Resources, name: str, account: Account) -> tuple[Statement, ...]:
+def _in_account(
+    settings: Settings, resources: ResourcesFile, name: str, account: AwsAccount
+) -> tuple[IamStatement, ...]:
     reading = (READING, READING_APIS) if account.read else ()
     queues = _queues(settings, {account.id}, theirs=True) if account.role is not None else ()
-    return merged((*reading, *statements_in(resources, name, load_catalogue()), *queues))
+    return merge_iam_statements((*reading, *build_action_statements(resources, name, load_catalogue()), *queues))
 
 
-def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[Statement, ...]:
+def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[IamStatement, ...]:
     """Return the permissions for the SQS queues in `accounts`.
 
     If `theirs` is false, return the permissions for the queues in all other accounts instead. A queue is read with the
     role of its account, if that account has a role.
     """
-    found = (Queue.at(url) for url in settings.sqs_queue_urls)
+    found = (SqsQueue.at(url) for url in settings.sqs_queue_urls)
     arns = tuple(_queue_arn(queue) for queue in found if (queue.account in accounts) == theirs)
     calls = ("ReceiveMessage", "DeleteMessage", "ChangeMessageVisibility", "GetQueueAttributes")
     if not arns:
         return ()
-    return (Statement(sid="TakeInFromQueues", actions=tuple(f"sqs:{call}" for call in calls), resources=arns),)
+    return (IamStatement(sid="TakeInFromQueues", actions=tuple(f"sqs:{call}" for call in calls), resources=arns),)
 
 
-def _eks(clusters: dict[str, Cluster]) -> tuple[Statement, ...]:
+def _eks(clusters: dict[str, ClusterSettings]) -> tuple[IamStatement, ...]:
     arns = tuple(
         Where(region=each.account.region, account=each.account.id).fill(
             "arn:{partition}:eks:{region}:{account}:cluster/{name}", {"name": each.eks}
@@ -119,49 +123,49 @@ def _eks(clusters: dict[str, Cluster]) -> tuple[Statement, ...]:
         for each in clusters.values()
         if each.eks and each.account and each.account.role is None
     )
-    return (Statement(sid="FindClusters", actions=("eks:DescribeCluster",), resources=arns),) if arns else ()
+    return (IamStatement(sid="FindClusters", actions=("eks:DescribeCluster",), resources=arns),) if arns else ()
 
 
-def _queue_arn(queue: Queue) -> str:
+def _queue_arn(queue: SqsQueue) -> str:
     where = Where(region=queue.region or "*", account=queue.account)
     return where.fill("arn:{partition}:sqs:{region}:{account}:{name}", {"name": queue.name})
 
 
-def _voter_keys(kept: str, where: Where) -> tuple[Statement, ...]:
+def _voter_keys(kept: str, where: Where) -> tuple[IamStatement, ...]:
     service, _, prefix = kept.partition(":")
     prefix = prefix.rstrip("/")
     if service == "secretsmanager":
         arn = where.fill("arn:{partition}:secretsmanager:{region}:{account}:secret:{prefix}/*", {"prefix": prefix})
         calls = ("secretsmanager:GetSecretValue", "secretsmanager:CreateSecret")
-        return (Statement(sid="KeepVoterKeys", actions=calls, resources=(arn,)),)
+        return (IamStatement(sid="KeepVoterKeys", actions=calls, resources=(arn,)),)
     if service == "kms":
         arn = where.fill("arn:{partition}:kms:{region}:{account}:key/*")
         by_alias = {"StringLike": {"kms:RequestAlias": (f"alias/{prefix}/*",)}}
         calls = ("kms:GetPublicKey", "kms:Sign")
-        return (Statement(sid="SignBallots", actions=calls, resources=(arn,), condition=by_alias),)
+        return (IamStatement(sid="SignBallots", actions=calls, resources=(arn,), condition=by_alias),)
     return ()
 
 
-def _secret_key(settings: Settings, where: Where) -> tuple[Statement, ...]:
+def _secret_key(settings: Settings, where: Where) -> tuple[IamStatement, ...]:
     service, _, name = (settings.secret_key.get_secret_value() if settings.secret_key else "").partition(":")
     if service != "secretsmanager":
         return ()
     if not name.startswith("arn:"):
         name = where.fill("arn:{partition}:secretsmanager:{region}:{account}:secret:{name}-??????", {"name": name})
-    return (Statement(sid="ReadSecretKey", actions=("secretsmanager:GetSecretValue",), resources=(name,)),)
+    return (IamStatement(sid="ReadSecretKey", actions=("secretsmanager:GetSecretValue",), resources=(name,)),)
 
 
-def _exports(settings: Settings, where: Where) -> list[Statement]:
+def _exports(settings: Settings, where: Where) -> list[IamStatement]:
     statements = []
     if table := settings.ledger_mirror_table:
         arn = where.fill("arn:{partition}:dynamodb:{region}:{account}:table/{table}", {"table": table})
-        statements.append(Statement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(arn,)))
+        statements.append(IamStatement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(arn,)))
     if settings.cloudwatch_installation:
         ours = {"StringEquals": {"cloudwatch:namespace": (NAMESPACE,)}}
-        statements.append(Statement(sid="PublishMetrics", actions=("cloudwatch:PutMetricData",), condition=ours))
+        statements.append(IamStatement(sid="PublishMetrics", actions=("cloudwatch:PutMetricData",), condition=ours))
     return statements
 
 
-def _roles(by_role: dict[str, Account]) -> tuple[Statement, ...]:
+def _roles(by_role: dict[str, AwsAccount]) -> tuple[IamStatement, ...]:
     arns = tuple(each.role for each in by_role.values() if each.role is not None)
-    return (Statement(sid="AssumeRolesOfAccounts", actions=("sts:AssumeRole",), resources=arns),) if arns else ()
+    return (IamStatement(sid="AssumeRolesOfAccounts", actions=("sts:AssumeRole",), resources=arns),) if arns else ()

@@ -3,27 +3,32 @@
 import asyncio
 from collections.abc import Iterator
 
-from incident_commander.core.access.open_reading import reading_row
-from incident_commander.core.extensions.status import plugin_rows
+from incident_commander.core.access.open_reading import check_visitor_access
+from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
 from incident_commander.server.operating.parts import PARTS
 from incident_commander.server.operating.preflight import CHECKS
-from incident_commander.server.operating.saved_settings import saved_settings
-from incident_commander.web.setup.checks import account_rows, cluster_action_rows, policy_row, resources_row
+from incident_commander.server.operating.saved_settings import read_saved_settings
+from incident_commander.web.setup.checks import (
+    check_aws_accounts,
+    check_cluster_actions,
+    check_policy_file,
+    check_resources_file,
+)
 
-from .ai import ai_rows
-from .costs import cost_row
-from .hosts import host_rows
-from .intake import intake_rows
-from .integrations import integration_rows
-from .knowledge import knowledge_rows
-from .machine import machine_rows
-from .notifications import notifications
-from .sources import source_checks
+from .ai import check_ai_configuration
+from .costs import check_cost_file
+from .hosts import check_host_probes
+from .intake import check_alert_intake
+from .integrations import check_integrations
+from .knowledge import check_knowledge_sources
+from .machine import check_machine
+from .notifications import check_notifications
+from .sources import check_sources_and_queues
 
 
-def examine(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ...]:
+def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ...]:
     """Check the configuration and all dependencies, and return the health rows.
 
     The row of a broken part replaces the ordinary row of the same name.
@@ -32,24 +37,24 @@ def examine(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ..
         deliver: Whether to send a test message to each channel and to Slack.
     """
     refused = tuple(dict.fromkeys(_refusals(settings)))
-    saved = saved_settings(settings)
+    saved = read_saved_settings(settings)
     rows = (
-        *machine_rows(settings),
+        *check_machine(settings),
         *saved.problems(),
-        policy_row(settings.policy_file),
-        cost_row(settings, saved),
-        resources_row(settings.resources_file, settings.runbook_secrets),
-        *asyncio.run(account_rows(settings.resources_file)),
-        reading_row(settings),
-        *intake_rows(settings),
-        *notifications(settings, saved, "deliver" if deliver else "connect"),
-        *integration_rows(settings, deliver=deliver),
-        *source_checks(settings, saved),
-        *asyncio.run(cluster_action_rows(settings.kubernetes_file)),
-        *host_rows(settings),
-        *ai_rows(saved.with_model(settings)),
-        *knowledge_rows(saved.with_model(settings)),
-        *plugin_rows(settings),
+        check_policy_file(settings.policy_file),
+        check_cost_file(settings, saved),
+        check_resources_file(settings.resources_file, settings.runbook_secrets),
+        *asyncio.run(check_aws_accounts(settings.resources_file)),
+        check_visitor_access(settings),
+        *check_alert_intake(settings),
+        *check_notifications(settings, saved, "deliver" if deliver else "connect"),
+        *check_integrations(settings, deliver=deliver),
+        *check_sources_and_queues(settings, saved),
+        *asyncio.run(check_cluster_actions(settings.kubernetes_file)),
+        *check_host_probes(settings),
+        *check_ai_configuration(saved.with_model(settings)),
+        *check_knowledge_sources(saved.with_model(settings)),
+        *build_plugin_health_rows(settings),
     )
     names = {row.name for row in refused}
     return (*(row for row in rows if row.name not in names), *refused)

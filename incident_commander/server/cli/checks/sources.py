@@ -4,15 +4,15 @@ import asyncio
 
 from incident_commander.core.health import HealthRow
 from incident_commander.core.settings import Settings
-from incident_commander.server.connections import queues_of, sources_of
-from incident_commander.server.health import queue_rows, telemetry_rows
+from incident_commander.server.connections import create_queue_clients, create_telemetry_sources
+from incident_commander.server.health import build_queue_rows, build_telemetry_rows
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.saved import Saved
 
 
-def source_checks(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
+def check_sources_and_queues(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
     """Return a row for each telemetry source and each SQS queue."""
     return (*_telemetry(settings, saved), *_queues(settings))
 
@@ -21,13 +21,13 @@ def _telemetry(settings: Settings, saved: Saved) -> tuple[HealthRow, ...]:
     """Query each live telemetry source, and return a row for it."""
     try:
         # Changes reported to the endpoints are in the database, which has its own row.
-        sources = sources_of(settings, NoTelemetry(), None, saved)
+        sources = create_telemetry_sources(settings, NoTelemetry(), None, saved)
     except ValueError as error:  # a setting, or a file that it names, is invalid; the message says which
         return (HealthRow(name="telemetry", state="down", detail=str(error)),)
 
     async def asked() -> tuple[HealthRow, ...]:
         try:
-            return (*telemetry_rows(await sources.check()), *_log_rows(sources))
+            return (*build_telemetry_rows(await sources.check()), *_log_rows(sources))
         finally:
             await sources.close()
 
@@ -45,14 +45,14 @@ def _queues(settings: Settings) -> tuple[HealthRow, ...]:
     """Query each SQS queue, and return a row for it."""
     if not settings.sqs_queue_urls:
         return ()
-    from incident_commander.alerts.sqs import look_at
+    from incident_commander.alerts.sqs import check_queue_health
     from incident_commander.core.aws.sdk import AwsError
 
     async def asked() -> tuple[HealthRow, ...]:
         rows: list[HealthRow] = []
-        for queue, aws in queues_of(settings):
+        for queue, aws in create_queue_clients(settings):
             try:
-                rows += queue_rows([(await look_at(queue, aws))[0]])
+                rows += build_queue_rows([(await check_queue_health(queue, aws))[0]])
             except AwsError as error:
                 rows.append(HealthRow(name=queue.title, state="down", detail=str(error)))
             finally:

@@ -19,7 +19,7 @@ Faults = Annotated[
 ]
 
 
-def chosen_faults(given: Sequence[str] | None) -> dict[Voter, VoterFault]:
+def parse_fault_options(given: Sequence[str] | None) -> dict[Voter, VoterFault]:
     """Parse the `--fault` options into a mapping from voter to fault.
 
     Raises:

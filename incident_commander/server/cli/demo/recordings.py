@@ -12,15 +12,15 @@ from pydantic import Field
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.settings import read_settings
-from incident_commander.demo.replay.differences import differences
+from incident_commander.demo.replay.differences import compare_recordings
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording, write_recording
 from incident_commander.demo.simulator import load_scenarios
-from incident_commander.server.operating.saved_settings import with_saved_model
-from incident_commander.web.views.incident.insights import answering
+from incident_commander.server.operating.saved_settings import apply_saved_model
+from incident_commander.web.views.incident.insights import list_answering_services
 from incident_commander.web.views.recording.demo_runs import PATIENCE_SECONDS, DemoRuns, RunFailed
 
-from ..exits import fail
-from .with_services import Services, require_model, services_of
+from ..exits import exit_with_message
+from .with_services import Services, build_ai_variables, require_model
 
 CHOICE_FILE = Path(__file__).parent / "recordings.toml"
 
@@ -47,7 +47,9 @@ def record_scenarios(
     services: Services = "local",
     diff: Annotated[
         bool,
-        typer.Option("--diff", help="Only list differences from the existing files. Exits with 1 if there are any."),
+        typer.Option(
+            "--diff", help="Only list compare_recordings from the existing files. Exits with 1 if there are any."
+        ),
     ] = False,
     record: Annotated[
         Path | None,
@@ -60,7 +62,7 @@ def record_scenarios(
     """Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed."""
     known = [scenario.name for scenario in load_scenarios()]
     if only and only not in known:
-        fail(f"there is no scenario {only!r}; choose one of {', '.join(known)}")
+        exit_with_message(f"there is no scenario {only!r}; choose one of {', '.join(known)}")
     if seed:
         wanted = [(name, each) for name in known for each in seed]
     else:
@@ -72,11 +74,11 @@ def record_scenarios(
     folder.mkdir(parents=True, exist_ok=True)
     failed = asyncio.run(_record_all(runs, wanted, folder))
     if failed:
-        fail(f"not recorded: {', '.join(failed)}", 1)
+        exit_with_message(f"not recorded: {', '.join(failed)}", 1)
 
 
 def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoRuns:
-    settings = with_saved_model(read_settings()) if "model" in services else read_settings()
+    settings = apply_saved_model(read_settings()) if "model" in services else read_settings()
     require_model(settings, services, record, replay)
     if services == "local":
         return DemoRuns(at_once=1)
@@ -91,7 +93,7 @@ def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoR
         return given
 
     patience = PATIENCE_SECONDS + (settings.ai_investigation_seconds if "model" in services else 0)
-    return DemoRuns(at_once=1, patience_seconds=patience, services=services_of(settings), options=options)
+    return DemoRuns(at_once=1, patience_seconds=patience, services=build_ai_variables(settings), options=options)
 
 
 async def _record_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder: Path) -> list[str]:
@@ -100,14 +102,14 @@ async def _record_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder:
     for scenario, seed in wanted:
         file = folder / f"{scenario}-{seed}.json"
         try:
-            recording = await _recorded(runs, scenario, seed)
+            recording = await _record_run(runs, scenario, seed)
         except RunFailed as error:
             typer.echo(f"{file}: {error}", err=True)
             failed.append(file.name)
             continue
         write_recording(recording, file)
         size = f"{file.stat().st_size / 1000:.0f} kB"
-        typer.echo(f"{file}: {recording.report.status}, {_answered(recording)}, {size}")
+        typer.echo(f"{file}: {recording.report.status}, {_describe_answering_services(recording)}, {size}")
     return failed
 
 
@@ -121,20 +123,22 @@ async def _compare_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder
         file = folder / f"{scenario}-{seed}.json"
         try:
             before = load_recording(file)
-            after = await _recorded(runs, scenario, seed)
+            after = await _record_run(runs, scenario, seed)
         except (UnreadableRecording, RunFailed) as error:
             typer.echo(f"{file}: {error}", err=True)
             code = 2
             continue
-        found = differences(before, after)
-        typer.echo(f"{file}: {'the same' if not found else f'{len(found)} difference(s)'}, {_answered(after)}")
+        found = compare_recordings(before, after)
+        typer.echo(
+            f"{file}: {'the same' if not found else f'{len(found)} difference(s)'}, {_describe_answering_services(after)}"
+        )
         for each in found:
             typer.echo(f"  {each.what}\n    - {each.before}\n    + {each.after}")
         code = max(code, 1 if found else 0)
     return code
 
 
-async def _recorded(runs: DemoRuns, scenario: str, seed: int) -> Recording:
+async def _record_run(runs: DemoRuns, scenario: str, seed: int) -> Recording:
     async with contextlib.aclosing(runs.run(scenario, seed)) as run:
         async for each in run:
             if isinstance(each, Recording):
@@ -142,10 +146,10 @@ async def _recorded(runs: DemoRuns, scenario: str, seed: int) -> Recording:
     raise RunFailed("the run ended without a recording")
 
 
-def _answered(recording: Recording) -> str:
+def _describe_answering_services(recording: Recording) -> str:
     """List the AI services that answered, with their locations. Return `local` if no service answered."""
     record = recording.record
-    who = answering(record.ai_usage) if record else ()
+    who = list_answering_services(record.ai_usage) if record else ()
     return ", ".join(f"{service} ({source})" for service, source in who) or "local"
 
 

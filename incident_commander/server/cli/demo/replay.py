@@ -9,16 +9,16 @@ import typer
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.demo.replay.rebuilding import Withheld
 from incident_commander.demo.replay.recording import UnreadableRecording, load_recording
-from incident_commander.demo.replay.vote_again import SIGNALS, NotReplayable, Subject, what_flips
-from incident_commander.demo.replay.vote_again import replay as hold_again
+from incident_commander.demo.replay.vote_again import SIGNALS, NotReplayable, RevoteInput, find_decisive_changes
+from incident_commander.demo.replay.vote_again import replay_vote_variants as hold_again
 from incident_commander.demo.replay.what_if import Replay, Replayed, WhatIf
 
-from ..exits import exit_on
+from ..exits import exit_on_error
 from ..options import AsJson
-from .faults import Faults, chosen_faults
+from .faults import Faults, parse_fault_options
 
 
-def replay(
+def replay_vote(
     file: Annotated[Path, typer.Argument(help="A recording that `scenario record` wrote.")],
     without: Annotated[
         list[str] | None,
@@ -38,16 +38,16 @@ def replay(
         absent=tuple(each for each in VOTERS if each in (without or ())),
         withheld=Withheld(signals=tuple(each for each in SIGNALS if each in (without or ()))),
         required=required,
-        faults=chosen_faults(faults),
+        faults=parse_fault_options(faults),
         seed=seed,
     )
     _require_known(without or ())
-    with exit_on(UnreadableRecording, NotReplayable, code=1):
+    with exit_on_error(UnreadableRecording, NotReplayable, code=1):
         recording = load_recording(file)
         if recording.record is None:
             raise NotReplayable(f"{file.name} ended without an alert, so there was no vote")
-        subject = Subject.of(recording.run, recording.record)
-        found = hold_again(subject, (suppose,)) if any(asked) else what_flips(subject)
+        subject = RevoteInput.of(recording.run, recording.record)
+        found = hold_again(subject, (suppose,)) if any(asked) else find_decisive_changes(subject)
     typer.echo(found.model_dump_json(indent=2) if as_json else _readable(found))
 
 

@@ -15,26 +15,26 @@ from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.settings import Settings, read_settings
-from incident_commander.demo.replay.case_export import practice_case
+from incident_commander.demo.replay.case_export import simulate_practice_case
 from incident_commander.demo.replay.recording import Recording, write_recording
 from incident_commander.demo.replay.run_report import RunReport
-from incident_commander.demo.simulator import Assumptions, assume, load_assumptions, load_scenarios
-from incident_commander.server.composition import Commander, build, log_to_stderr, running
+from incident_commander.demo.simulator import Assumptions, load_assumptions, load_scenarios, override_assumptions
+from incident_commander.server.composition import Commander, build_commander, log_to_stderr, open_worker
 from incident_commander.server.composition.recorded_model import RecordedModel
-from incident_commander.server.operating.saved_settings import with_saved_model
+from incident_commander.server.operating.saved_settings import apply_saved_model
 from incident_commander.telemetry.case_folder import write_case
-from incident_commander.web.api.guards.gate import in_process
-from incident_commander.web.views.progress import Progress, begun
+from incident_commander.web.api.guards.gate import create_in_process_transport
+from incident_commander.web.views.progress import ProgressReport, build_step_start_progress
 from incident_commander.web.views.recording.recorder import Tell
 
-from ..exits import exit_on, fail
+from ..exits import exit_on_error, exit_with_message
 from ..options import AsJson
-from .faults import Faults, chosen_faults
-from .replay import replay
-from .with_services import Services, recorded_model
+from .faults import Faults, parse_fault_options
+from .replay import replay_vote
+from .with_services import Services, create_recorded_model
 
 app = typer.Typer(no_args_is_help=True)
-app.command("replay")(replay)
+app.command("replay")(replay_vote)
 
 PATIENCE_SECONDS = 120.0
 """How long to wait for a run to finish. This is several times the usual duration."""
@@ -61,14 +61,14 @@ def run(
 ) -> None:
     """Run a practice incident, and compare the result with the injected fault, which the agents cannot see."""
     _require_scenario(name)
-    made_to_fail = chosen_faults(faults)
+    made_to_fail = parse_fault_options(faults)
     log_to_stderr()
     try:
         report = asyncio.run(
             _on_server(server, name, seed, made_to_fail) if server else _in_process(name, seed, made_to_fail)
         )
     except (httpx.HTTPError, httpx.InvalidURL, NotACommander, TimeoutError, ValidationError) as error:
-        fail(f"the run did not finish: {type(error).__name__}: {error}", 1)
+        exit_with_message(f"the run did not finish: {type(error).__name__}: {error}", 1)
     typer.echo(report.model_dump_json(exclude={"run_id"}) if json else _readable(report))
 
 
@@ -81,7 +81,9 @@ def record(
     out: Annotated[Path, typer.Option(help="The file to write. An existing file is replaced at the end of the run.")],
     assumes: Annotated[
         list[str] | None,
-        typer.Option("--assume", metavar="NAME=VALUE", help="Override one of the simulation's assumed values."),
+        typer.Option(
+            "--override_assumptions", metavar="NAME=VALUE", help="Override one of the simulation's assumed values."
+        ),
     ] = None,
     faults: Faults = None,
     progress: Annotated[
@@ -92,26 +94,26 @@ def record(
         Path | None, typer.Option("--record", metavar="FILE", help="Save the model's answers in this file.")
     ] = None,
     replay_from: Annotated[
-        Path | None, typer.Option("--replay", metavar="FILE", help="Take the model's answers from this file.")
+        Path | None, typer.Option("--replay_vote", metavar="FILE", help="Take the model's answers from this file.")
     ] = None,
 ) -> None:
     """Run a scenario and record it in one file, with everything needed to show and verify it."""
     _require_scenario(name)
-    figures, made_to_fail = _assumed(assumes or []), chosen_faults(faults)
+    figures, made_to_fail = _parse_assumptions(assumes or []), parse_fault_options(faults)
     if not out.parent.is_dir():
-        fail(f"{out} cannot be written: there is no folder {out.parent}; create it first")
-    settings = with_saved_model(read_settings()) if "model" in services else read_settings()
-    model = recorded_model(settings, services, record_to, replay_from)
+        exit_with_message(f"{out} cannot be written: there is no folder {out.parent}; create it first")
+    settings = apply_saved_model(read_settings()) if "model" in services else read_settings()
+    model = create_recorded_model(settings, services, record_to, replay_from)
     log_to_stderr()
     tell: Tell = _print_progress if progress else lambda _: None
-    tell(begun("start", "A practice company is being set up"))
+    tell(build_step_start_progress("start", "A practice company is being set up"))
     try:
         recording = asyncio.run(_recorded_in_process(name, seed, tell, figures, made_to_fail, services, model))
         if model is not None:
             _require_conclusion(recording, model)
         write_recording(recording, out)
     except (TimeoutError, OSError) as error:
-        fail(f"the run was not recorded: {type(error).__name__}: {error}", 1)
+        exit_with_message(f"the run was not recorded: {type(error).__name__}: {error}", 1)
     if not progress:
         typer.echo(f"{out}: {name} seed {seed}, {recording.report.status}, {out.stat().st_size / 1000:.0f} kB")
 
@@ -126,13 +128,15 @@ def export(
 ) -> None:
     """Export the state at a scenario's first alert as a case folder, which `diagnose` can read."""
     _require_scenario(name)
-    case = practice_case(name, seed)
+    case = simulate_practice_case(name, seed)
     if case is None:
-        fail(f"{name} with seed {seed} raises no alarm, so there is no incident to write; try another seed", 1)
+        exit_with_message(
+            f"{name} with seed {seed} raises no alarm, so there is no incident to write; try another seed", 1
+        )
     try:
         write_case(out, case)
     except OSError as error:
-        fail(f"{out} cannot be written: {error.strerror or error}; name another folder", 1)
+        exit_with_message(f"{out} cannot be written: {error.strerror or error}; name another folder", 1)
     typer.echo(f"{out}: {case.alert.summary}, {len(case.observations.metrics)} metrics")
 
 
@@ -148,7 +152,7 @@ def _require_conclusion(recording: Recording, model: RecordedModel) -> None:
         reason = f"the model reached no conclusion. {investigations[-1].ended}"
     else:
         return
-    fail(f"the run was not recorded: {reason}", 1)
+    exit_with_message(f"the run was not recorded: {reason}", 1)
 
 
 async def _recorded_in_process(
@@ -167,7 +171,7 @@ async def _recorded_in_process(
 
 async def _in_process(name: str, seed: int, faults: Mapping[Voter, VoterFault]) -> RunReport:
     async with _commander_for_one_run() as commander:
-        transport = in_process(commander.api)
+        transport = create_in_process_transport(commander.api)
         async with httpx.AsyncClient(transport=transport, base_url="http://in-process") as client:
             return await run_and_report(client, name, seed, faults)
 
@@ -193,8 +197,8 @@ async def _commander_for_one_run(
             endpoint = ("ai", "ai_base_url", "ai_model", "ai_api_key")
             settings = settings.model_copy(update={name: getattr(model.settings, name) for name in endpoint})
         # Memory is off, so that the result depends only on the scenario and seed, not on earlier runs.
-        built = build(settings, awaited=True, assumptions=figures, memory="off", recorded_model=model)
-        async with running(built) as commander:
+        built = build_commander(settings, awaited=True, assumptions=figures, memory="off", recorded_model=model)
+        async with open_worker(built) as commander:
             yield commander
 
 
@@ -234,22 +238,22 @@ async def run_and_report(
 def _require_scenario(name: str) -> None:
     known = [scenario.name for scenario in load_scenarios()]
     if name not in known:
-        fail(f"there is no scenario {name!r}; choose one of {', '.join(known)}")
+        exit_with_message(f"there is no scenario {name!r}; choose one of {', '.join(known)}")
 
 
-def _assumed(chosen: list[str]) -> Assumptions:
+def _parse_assumptions(chosen: list[str]) -> Assumptions:
     """Return the default assumptions, with the given NAME=VALUE overrides applied."""
     figures: dict[str, float] = {}
-    with exit_on(ValueError):
+    with exit_on_error(ValueError):
         for each in chosen:
             name, equals, value = each.partition("=")
             if not equals:
                 raise ValueError(f"{each!r} is not NAME=VALUE, such as human_diagnose_seconds=600")
             figures[name] = float(value)
-        return assume(load_assumptions(), figures)
+        return override_assumptions(load_assumptions(), figures)
 
 
-def _print_progress(progress: Progress) -> None:
+def _print_progress(progress: ProgressReport) -> None:
     print(progress.model_dump_json(), flush=True)
 
 

@@ -9,7 +9,7 @@ import typer
 from incident_commander.core.settings import Settings
 from incident_commander.server.composition.recorded_model import RecordedModel
 
-from ..exits import exit_on
+from ..exits import exit_on_error
 
 Services = Annotated[
     Literal["local", "aws", "model", "aws+model"],
@@ -47,7 +47,7 @@ _SETTINGS = (
 )
 
 
-def services_of(settings: Settings) -> dict[str, str]:
+def build_ai_variables(settings: Settings) -> dict[str, str]:
     """Return the settings of the AI services as environment variables, for a run in its own process."""
     told = settings.model_dump(mode="json", include=set(_SETTINGS), exclude_defaults=True)
     found = {f"IC_{name.upper()}": each if isinstance(each, str) else json.dumps(each) for name, each in told.items()}
@@ -70,15 +70,15 @@ def require_model(settings: Settings, services: Services, record: Path | None, r
         )
 
 
-def recorded_model(
+def create_recorded_model(
     settings: Settings, services: Services, record: Path | None, replay: Path | None
 ) -> RecordedModel | None:
     """Return the model that investigates a recorded run, or None if `services` includes no model endpoint."""
     require_model(settings, services, record, replay)
     if "model" not in services:
         return None
-    from incident_commander.llm.answers_file import Answers, AnswersFileError
+    from incident_commander.llm.answers_file import AnswersFileError, RecordedAnswers
 
-    with exit_on(AnswersFileError):
-        answers = Answers(replay, record)
+    with exit_on_error(AnswersFileError):
+        answers = RecordedAnswers(replay, record)
     return RecordedModel(settings.model_copy(update={"ai": "off"}) if replay and not record else settings, answers)

@@ -17,7 +17,7 @@ _TIMEOUT = httpx.Timeout(180, connect=10)
 _HEADERS = {"Accept": "application/json, text/event-stream", "MCP-Protocol-Version": "2025-11-25", NAME_HEADER: "mcp"}
 
 
-async def serve(url: str, token: str) -> None:
+async def serve_mcp_bridge(url: str, token: str) -> None:
     """Forward requests until standard input closes.
 
     Each request is independent, so the server can restart between requests.

@@ -12,11 +12,11 @@ from typing import Annotated, Any
 import typer
 
 from incident_commander.alerts import MAX_BODY_BYTES
-from incident_commander.alerts.webhooks.examples import example_problems
+from incident_commander.alerts.webhooks.examples import check_sender_examples
 from incident_commander.alerts.webhooks.sender_file import Sender, load_senders
 from incident_commander.core.settings import read_settings
-from incident_commander.core.texts.wording import counted, duration
-from incident_commander.web.api.alerts.preview import READERS, Preview, preview
+from incident_commander.core.texts.wording import format_count, format_duration
+from incident_commander.web.api.alerts.preview import READERS, Preview, preview_alerts
 
 from ..options import AsJson
 
@@ -49,7 +49,7 @@ def try_(
         raise typer.BadParameter(f"{endpoint!r} is not one of {', '.join(READERS)}", param_hint="--endpoint")
     senders = load_senders([*(sender or ()), *read_settings().alert_senders])
     headers = {name.strip().lower(): text.strip() for name, _, text in (each.partition(":") for each in header or ())}
-    read = preview(_body(file), headers, senders, path)
+    read = preview_alerts(_body(file), headers, senders, path)
     if as_json:
         typer.echo(read.model_dump_json())
     else:
@@ -73,7 +73,7 @@ def _check_examples(path: Path, *, as_json: bool) -> bool:
     senders: Sequence[Sender] = load_senders([path])
     if not senders:
         raise typer.BadParameter(f"{path} has no .toml files", param_hint="FILE")
-    checked = [(sender, example_problems(sender, senders[:at])) for at, sender in enumerate(senders)]
+    checked = [(sender, check_sender_examples(sender, senders[:at])) for at, sender in enumerate(senders)]
     if as_json:
         rows = [
             {"name": sender.name, "file": str(sender.file.path), "examples": len(sender.examples), "problems": problems}
@@ -82,7 +82,7 @@ def _check_examples(path: Path, *, as_json: bool) -> bool:
         typer.echo(json.dumps({"senders": rows}))
     else:
         for sender, problems in checked:
-            passed = f"{sender.file.path}: {counted(len(sender.examples), 'example')} of {sender.name} passed."
+            passed = f"{sender.file.path}: {format_count(len(sender.examples), 'example')} of {sender.name} passed."
             typer.echo("\n".join(problems) or passed)
     return not any(problems for _, problems in checked)
 
@@ -92,7 +92,7 @@ def _print(read: Preview) -> None:
     for alert in read.alerts:
         fields = alert.model_dump(mode="json", exclude={"expires_after_seconds", "resolves"})
         if alert.status == "firing" and alert.expires_after_seconds:
-            fields["expires_after"] = duration(alert.expires_after_seconds)
+            fields["expires_after"] = format_duration(alert.expires_after_seconds)
         typer.echo()
         _print_fields(fields)
     for change in read.changes:

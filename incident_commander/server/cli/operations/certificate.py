@@ -11,11 +11,11 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.store import SchemaMissing
 from incident_commander.fixes.consensus.certificate_file import CertificateFile, UnreadableCertificate, read_certificate
-from incident_commander.fixes.consensus.examination import examine
-from incident_commander.fixes.consensus.known_keys import UnusableKey, as_json, known_keys
-from incident_commander.server.operating.keys import public_keys
+from incident_commander.fixes.consensus.examination import examine_certificate
+from incident_commander.fixes.consensus.known_keys import UnusableKey, format_public_keys_json, read_public_keys
+from incident_commander.server.operating.keys import load_voter_public_keys
 
-from ..exits import exit_on, fail
+from ..exits import exit_on_error, exit_with_message
 from ..installed import open_database
 from ..options import AsJson
 
@@ -30,10 +30,10 @@ def verify(
     json: AsJson = False,
 ) -> None:
     """Verify a certificate without a server or database. If it is invalid, print the reason and exit with 1."""
-    with exit_on(UnusableKey, UnreadableCertificate):
-        known = known_keys(keys) if keys else public_keys(read_settings())
+    with exit_on_error(UnusableKey, UnreadableCertificate):
+        known = read_public_keys(keys) if keys else load_voter_public_keys(read_settings())
         held = read_certificate(file)
-    findings = examine(held.certificate, held.plan, known)
+    findings = examine_certificate(held.certificate, held.plan, known)
     holds = all(finding.holds for finding in findings)
     if json:
         import json as codec
@@ -57,15 +57,15 @@ def export(
 ) -> None:
     """Export an incident's certificate and plan to a file."""
     settings = read_settings()
-    with exit_on(SchemaMissing):
+    with exit_on_error(SchemaMissing):
         held = asyncio.run(_read(settings, IncidentId(incident), round))
     if held is None:
         asked = f" in round {round}" if round else ""
-        fail(f"no plan of {incident!r} was certified{asked}; `GET /api/incidents` lists all", 1)
+        exit_with_message(f"no plan of {incident!r} was certified{asked}; `GET /api/incidents` lists all", 1)
     try:
         out.write_text(held.as_json(), "utf-8")
     except OSError as error:
-        fail(f"{out} cannot be written: {error.strerror}; give another --out")
+        exit_with_message(f"{out} cannot be written: {error.strerror}; give another --out")
     typer.echo(f"wrote {out}; check it with `incident-commander certificate verify {out}`")
 
 
@@ -74,8 +74,8 @@ def keys(
     out: Annotated[Path | None, typer.Option(help="The file to write. [default: standard output]")] = None,
 ) -> None:
     """Export the voters' public keys, so that you can verify certificates on other machines."""
-    with exit_on(UnusableKey):
-        known = as_json(public_keys(read_settings()))
+    with exit_on_error(UnusableKey):
+        known = format_public_keys_json(load_voter_public_keys(read_settings()))
     if out is None:
         sys.stdout.write(known)
     else:

@@ -17,21 +17,21 @@ from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.people.assignees import UnknownPerson
-from incident_commander.incidents.people.declaring import Declaration, Declared, declare
-from incident_commander.incidents.people.permission import incident_named
+from incident_commander.incidents.people.declaring import Declaration, Declared, record_declaration
+from incident_commander.incidents.people.permission import parse_incident_reference
 from incident_commander.incidents.people.responders import ResponderAdded, ResponderAsked, add_responder
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.server.connections import routing_of, service_names, sources_of
+from incident_commander.server.connections import create_routing, create_telemetry_sources, load_aws_service_names
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.recorded_changes import RecordedChanges
-from incident_commander.telemetry.sources import connected
+from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.web.setup.saved import load_saved, load_saved_with_routes
-from incident_commander.web.views.terminal.case_text import printable
+from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..checks.notifications import has_leader, stored_state
-from ..exits import exit_on, fail
-from ..installed import on_database, person
+from ..checks.notifications import has_leader, load_notification_state
+from ..exits import exit_on_error, exit_with_message
+from ..installed import resolve_person_name, run_on_database
 from ..options import AsJson, By
 
 M = TypeVar("M", bound=BaseModel)
@@ -43,32 +43,34 @@ def declare_command(
     title: Annotated[str, typer.Argument(help="What is wrong.")],
     service: Annotated[str, typer.Option(help="The affected service, which selects the route.")],
     severity: Annotated[Severity, typer.Option(help="The severity. Nobody is paged for a low one.")],
-    description: Annotated[str, typer.Option(help="What else the person on call should know.")] = "",
+    description: Annotated[str, typer.Option(help="What else the resolve_person_name on call should know.")] = "",
     by: By = "",
     as_json: AsJson = False,
 ) -> None:
     """Declare an incident. It pages by the routes, and stays open until a person resolves it."""
     log_to_stderr()
     fields = {"title": title, "service": service, "severity": severity, "description": description}
-    asked, settings = _validated(Declaration, fields, _NOT_DECLARED), read_settings()
-    with exit_on(NotPossible, what=_NOT_DECLARED):
-        declared = on_database(_NOT_DECLARED, partial(_declare, settings, person(by), asked))
-    link = page_of(f"{settings.resolved_public_url()}/ops", declared.incident_id)
-    typer.echo(declared.model_dump_json() if as_json else f"{printable(declared.notice)}\n{link}")
+    asked, settings = _validate_fields(Declaration, fields, _NOT_DECLARED), read_settings()
+    with exit_on_error(NotPossible, what=_NOT_DECLARED):
+        declared = run_on_database(_NOT_DECLARED, partial(_declare, settings, resolve_person_name(by), asked))
+    link = build_incident_url(f"{settings.resolved_public_url()}/ops", declared.incident_id)
+    typer.echo(declared.model_dump_json() if as_json else f"{make_line_printable(declared.notice)}\n{link}")
 
 
 def add_responder_command(
     incident: Annotated[str, typer.Argument(help="The incident's ID or link.")],
-    name: Annotated[str, typer.Argument(help="The person, schedule, team or shared channel to page.")],
+    name: Annotated[str, typer.Argument(help="The resolve_person_name, schedule, team or shared channel to page.")],
     message: Annotated[str, typer.Option(help="What you need from them. It is included in the page.")] = "",
     by: By = "",
 ) -> None:
     """Page a person or a schedule about an incident, without handing it over."""
-    asked = _validated(ResponderAsked, {"name": name, "message": message}, _NOT_ADDED)
-    key = incident_named(incident if incident.isprintable() else ascii(incident))
-    with exit_on(NotPossible, UnknownIncident, UnknownPerson, what=_NOT_ADDED):
-        added = on_database(_NOT_ADDED, partial(_add_responder, read_settings(), key, person(by), asked))
-    typer.echo(printable(added.notice))
+    asked = _validate_fields(ResponderAsked, {"name": name, "message": message}, _NOT_ADDED)
+    key = parse_incident_reference(incident if incident.isprintable() else ascii(incident))
+    with exit_on_error(NotPossible, UnknownIncident, UnknownPerson, what=_NOT_ADDED):
+        added = run_on_database(
+            _NOT_ADDED, partial(_add_responder, read_settings(), key, resolve_person_name(by), asked)
+        )
+    typer.echo(make_line_printable(added.notice))
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,10 +85,12 @@ class _OnlyLive:
 
 async def _declare(settings: Settings, by: str, asked: Declaration, database: Database) -> Declared:
     routing, reported = await _routing(settings, database), RecordedChanges(database)
-    connect = partial(sources_of, settings, reported, reported.deploys_before, await load_saved(database, settings))
-    async with connected(connect, DenyAll()) as live:
-        intake = Intake(database, _OnlyLive(live), _left_to_server, service_names(settings))
-        declared = await declare(database, intake, routing, by, asked)
+    connect = partial(
+        create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
+    )
+    async with open_live_environment(connect, DenyAll()) as live:
+        intake = Intake(database, _OnlyLive(live), _left_to_server, load_aws_service_names(settings))
+        declared = await record_declaration(database, intake, routing, by, asked)
     await _warn_without_server(database)
     return declared
 
@@ -101,8 +105,8 @@ async def _add_responder(
 
 async def _routing(settings: Settings, database: Database) -> Routing:
     """Return the routes with their calendars, overrides and personal channels, as the server sees them."""
-    routing = routing_of(settings, await load_saved_with_routes(database, settings))
-    await stored_state(settings, routing)
+    routing = create_routing(settings, await load_saved_with_routes(database, settings))
+    await load_notification_state(settings, routing)
     return routing
 
 
@@ -115,9 +119,9 @@ async def _warn_without_server(database: Database) -> None:
         typer.echo("Warning: No server is running, so nobody is paged until one starts.", err=True)
 
 
-def _validated(model: type[M], fields: Mapping[str, str], what: str) -> M:
+def _validate_fields(model: type[M], fields: Mapping[str, str], what: str) -> M:
     try:
         return model.model_validate(fields)
     except ValidationError as invalid:
         first = invalid.errors()[0]
-        fail(f"{what}. Check the {first['loc'][0]}: {first['msg'].removeprefix('Value error, ')}.")
+        exit_with_message(f"{what}. Check the {first['loc'][0]}: {first['msg'].removeprefix('Value error, ')}.")

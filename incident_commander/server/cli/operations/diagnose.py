@@ -10,13 +10,19 @@ from typing import TYPE_CHECKING, Annotated, NoReturn
 
 import typer
 
-from incident_commander.bench.model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
+from incident_commander.bench.model_trial.options import (
+    EvenIfConfirmed,
+    Record,
+    Replay,
+    WithModel,
+    open_requested_trial,
+)
 
 from ..options import AsJson
 
 if TYPE_CHECKING:
-    from incident_commander.bench.model_trial.trial import Trial
-    from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+    from incident_commander.bench.model_trial.trial import ModelTrial
+    from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
     from incident_commander.web.views.terminal.account_report import AccountReport
     from incident_commander.web.views.terminal.cluster_report import ClusterReport
 
@@ -52,7 +58,7 @@ def diagnose(
 
     Exits with 2 if the input cannot be read.
     """
-    from incident_commander.telemetry.case_folder import dump_alone
+    from incident_commander.telemetry.case_folder import find_standalone_dump
 
     _require_one_input(folder, cluster, kubeconfig, context, aws=aws)
     namespaces = _namespaces(namespace or [])
@@ -63,11 +69,11 @@ def diagnose(
         _check_accounts(as_json, exit_code)
         return
     with _refusing_unreadable_input(folder):
-        dump = dump_alone(folder) if folder else []
+        dump = find_standalone_dump(folder) if folder else []
         if folder and not dump:
             if namespaces or exit_code:
                 _refuse(f"--namespace and --exit-code apply to a cluster or a dump, and {folder} is neither.")
-            with trial_of(with_model, even_if_confirmed, record, replay) as trial:
+            with open_requested_trial(with_model, even_if_confirmed, record, replay) as trial:
                 _diagnose_case(folder, as_json, trial)
             return
         if has_model_options:
@@ -97,14 +103,14 @@ def _refusing_unreadable_input(folder: Path | None) -> Iterator[None]:
     """Exit with an explanation if the block cannot read the folder or, without a folder, the live cluster."""
     from incident_commander.core.ports import SourceUnavailable
     from incident_commander.telemetry.case_folder import CaseFolderError
-    from incident_commander.web.views.terminal.layout import gap_lines
+    from incident_commander.web.views.terminal.layout import format_gap_lines
 
     try:
         yield
     except CaseFolderError as error:
         _refuse(f"the case cannot be read: {error}")
     except SourceUnavailable as error:
-        _refuse(f"the {'case' if folder else 'cluster'} cannot be read: {gap_lines(error.gaps)[0]}")
+        _refuse(f"the {'case' if folder else 'cluster'} cannot be read: {format_gap_lines(error.gaps)[0]}")
 
 
 def _check_dump(path: Path, files: list[Path], namespaces: tuple[str, ...]) -> "ClusterReport":
@@ -123,9 +129,9 @@ def _check_live_cluster(
 
 
 def _print_cluster_report(report: "ClusterReport", *, as_json: bool, exit_code: bool) -> None:
-    from incident_commander.web.views.terminal.cluster_text import cluster_text
+    from incident_commander.web.views.terminal.cluster_text import format_cluster_report
 
-    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else cluster_text(report))
+    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else format_cluster_report(report))
     if exit_code:
         raise typer.Exit(_exit_code(has_defects=bool(report.defects), is_inconclusive=bool(report.gaps)))
 
@@ -136,24 +142,24 @@ def _exit_code(*, has_defects: bool, is_inconclusive: bool) -> int:
     return 3 if is_inconclusive else 0
 
 
-def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
-    from incident_commander.web.views.terminal.case_report import diagnose_folder, diagnosis_input
-    from incident_commander.web.views.terminal.case_text import case_text
+def _diagnose_case(folder: Path, as_json: bool, trial: "ModelTrial | None") -> None:
+    from incident_commander.web.views.terminal.case_report import build_diagnosis_input, diagnose_folder
+    from incident_commander.web.views.terminal.case_text import format_case_report
 
     diagnosed = diagnose_folder(folder)
     report = diagnosed.report().model_dump(mode="json")
     if not as_json:
-        _print(case_text(diagnosed))
+        _print(format_case_report(diagnosed))
     if trial is not None:
-        from incident_commander.web.views.terminal.model_report import model_report, model_text
+        from incident_commander.web.views.terminal.model_report import build_model_report, format_model_report
 
         found, done = diagnosed.findings.diagnosis, None
         if trial.asks_about(found.verdict):
-            done = trial.consult(trial.case(*diagnosis_input(diagnosed.case)), found)
-        said = model_report(done, trial.provenance, found)
+            done = trial.consult(trial.case(*build_diagnosis_input(diagnosed.case)), found)
+        said = build_model_report(done, trial.provenance, found)
         report["model"] = said.model_dump(mode="json")
         if not as_json:
-            _print(f"\n{model_text(said)}")
+            _print(f"\n{format_model_report(said)}")
     if as_json:
         _print(json.dumps(report, indent=2))
 
@@ -165,38 +171,45 @@ def _check_accounts(as_json: bool, exit_code: bool) -> None:
     from incident_commander.core.ports import SourceUnavailable
     from incident_commander.core.settings import read_settings
     from incident_commander.web.views.terminal.account_report import check_accounts
-    from incident_commander.web.views.terminal.account_text import account_text
-    from incident_commander.web.views.terminal.layout import gap_lines, section
+    from incident_commander.web.views.terminal.account_text import format_aws_account_report
+    from incident_commander.web.views.terminal.layout import format_gap_lines, format_terminal_section
 
-    from ..checks.aws_services import aws_sources_or_default
+    from ..checks.aws_services import choose_aws_sources
 
     async def check() -> "AccountReport":
-        return await check_accounts(await aws_sources_or_default(read_settings()))
+        return await check_accounts(await choose_aws_sources(read_settings()))
 
     try:
         report = asyncio.run(check())
     except AwsError:  # finding the default region makes no call
         _refuse("No valid AWS region is set. Set IC_AWS_REGIONS or AWS_REGION, or check your AWS profile.")
     except SourceUnavailable as error:
-        _print("\n".join(section("the account cannot be read:", gap_lines(error.gaps), "-")).lstrip(), err=True)
+        _print(
+            "\n".join(
+                format_terminal_section("the account cannot be read:", format_gap_lines(error.gaps), "-")
+            ).lstrip(),
+            err=True,
+        )
         raise typer.Exit(2) from error
-    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else account_text(report))
+    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else format_aws_account_report(report))
     if exit_code or report.alarms:
         is_inconclusive = bool(report.gaps or report.alarms)
         raise typer.Exit(_exit_code(has_defects=bool(report.defects), is_inconclusive=is_inconclusive))
 
 
-def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]) -> "tuple[str, Cluster]":
+def _live(
+    name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]
+) -> "tuple[str, ClusterSettings]":
     """Return the name and the connection settings of the cluster to check."""
     from pydantic import ValidationError
 
     from incident_commander.core.settings import read_settings
-    from incident_commander.platforms.kubernetes.client.clusters_file import Cluster, load_clusters
+    from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 
     if kubeconfig is not None:
         if find_spec("kubernetes") is None:
             _refuse("--kubeconfig needs the Kubernetes client. Install incident-commander[kubernetes].")
-        name, found = context or kubeconfig.name, Cluster(kubeconfig=kubeconfig, context=context or None)
+        name, found = context or kubeconfig.name, ClusterSettings(kubeconfig=kubeconfig, context=context or None)
     else:
         if (file := read_settings().kubernetes_file) is None:
             _refuse("--cluster needs a clusters file. Set IC_KUBERNETES_FILE, or use --kubeconfig.")
@@ -205,7 +218,9 @@ def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[st
             _refuse(f"There is no cluster {name!r} in {file}. Choose from {', '.join(clusters)}.")
         found = clusters[name]
     try:
-        return name, Cluster(**dict(found) | {"namespaces": namespaces or found.namespaces, "act_in": (), "live": ()})
+        return name, ClusterSettings(
+            **dict(found) | {"namespaces": namespaces or found.namespaces, "act_in": (), "live": ()}
+        )
     except ValidationError as error:
         _refuse(
             f"{error.errors()[0]['input']!r} is not a valid namespace name. Use lowercase letters, digits and hyphens."
@@ -213,9 +228,9 @@ def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[st
 
 
 def _refuse(message: str) -> NoReturn:
-    from incident_commander.web.views.terminal.layout import printable
+    from incident_commander.web.views.terminal.layout import make_line_printable
 
-    _print(printable(message), err=True)
+    _print(make_line_printable(message), err=True)
     raise typer.Exit(2)
 
 

@@ -7,25 +7,25 @@ from typing import Annotated, Literal, TypeVar
 
 import typer
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database
 from incident_commander.oncall.duty.overrides import load_overrides
 from incident_commander.oncall.importing.client import ImportFailed
 from incident_commander.oncall.importing.model import Organisation
-from incident_commander.oncall.importing.service import Importer, Proposal, api_address, read_organisation
+from incident_commander.oncall.importing.service import Importer, ImportProposal, read_organisation, resolve_api_address
 from incident_commander.oncall.importing.sources.catalogue import SOURCES
-from incident_commander.oncall.importing.sources.source import Progress, Source
+from incident_commander.oncall.importing.sources.source import ImportProgress, ImportSource
 from incident_commander.oncall.personal.service import PersonalChannels
 from incident_commander.oncall.routes.editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
-from incident_commander.oncall.routes.review import Review
+from incident_commander.oncall.routes.review import RoutesReview
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.oncall.service import Notifications
-from incident_commander.server.connections import routing_of
-from incident_commander.server.operating.saved_settings import saved_settings
+from incident_commander.server.connections import create_routing
+from incident_commander.server.operating.saved_settings import read_saved_settings
 
-from ..exits import exit_on, fail
-from ..installed import is_interactive, on_database, person
+from ..exits import exit_on_error, exit_with_message
+from ..installed import is_interactive, resolve_person_name, run_on_database
 from ..options import By
 
 KEY_VARIABLE = "IMPORT_API_KEY"
@@ -57,15 +57,15 @@ def import_organisation(
     Exits with 1 if the tool cannot be read, and with 2 if the import is refused or not confirmed.
     """
     source = SOURCES[tool]
-    with exit_on(ImportFailed, what="Nothing was imported"):
-        address = api_address(source, region, url)
+    with exit_on_error(ImportFailed, what="Nothing was imported"):
+        address = resolve_api_address(source, region, url)
     key = _key(source)
 
-    async def preview(editor: RoutesEditor) -> Proposal:
+    async def preview(editor: RoutesEditor) -> ImportProposal:
         proposal, _ = await Importer(editor).preview(await _read(source, key, address), same_people=same_people or ())
         return proposal
 
-    with exit_on(ImportFailed, what="Nothing was imported", code=1):
+    with exit_on_error(ImportFailed, what="Nothing was imported", code=1):
         proposal = _with_editor("Nothing was imported", preview)
     report = proposal.report
     typer.echo(report.text())
@@ -76,14 +76,17 @@ def import_organisation(
     else:
         if not read_settings().notify_file:  # saving explains why that is refused
             _confirm(report.to_confirm, yes)
-        _with_editor("Nothing was saved", lambda editor: Importer(editor).save(person(by), proposal, report.to_confirm))
+        _with_editor(
+            "Nothing was saved",
+            lambda editor: Importer(editor).save(resolve_person_name(by), proposal, report.to_confirm),
+        )
         typer.echo("The import was saved. To revert it, run `incident-commander notify undo`.")
 
 
-def undo(yes: Yes = False, by: By = "") -> None:
+def undo_routes_change(yes: Yes = False, by: By = "") -> None:
     """Undo the last saved change to people, schedules and routes. An import's overrides and heartbeats are included."""
 
-    async def review(editor: RoutesEditor) -> tuple[int, Review]:
+    async def review(editor: RoutesEditor) -> tuple[int, RoutesReview]:
         return (await editor.current()).revision, await editor.review_undo()
 
     revision, effect = _with_editor("Nothing was undone", review)
@@ -91,46 +94,46 @@ def undo(yes: Yes = False, by: By = "") -> None:
     listed = [*effect.sentences, *effect.new_pages, *effects]
     typer.echo("\n".join(("Undoing the last change has these effects:", *(f"- {each}" for each in listed))))
     _confirm(listed, yes)
-    _with_editor("Nothing was undone", lambda editor: editor.undo(person(by), revision, confirmed=effects))
+    _with_editor("Nothing was undone", lambda editor: editor.undo(resolve_person_name(by), revision, confirmed=effects))
     typer.echo("The last change was undone.")
 
 
-def _key(source: Source) -> str:
+def _key(source: ImportSource) -> str:
     if key := os.environ.get(KEY_VARIABLE):
         return key
     if not is_interactive():
-        fail(f"Set {KEY_VARIABLE} to an API key, or run this command in a terminal. {source.key_advice}")
+        exit_with_message(f"Set {KEY_VARIABLE} to an API key, or run this command in a terminal. {source.key_advice}")
     typer.echo(source.key_advice, err=True)
     return str(typer.prompt("API key", hide_input=True, err=True))
 
 
-async def _read(source: Source, key: str, address: str) -> Organisation:
+async def _read(source: ImportSource, key: str, address: str) -> Organisation:
     hidden = not sys.stderr.isatty()
     with typer.progressbar(length=100, file=sys.stderr, hidden=hidden, show_eta=False, label="Connecting") as bar:
 
-        def show(progress: Progress) -> None:
+        def show(progress: ImportProgress) -> None:
             if hidden and progress.step != bar.label:
                 typer.echo(progress.step, err=True)
             bar.label = progress.step
             bar.update(round(100 * progress.share) - bar.pos)
             bar.render_progress()  # an update shows a new label only if the bar has advanced
 
-        return await read_organisation(source, key, utc_now(), show, address=address)
+        return await read_organisation(source, key, get_utc_now(), show, address=address)
 
 
 def _confirm(effects: Sequence[str], yes: bool) -> None:
     if not effects or yes:
         return
     if not is_interactive():
-        fail("Nothing was changed. To confirm the changes above, run the command again with --yes.")
+        exit_with_message("Nothing was changed. To confirm the changes above, run the command again with --yes.")
     if not typer.confirm("Make the changes above?", err=True):
-        fail("Nothing was changed.")
+        exit_with_message("Nothing was changed.")
 
 
 def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
     """Call `work` with an editor of the stored routes. Running servers apply its changes within a few seconds."""
     settings = read_settings()
-    routing = routing_of(settings, saved_settings(settings))
+    routing = create_routing(settings, read_saved_settings(settings))
 
     async def opened(database: Database) -> T:
         if routing.on_call is not None:
@@ -141,5 +144,5 @@ def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> 
         )
         return await work(RoutesEditor(database, notifications))
 
-    with exit_on(RoutingError, Outdated, ReadOnly, Unconfirmed, what=refusal):
-        return on_database(refusal, opened)
+    with exit_on_error(RoutingError, Outdated, ReadOnly, Unconfirmed, what=refusal):
+        return run_on_database(refusal, opened)

@@ -10,29 +10,29 @@ from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.settings import read_settings
 from incident_commander.core.store import Database, UnknownIncident
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.export.incident_case import (
     Moment,
     NotExportable,
-    incident_case,
-    shortcomings,
-    stated_cause,
+    collect_incident_case,
+    describe_missing_case_data,
+    read_stated_cause,
 )
 from incident_commander.incidents.model.aws_lookups import load_lookups
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.server.connections import sources_of
+from incident_commander.server.connections import create_telemetry_sources
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.case_folder import CaseFolder, CaseFolderError
 from incident_commander.telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
-from incident_commander.telemetry.fields import moment
+from incident_commander.telemetry.fields import parse_time_field
 from incident_commander.telemetry.recorded_changes import RecordedChanges
-from incident_commander.telemetry.sources import connected
+from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.web.setup.saved import load_saved
-from incident_commander.web.views.terminal.case_text import printable
+from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..exits import fail
-from ..installed import on_database
+from ..exits import exit_with_message
+from ..installed import run_on_database
 from .declaring import add_responder_command, declare_command
 
 app = typer.Typer(no_args_is_help=True)
@@ -58,15 +58,15 @@ def export(
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     folder, when, kinds = folder or Path(key), _moment(first, at), _kinds(kind or [])
     try:
-        case, said = on_database(_FAILED, partial(_read, key, when, folder))
+        case, said = run_on_database(_FAILED, partial(_read, key, when, folder))
         truth = _truth(said, ServiceName(service.strip()), kinds)
         write_labelled(folder, case, truth, compress=compress)
     except UnknownIncident:
         _refuse(f"There is no incident {key!r}. Copy the id from the address of the incident's page.")
     except (NotExportable, CaseFolderError) as error:
         _refuse(str(error))
-    for sentence in (*shortcomings(case), *_unseen(case, truth)):
-        typer.echo(printable(sentence), err=True)
+    for sentence in (*describe_missing_case_data(case), *_unseen(case, truth)):
+        typer.echo(make_line_printable(sentence), err=True)
     seen = case.observations
     typer.echo(
         f"Exported {key} as of {case.diagnosed_at:%Y-%m-%d %H:%M:%S} UTC to {folder / DATA}.\n"
@@ -80,7 +80,7 @@ def export(
         )
     if seen.hosts:
         typer.echo(
-            f"The case has what is known about {counted(len(seen.hosts), 'host')}, including diffs of changed files."
+            f"The case has what is known about {format_count(len(seen.hosts), 'host')}, including diffs of changed files."
         )
     unlabelled = f"Nobody has confirmed the cause, so there is no {TRUTH}. To add it, use --service and --kind."
     typer.echo(f"The cause is in {folder / TRUTH}." if truth else unlabelled)
@@ -97,12 +97,14 @@ async def _read(
     record = await load_record(database, key)
     require_empty(folder)
     async with database.read() as unit:
-        said = await stated_cause(unit, key)
+        said = await read_stated_cause(unit, key)
         lookups = await load_lookups(unit, key)
     settings, reported = read_settings(), RecordedChanges(database)
-    connect = partial(sources_of, settings, reported, reported.deploys_before, await load_saved(database, settings))
-    async with connected(connect, DenyAll()) as live:
-        return await incident_case(record, live, when, lookups), said
+    connect = partial(
+        create_telemetry_sources, settings, reported, reported.deploys_before, await load_saved(database, settings)
+    )
+    async with open_live_environment(connect, DenyAll()) as live:
+        return await collect_incident_case(record, live, when, lookups), said
 
 
 def _moment(first: bool, at: str) -> Moment:
@@ -110,7 +112,7 @@ def _moment(first: bool, at: str) -> Moment:
         return "first" if first else "last"
     if first:
         _refuse("Give either --first or --at, not both.")
-    return moment(at) or _refuse(f"{at!r} is not a time. Use a format such as 2026-01-31T12:00:00Z.")
+    return parse_time_field(at) or _refuse(f"{at!r} is not a time. Use a format such as 2026-01-31T12:00:00Z.")
 
 
 def _kinds(given: list[str]) -> tuple[FaultKind, ...]:
@@ -140,4 +142,4 @@ def _unseen(case: CaseFolder, truth: GroundTruth | None) -> list[str]:
 
 
 def _refuse(message: str) -> NoReturn:
-    fail(f"{_FAILED}. {printable(message)}")
+    exit_with_message(f"{_FAILED}. {make_line_printable(message)}")

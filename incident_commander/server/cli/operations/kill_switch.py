@@ -10,10 +10,10 @@ import typer
 
 from incident_commander.core.fixes.operator import KillSwitch
 from incident_commander.core.store import Database
-from incident_commander.fixes.policy.kill_switch import kill_switch as standing
-from incident_commander.fixes.policy.kill_switch import throw_kill_switch
+from incident_commander.fixes.policy.kill_switch import read_kill_switch as standing
+from incident_commander.fixes.policy.kill_switch import set_kill_switch
 
-from ..installed import on_database, person, why
+from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import By, Reason
 
 
@@ -32,8 +32,10 @@ def kill_switch(
 
     async def throw(database: Database) -> KillSwitch:
         async with database.write() as unit:
-            return await throw_kill_switch(unit, turn == "on", person(by), why(reason), datetime.now(UTC))
+            return await set_kill_switch(
+                unit, turn == "on", resolve_person_name(by), require_reason(reason), datetime.now(UTC)
+            )
 
-    switch = on_database("the kill switch cannot be accessed", read if turn is None else throw)
+    switch = run_on_database("the kill switch cannot be accessed", read if turn is None else throw)
     since = f" since {switch.at:%Y-%m-%d %H:%M:%S} UTC, by {switch.by}: {switch.reason}" if switch.at else ""
     typer.echo(f"the kill switch is {'on' if switch.on else 'off'}{since}")

@@ -7,10 +7,10 @@ import typer
 
 from incident_commander.core.store import Database
 from incident_commander.core.traits import World
-from incident_commander.incidents.learning.knowledge import Written, articles, write
+from incident_commander.incidents.learning.knowledge import Written, build_knowledge_articles, write_knowledge_articles
 
-from ..exits import fail
-from ..installed import on_database
+from ..exits import exit_with_message
+from ..installed import run_on_database
 
 app = typer.Typer(no_args_is_help=True)
 FOLDER = Path("knowledge")
@@ -18,7 +18,9 @@ FOLDER = Path("knowledge")
 
 @app.command()
 def export(
-    folder: Annotated[Path, typer.Argument(help="The folder to write to. It is created if needed.")] = FOLDER,
+    folder: Annotated[
+        Path, typer.Argument(help="The folder to write_knowledge_articles to. It is created if needed.")
+    ] = FOLDER,
     practice: Annotated[
         bool, typer.Option("--practice", help="Export practice incidents instead of real ones.")
     ] = False,
@@ -30,13 +32,13 @@ def export(
     world: World = "practice" if practice else "live"
 
     async def written(database: Database) -> Written:
-        found, forgotten = await articles(database, world)
-        return write(folder, found, forgotten)
+        found, forgotten = await build_knowledge_articles(database, world)
+        return write_knowledge_articles(folder, found, forgotten)
 
     try:
-        done = on_database("the articles cannot be exported", written)
+        done = run_on_database("the articles cannot be exported", written)
     except OSError as error:
-        fail(f"{folder} cannot be written: {error}; name another folder")
+        exit_with_message(f"{folder} cannot be written: {error}; name another folder")
     kinds = "practice" if practice else "real"
     typer.echo(
         f"{folder}: {len(done.new)} new, {len(done.changed)} changed, {len(done.same)} the same, {len(done.gone)} "

@@ -12,13 +12,13 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.learning.service import Learning
-from incident_commander.web.views.incident.learning import label_notice, learning_view
-from incident_commander.web.views.terminal.case_text import printable
+from incident_commander.web.views.incident.learning import build_learning_view, format_cause_label_notice
+from incident_commander.web.views.terminal.case_text import make_line_printable
 
-from ..exits import fail
-from ..installed import on_database, person, why
+from ..exits import exit_with_message
+from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By, Reason
-from .memory import Fault, Nothing, Service, service_name, stated_cause
+from .memory import Fault, Nothing, Service, parse_cause_options, parse_service_option
 
 app = typer.Typer(no_args_is_help=True)
 
@@ -33,7 +33,7 @@ def list_(as_json: AsJson = False) -> None:
     if as_json:
         typer.echo(learned.model_dump_json())
         return
-    view = learning_view(learned)
+    view = build_learning_view(learned)
     typer.echo(view.summary)
     for row, weight in zip(view.weights, learned.weights, strict=True):
         typer.echo(f"\n{row.rule}: {row.description}\n  {row.change}")
@@ -42,7 +42,7 @@ def list_(as_json: AsJson = False) -> None:
     if view.labels:
         typer.echo("\nLabels, newest first:")
     for label in view.labels:
-        typer.echo(f"  {printable(f'{label.incident} ({label.title}): {label.said}')}")
+        typer.echo(f"  {make_line_printable(f'{label.incident} ({label.title}): {label.said}')}")
 
 
 @app.command()
@@ -53,9 +53,9 @@ def confirm(
     by: By = "",
 ) -> None:
     """Confirm the diagnosed cause of an incident."""
-    key, who, because = IncidentId(incident), person(by), why(reason)
+    key, who, because = IncidentId(incident), resolve_person_name(by), require_reason(reason)
     label = _with_learning(lambda learning: (learning.confirm_model if model else learning.confirm)(key, who, because))
-    typer.echo(printable(label_notice(label)))
+    typer.echo(make_line_printable(format_cause_label_notice(label)))
 
 
 @app.command()
@@ -71,21 +71,21 @@ def correct(
     by: By = "",
 ) -> None:
     """State the cause of an incident. Give `--fault unknown` if you know only the service."""
-    cause, who, because = stated_cause(service, fault, nothing), person(by), why(reason)
+    cause, who, because = parse_cause_options(service, fault, nothing), resolve_person_name(by), require_reason(reason)
     if nothing and (link_to or second_service):
-        fail("--nothing cannot be combined with --link-to or --second-service")
-    key, other_end = IncidentId(incident), service_name(link_to) if link_to else None
-    second = stated_cause(second_service, second_fault, nothing=False) if second_service else None
+        exit_with_message("--nothing cannot be combined with --link-to or --second-service")
+    key, other_end = IncidentId(incident), parse_service_option(link_to) if link_to else None
+    second = parse_cause_options(second_service, second_fault, nothing=False) if second_service else None
     label = _with_learning(
         lambda learning: learning.correct(key, cause, who, because, link_to=other_end, second=second)
     )
-    typer.echo(printable(label_notice(label)))
+    typer.echo(make_line_printable(format_cause_label_notice(label)))
 
 
 @app.command()
 def withdraw(incident: Incident, reason: Reason = "", by: By = "") -> None:
     """Withdraw the confirmed or corrected cause of an incident, so that it no longer affects the weights."""
-    who, because = person(by), why(reason)
+    who, because = resolve_person_name(by), require_reason(reason)
     label = _with_learning(lambda learning: learning.withdraw(incident, who, because))
     typer.echo(f"Withdrew the label of {label.incident}.")
 
@@ -93,13 +93,13 @@ def withdraw(incident: Incident, reason: Reason = "", by: By = "") -> None:
 @app.command()
 def reset(reason: Reason = "", by: By = "") -> None:
     """Restore the default weights. Only causes that you confirm or correct afterwards will change them."""
-    who, because = person(by), why(reason)
+    who, because = resolve_person_name(by), require_reason(reason)
     _with_learning(lambda learning: learning.reset(who, because))
     typer.echo("The default weights are in use again.")
 
 
 def _with_learning(work: Callable[[Learning], Awaitable[T]]) -> T:
     try:
-        return on_database("the learned weights cannot be accessed", lambda database: work(Learning(database)))
+        return run_on_database("the learned weights cannot be accessed", lambda database: work(Learning(database)))
     except (NotPossible, UnknownIncident) as error:
-        fail(printable(str(error)))
+        exit_with_message(make_line_printable(str(error)))

@@ -13,16 +13,16 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.settings import read_settings
 from incident_commander.incidents.learning.memory import Learned, LocalMemory, NotRemembered
-from incident_commander.web.views.memory import memory_views
+from incident_commander.web.views.memory import build_memory_views
 
-from ..exits import exit_on, fail
-from ..installed import has_database, on_database, person, why
+from ..exits import exit_on_error, exit_with_message
+from ..installed import has_database, require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
 
 T = TypeVar("T")
-LONGEST_NAME = 128
+MAX_NAME_LENGTH = 128
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 Incident = Annotated[str, typer.Argument(help="The incident's ID, as `memory list` shows it.")]
 Service = Annotated[str, typer.Option(help="The service that was at fault.")]
@@ -50,8 +50,8 @@ def correct(
     by: By = "",
 ) -> None:
     """Correct the cause of an incident. This overrides the diagnosis."""
-    cause = stated_cause(service, fault, nothing)
-    because, who = why(reason), person(by)
+    cause = parse_cause_options(service, fault, nothing)
+    because, who = require_reason(reason), resolve_person_name(by)
     _with_memory(lambda memory: memory.correct(IncidentId(incident), cause, who, because))
     typer.echo(
         f"{incident}: {'nothing was wrong' if cause is None else f'{fault} of {service}'}, says {who}: {because}"
@@ -61,43 +61,43 @@ def correct(
 @app.command()
 def forget(incident: Incident, reason: Reason = "", by: By = "") -> None:
     """Remove an incident from memory. The ledger records who removed it and why."""
-    because, who = why(reason), person(by)
+    because, who = require_reason(reason), resolve_person_name(by)
     _with_memory(lambda memory: memory.forget(IncidentId(incident), who, because))
     typer.echo(f"{incident} was removed from memory by {who}: {because}")
 
 
-def stated_cause(service: str, fault: str, nothing: bool) -> Cause | None:
+def parse_cause_options(service: str, fault: str, nothing: bool) -> Cause | None:
     """Return the cause that the options describe, or None if nothing was wrong.
 
     Exit with 2 if the options are invalid.
     """
     if nothing == bool(service or fault) or bool(service) != bool(fault):
-        fail("give --service and --fault, or --nothing if nothing was wrong")
+        exit_with_message("give --service and --fault, or --nothing if nothing was wrong")
     if fault and fault not in FAULTS:
-        fail(f"there is no kind of fault {fault!r}; choose one of {', '.join(FAULTS)}")
-    return Cause(service=service_name(service), fault=FAULTS[fault]) if fault else None
+        exit_with_message(f"there is no kind of fault {fault!r}; choose one of {', '.join(FAULTS)}")
+    return Cause(service=parse_service_option(service), fault=FAULTS[fault]) if fault else None
 
 
-def service_name(written: str) -> ServiceName:
+def parse_service_option(written: str) -> ServiceName:
     """Return the name of a service in an option. Exit with 2 if it is invalid."""
-    if len(written) > LONGEST_NAME or not written.isprintable():
-        fail(f"the service {written[:40]!r} is too long or cannot be printed; name it as alerts do")
+    if len(written) > MAX_NAME_LENGTH or not written.isprintable():
+        exit_with_message(f"the service {written[:40]!r} is too long or cannot be printed; name it as alerts do")
     return ServiceName(written)
 
 
 def _with_memory(work: Callable[[LocalMemory], Awaitable[T]]) -> T:
     settings = read_settings()
     if not has_database(settings):
-        fail(f"there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")
-    with exit_on(NotRemembered):
-        return on_database(
+        exit_with_message(f"there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")
+    with exit_on_error(NotRemembered):
+        return run_on_database(
             "the incident memory cannot be accessed", lambda database: work(LocalMemory(database, settings.memory))
         )
 
 
 def _told(learned: tuple[Learned, ...]) -> list[str]:
     told: list[str] = []
-    for view in memory_views(learned):
+    for view in build_memory_views(learned):
         lines = [f"{view.label}: {view.summary}"]
         lines += [f"  {row.count:4} x {row.cause}; {row.answer}: {row.success}" for row in view.patterns]
         lines += [f"  {row.agent}: held in {row.held} ({row.interval})" for row in view.agents]

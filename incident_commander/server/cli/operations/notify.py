@@ -13,7 +13,7 @@ from incident_commander.alerts import parse_alertmanager
 from incident_commander.core.alert import Alert
 from incident_commander.core.settings import Settings, read_settings
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.decisions.explaining import Period, explain
+from incident_commander.oncall.decisions.explaining import RoutingPeriod, simulate_alert_paging
 from incident_commander.oncall.decisions.history import Condition
 from incident_commander.oncall.decisions.paging_plan import DuePage
 from incident_commander.oncall.pager_testing import Tested, UnknownRecipient, send_test
@@ -21,18 +21,18 @@ from incident_commander.oncall.phone_health import PhoneHealth
 from incident_commander.oncall.replies.sent_pages import SentPages
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.unconnected import unconnected_warning
+from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
 from incident_commander.oncall.tested_addresses import record_tests
-from incident_commander.server.connections import routing_of, service_names
-from incident_commander.server.operating.saved_settings import existing_database, saved_settings
+from incident_commander.server.connections import create_routing, load_aws_service_names
+from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
 
-from ..checks.notifications import stored_state
-from ..installed import person
-from .importing import import_organisation, undo
+from ..checks.notifications import load_notification_state
+from ..installed import resolve_person_name
+from .importing import import_organisation, undo_routes_change
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 app.command("import")(import_organisation)
-app.command("undo")(undo)
+app.command("undo")(undo_routes_change)
 
 
 @app.command("test")
@@ -40,18 +40,19 @@ def trial(
     name: Annotated[
         str,
         typer.Argument(
-            metavar="PERSON|CHANNEL", help="A saved channel, or a person, team, channel or schedule of the routes file."
+            metavar="PERSON|CHANNEL",
+            help="A saved channel, or a resolve_person_name, team, channel or schedule of the routes file.",
         ),
     ],
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
 ) -> None:
     """Send a real page with critical priority, and report its result on each channel. Exits with 1 on failure."""
     settings = read_settings()
-    routing = routing_of(settings, saved_settings(settings))
+    routing = create_routing(settings, read_saved_settings(settings))
     if name.lower() in map(str.lower, _needing_stored_state(routing)):
-        asyncio.run(stored_state(settings, routing))
+        asyncio.run(load_notification_state(settings, routing))
     try:
-        results = asyncio.run(_send_test(settings, routing, name, person(by)))
+        results = asyncio.run(_send_test(settings, routing, name, resolve_person_name(by)))
     except UnknownRecipient as error:
         raise typer.BadParameter(str(error), param_hint="PERSON|CHANNEL") from error
     for result in results:
@@ -77,7 +78,7 @@ async def _send_test(settings: Settings, routing: Routing, name: str, by: str) -
     """Send a test page. Store the results for phones and addresses, so that /health and the On call page show them."""
     has_phones = any(channel.twilio for channel in routing.channels.values())
     needs_database = has_phones or any(recipient.addresses for recipient in routing.named.values())
-    async with existing_database(settings) if needs_database else nullcontext() as database:
+    async with open_existing_database(settings) if needs_database else nullcontext() as database:
         if database is None:
             return await send_test(routing, name, by, datetime.now(UTC))
         now, sent_pages = database.now(), SentPages(database, settings.backend_url or settings.public_url)
@@ -104,14 +105,14 @@ def explain_command(
 ) -> None:
     """Print who would be paged for an unacknowledged alert, when, and by which route. Nothing is sent."""
     settings, began_at = read_settings(), _time(at)
-    routing = routing_of(settings, saved_settings(settings))
+    routing = create_routing(settings, read_saved_settings(settings))
     alert = _alert(labels, settings, began_at)
-    stored = asyncio.run(stored_state(settings, routing))
-    condition, periods = explain(alert, routing, stored.silences, began_at)
+    stored = asyncio.run(load_notification_state(settings, routing))
+    condition, periods = simulate_alert_paging(alert, routing, stored.silences, began_at)
     typer.echo(_read_as(condition, began_at))
     if stored.trial_mode is not None:
         typer.echo(f"Warning: {stored.trial_mode.headline} The following applies when paging resumes.")
-    of_addresses = unconnected_warning(routing.directory), describe_doubtful_numbers(routing.directory)
+    of_addresses = check_unconnected_addresses(routing.directory), describe_doubtful_numbers(routing.directory)
     warnings = (*routing.file.warnings, *of_addresses) if routing.file else ()
     for warning in filter(None, warnings):
         typer.echo(f"Warning: {warning}")
@@ -153,7 +154,7 @@ def _alert(written: list[str], settings: Settings, now: datetime) -> Alert:
     for note in parsed.notes:
         typer.echo(f"Note: {note}")
     (alert,) = parsed.alerts
-    return alert.updated({"service": service_names(settings).get(alert.service or "", alert.service)})
+    return alert.updated({"service": load_aws_service_names(settings).get(alert.service or "", alert.service)})
 
 
 def _read_as(condition: Condition, began_at: datetime) -> str:
@@ -164,7 +165,7 @@ def _read_as(condition: Condition, began_at: datetime) -> str:
     return f"The alert fires on {when}. It has {severity}, {service} and {places}."
 
 
-def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str]:
+def _lines(period: RoutingPeriod, routing: Routing, began_at: datetime) -> Iterator[str]:
     def clock(at: datetime) -> str:
         return f"{at.astimezone(began_at.tzinfo):%a %H:%M}"
 
@@ -176,17 +177,21 @@ def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str
     if period.waits_until is not None:
         yield f"  Nobody is on call, so this alert waits for the next shift ({clock(period.waits_until)})."
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
-        after = f"after {text.duration((at - period.began_at).total_seconds())}" if at > period.began_at else "at once"
-        yield from (f"  {clock(at)}  {after:<16}  {_paged(due)}" for _, due in pages)
+        after = (
+            f"after {text.format_duration((at - period.began_at).total_seconds())}"
+            if at > period.began_at
+            else "at once"
+        )
+        yield from (f"  {clock(at)}  {after:<16}  {_describe_paged_channel(due)}" for _, due in pages)
     if not period.pages:
         yield "  Nobody is notified."
     if period.repeats_at is not None:
         rounds = routing.chain(period.route, period.repeats_at).rounds
-        until = "until somebody acknowledges" if rounds is None else text.counted(rounds - 1, "time")
+        until = "until somebody acknowledges" if rounds is None else text.format_count(rounds - 1, "time")
         yield f"  {clock(period.repeats_at)}  The chain starts again. It is repeated {until}."
 
 
-def _route_lines(period: Period, routing: Routing, start: str) -> Iterator[str]:
+def _route_lines(period: RoutingPeriod, routing: Routing, start: str) -> Iterator[str]:
     if routing.file is None:
         yield "There is no routes file and no saved route, so only the saved channels or IC_NOTIFY_URLS apply."
         return
@@ -197,5 +202,5 @@ def _route_lines(period: Period, routing: Routing, start: str) -> Iterator[str]:
         yield f"{start}{matches}" if route is period.route else f"{matches} {why}"
 
 
-def _paged(due: DuePage) -> str:
+def _describe_paged_channel(due: DuePage) -> str:
     return f"{due.channel} (because nobody on the route can be reached)" if due.change == "unreachable" else due.channel

@@ -8,13 +8,13 @@ from incident_commander.core.fixes.operator import TrustChange, TrustRow
 from incident_commander.core.fixes.plan import ActionName, TrustLevel
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.traits import World
-from incident_commander.demo.runs.trust import installed_ladder
+from incident_commander.demo.runs.trust import load_installed_ladder
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.policy.trust import BeyondTrust
-from incident_commander.incidents.fixing.trust import NotAdvised, Trust
+from incident_commander.incidents.fixing.trust import NotAdvised, TrustStore
 
-from ..exits import exit_on
-from ..installed import on_database, person, why
+from ..exits import exit_on_error
+from ..installed import require_reason, resolve_person_name, run_on_database
 from ..options import AsJson, By
 
 app = typer.Typer(invoke_without_command=True)
@@ -39,7 +39,7 @@ def show(
 ) -> None:
     """Show the trust level of each action, and the reason for it."""
 
-    rows = on_database("the trust levels cannot be read", lambda database: _of(database).rows())
+    rows = run_on_database("the trust levels cannot be read", lambda database: _of(database).rows())
     if json:
         typer.echo(TypeAdapter(dict[str, tuple[TrustRow, ...]]).dump_json({"trust": rows}).decode())
         return
@@ -61,10 +61,10 @@ def set_level(
     """Set the trust level of an action."""
 
     async def put(database: Database) -> TrustChange:
-        return await _of(database).put(action, world, level, person(by), why(reason))
+        return await _of(database).put(action, world, level, resolve_person_name(by), require_reason(reason))
 
-    with exit_on(BeyondTrust):
-        typer.echo(_said(on_database("the trust level cannot be set", put)))
+    with exit_on_error(BeyondTrust):
+        typer.echo(_said(run_on_database("the trust level cannot be set", put)))
 
 
 @app.command()
@@ -77,10 +77,10 @@ def report(
     """Rate a fix that the agents proposed but were not allowed to run. Correct fixes help raise the trust level."""
 
     async def tell(database: Database) -> TrustChange | None:
-        return await _of(database).report(IncidentId(incident), right, person(by), why(reason))
+        return await _of(database).report(IncidentId(incident), right, resolve_person_name(by), require_reason(reason))
 
-    with exit_on(NotAdvised, UnknownIncident):
-        change = on_database("the rating cannot be recorded", tell)
+    with exit_on_error(NotAdvised, UnknownIncident):
+        change = run_on_database("the rating cannot be recorded", tell)
     typer.echo(
         "nothing changed: this was reported before, or does not count at this level"
         if change is None
@@ -88,8 +88,8 @@ def report(
     )
 
 
-def _of(database: Database) -> Trust:
-    return Trust(database, installed_ladder(load_catalogue()))
+def _of(database: Database) -> TrustStore:
+    return TrustStore(database, load_installed_ladder(load_catalogue()))
 
 
 def _said(change: TrustChange) -> str:

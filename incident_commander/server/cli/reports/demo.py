@@ -9,14 +9,14 @@ import typer
 from incident_commander.core.settings import read_settings
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 from incident_commander.demo.simulator import load_scenarios
-from incident_commander.web.ui.demo.address import Address, default_scenario, read_address
+from incident_commander.web.ui.demo.address import DemoUrlParameters, choose_default_scenario, read_address
 from incident_commander.web.ui.demo.slides import FRAMES_A_SECOND, Deck
 from incident_commander.web.views.recording.demo_runs import DemoRuns, RunFailed
 from incident_commander.web.views.recording.folder import RecordingsFolder
-from incident_commander.web.views.reports.typesetting import as_pdf, as_pictures
-from incident_commander.web.views.reports.video import NoVideo, as_video, require_ffmpeg
+from incident_commander.web.views.reports.typesetting import typeset_pdf, typeset_png_pages
+from incident_commander.web.views.reports.video import NoVideo, encode_video, require_ffmpeg
 
-from ..exits import fail
+from ..exits import exit_with_message
 from .output import write_file
 
 app = typer.Typer(no_args_is_help=True)
@@ -52,22 +52,22 @@ def export(
             require_ffmpeg()
         recording = asyncio.run(_recording(address, names))
         deck, name = Deck(recording, address.figures), f"{recording.run.scenario}-{recording.run.seed}"
-        write_file(out / f"{name}.pdf", as_pdf("slides", deck.document(deck.slides())))
+        write_file(out / f"{name}.pdf", typeset_pdf("slides", deck.document(deck.slides())))
         typer.echo(f"wrote {out / name}.pdf")
         if video:
             write_file(out / f"{name}.mp4", _video(deck))
             typer.echo(f"wrote {out / name}.mp4")
     except NoVideo as error:
-        fail(f"{error}; --no-video writes only the slides")
+        exit_with_message(f"{error}; --no-video writes only the slides")
     except (RunFailed, UnreadableRecording) as error:
-        fail(f"nothing was written: {error}", 1)
+        exit_with_message(f"nothing was written: {error}", 1)
 
 
-async def _recording(address: Address, scenarios: list[str]) -> Recording:
+async def _recording(address: DemoUrlParameters, scenarios: list[str]) -> Recording:
     """Return the run that /demo shows at this address."""
     folder = RecordingsFolder(read_settings().recordings_dir)
     cards = [card for card in await folder.playable() if card.scenario in scenarios]
-    scenario = address.scenario or default_scenario(scenarios, [card.scenario for card in cards])
+    scenario = address.scenario or choose_default_scenario(scenarios, [card.scenario for card in cards])
     for card in cards:
         if card.scenario == scenario and address.case in (None, card.seed):
             return await folder.open(card.name)
@@ -79,6 +79,6 @@ async def _recording(address: Address, scenarios: list[str]) -> Recording:
 
 def _video(deck: Deck) -> bytes:
     pages, counts = zip(*deck.frames(), strict=True)
-    pictures = as_pictures("slides", deck.document(pages), _PIXELS_PER_INCH)
+    pictures = typeset_png_pages("slides", deck.document(pages), _PIXELS_PER_INCH)
     frames = (picture for picture, count in zip(pictures, counts, strict=True) for _ in range(count))
-    return as_video(frames, FRAMES_A_SECOND)
+    return encode_video(frames, FRAMES_A_SECOND)

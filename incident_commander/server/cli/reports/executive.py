@@ -6,12 +6,12 @@ from typing import Annotated
 import typer
 
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.incidents.impact.periods import BadPeriod, period_of
+from incident_commander.incidents.impact.periods import BadPeriod, parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
-from incident_commander.web.views.reports.executive import executive_report
+from incident_commander.web.views.reports.executive import load_executive_report
 
-from ..exits import exit_on
-from ..installed import on_database
+from ..exits import exit_on_error
+from ..installed import run_on_database
 from .output import Out, VersionNumber, write_report
 
 
@@ -26,10 +26,12 @@ def executive(
     ] = False,
 ) -> None:
     """Write the executive report of a week, a month or a quarter."""
-    with exit_on(BadPeriod, NotPossible):
-        chosen = period_of(period, datetime.now(UTC))
-        report = on_database(
+    with exit_on_error(BadPeriod, NotPossible):
+        chosen = parse_reporting_period(period, datetime.now(UTC))
+        report = run_on_database(
             "no report was written",
-            lambda database: executive_report(database, LedgerResults(database), chosen, version, estimate=estimate),
+            lambda database: load_executive_report(
+                database, LedgerResults(database), chosen, version, estimate=estimate
+            ),
         )
     write_report(report.markdown, out)

@@ -6,10 +6,10 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.web.views.reports.figure import Figure
-from incident_commander.web.views.reports.pdf import TooLong, markdown_as_pdf
+from incident_commander.web.views.reports.figure import PostmortemFigure
+from incident_commander.web.views.reports.pdf import TooLong, convert_markdown_to_pdf
 
-from ..exits import fail
+from ..exits import exit_with_message
 
 Out = Annotated[
     Path | None,
@@ -20,15 +20,17 @@ VersionNumber = Annotated[
 ]
 
 
-def write_report(markdown: str, out: Path | None, figure: Figure | None = None) -> None:
+def write_report(markdown: str, out: Path | None, figure: PostmortemFigure | None = None) -> None:
     """Print a report, or write it to a file. The file extension selects the format. Only a PDF includes the figure."""
     if out is None:
         sys.stdout.buffer.write(markdown.encode())
         return
     try:
-        write_file(out, markdown_as_pdf(markdown, figure) if out.suffix.lower() == ".pdf" else markdown.encode())
+        write_file(
+            out, convert_markdown_to_pdf(markdown, figure) if out.suffix.lower() == ".pdf" else markdown.encode()
+        )
     except TooLong as error:
-        fail(f"{error}; write it as Markdown")
+        exit_with_message(f"{error}; write it as Markdown")
     typer.echo(f"wrote {out}", err=True)
 
 
@@ -44,4 +46,4 @@ def write_file(path: Path, content: bytes) -> None:
         partial.write_bytes(content)
         partial.replace(target)
     except OSError as error:
-        fail(f"{path} cannot be written: {error.strerror}")
+        exit_with_message(f"{path} cannot be written: {error.strerror}")

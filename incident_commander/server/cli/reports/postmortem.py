@@ -9,11 +9,11 @@ from incident_commander.core.settings import read_settings
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts import wording as text
-from incident_commander.web.views.reports.postmortems import load_with_figure, pins_of, postmortem_of
+from incident_commander.web.views.reports.postmortems import load_postmortem, load_visible_pins, load_with_figure
 from incident_commander.web.views.reports.status.file import load_status_file
 
-from ..exits import exit_on
-from ..installed import on_database
+from ..exits import exit_on_error
+from ..installed import run_on_database
 from .output import Out, VersionNumber, write_report
 
 
@@ -29,13 +29,15 @@ def postmortem(
     """Write the postmortem of an incident."""
     status = load_status_file(read_settings().status_file) if public else None
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
-    with exit_on(UnknownIncident, NotPossible):
-        record, figure = on_database("no postmortem was written", lambda database: load_with_figure(database, key))
-        pins = on_database("no postmortem was written", lambda database: pins_of(database, key, None))
-        shown = postmortem_of(record, "public" if public else "internal", status, version, pins, figure)
+    with exit_on_error(UnknownIncident, NotPossible):
+        record, figure = run_on_database("no postmortem was written", lambda database: load_with_figure(database, key))
+        pins = run_on_database("no postmortem was written", lambda database: load_visible_pins(database, key, None))
+        shown = load_postmortem(record, "public" if public else "internal", status, version, pins, figure)
     if not versions:
         write_report(shown.markdown, out, None if public else figure)
         return
     typer.echo("0  generated from the ledger")
     for each in shown.versions:
-        typer.echo(f"{each.number}  {text.date_time(each.at)} UTC  {each.by}{'' if each.markdown else '  (reset)'}")
+        typer.echo(
+            f"{each.number}  {text.format_utc_date_time(each.at)} UTC  {each.by}{'' if each.markdown else '  (reset)'}"
+        )

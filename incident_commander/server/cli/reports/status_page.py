@@ -9,10 +9,10 @@ import typer
 from incident_commander.core.settings import BadSettings, read_settings
 from incident_commander.core.store import Database
 from incident_commander.web.views.reports.status.file import load_status_file
-from incident_commander.web.views.reports.status.history import Status, read_status
-from incident_commander.web.views.reports.status.site import INDEX, POSTMORTEM_FILE, SUMMARY, site
+from incident_commander.web.views.reports.status.history import StatusPageContent, read_status
+from incident_commander.web.views.reports.status.site import INDEX, POSTMORTEM_FILE, SUMMARY, build_status_site
 
-from ..installed import on_database
+from ..installed import run_on_database
 from .output import write_file
 
 
@@ -26,12 +26,12 @@ def status_page(
     if (folder / INDEX).exists() and not (folder / SUMMARY).exists():
         raise typer.BadParameter(f"{folder / INDEX} is not a status page; choose an empty folder", param_hint="FOLDER")
 
-    async def read(database: Database) -> Status:
+    async def read(database: Database) -> StatusPageContent:
         async with database.read() as unit:
             return await read_status(unit, file, datetime.now(UTC))
 
-    status = on_database("no status page was written", read)
-    files = site(status)
+    status = run_on_database("no status page was written", read)
+    files = build_status_site(status)
     for name, content in files.items():
         write_file(folder / name, content)
     for withdrawn in folder.iterdir():

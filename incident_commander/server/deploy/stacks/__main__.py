@@ -6,12 +6,12 @@ import aws_cdk as cdk
 from cdk_nag import AwsSolutionsChecks
 
 from ..synthesis import Blueprint
-from .backend import backend
-from .data import data
-from .intake import intake
-from .monitoring import budget, monitoring
-from .network import network
-from .pages import access_logs, pages
+from .backend import define_backend
+from .data import define_data_resources
+from .intake import define_intake_queue
+from .monitoring import define_budget, define_monitoring
+from .network import define_network
+from .pages import define_access_logs, define_page_hosting
 
 _CONTEXT = {
     "@aws-cdk/aws-s3:serverAccessLogsUseBucketPolicy": True,
@@ -36,15 +36,15 @@ def main(blueprint: Blueprint, folder: str) -> None:
         for part, region in stage.stacks.items()
     }
     lasting, replaceable = stacks["data"], stacks["app"]
-    net = network(lasting, stage)
-    stored = data(lasting, stage, net)
-    queues = intake(lasting, stage)
-    logs = access_logs(replaceable)
-    served = backend(replaceable, blueprint, net, stored, logs)
-    pages(replaceable, stage, logs)
-    monitoring(replaceable, stage, {"database": stored.database_metrics, **queues, **served})
+    net = define_network(lasting, stage)
+    stored = define_data_resources(lasting, stage, net)
+    queues = define_intake_queue(lasting, stage)
+    logs = define_access_logs(replaceable)
+    served = define_backend(replaceable, blueprint, net, stored, logs)
+    define_page_hosting(replaceable, stage, logs)
+    define_monitoring(replaceable, stage, {"database": stored.database_metrics, **queues, **served})
     if stage.budget_usd:
-        budget(stacks.get("budget", replaceable), stage)
+        define_budget(stacks.get("budget", replaceable), stage)
     cdk.Validations.of(app).add_plugins(AwsSolutionsChecks(app))
     app.synth()
 

@@ -13,21 +13,23 @@ from aws_cdk import aws_route53_targets as aliases
 from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_secretsmanager as secretsmanager
 
-from incident_commander.core.aws.permission import Statement
+from incident_commander.core.aws.permission import IamStatement
 from incident_commander.server.operating import mirror
-from incident_commander.server.operating.cloudwatch.definitions import Source
+from incident_commander.server.operating.cloudwatch.definitions import MetricOrigin
 
-from ..stages import Stage
+from ..stages import DeploymentStage
 from ..synthesis import Blueprint
-from .common import accept, publish
+from .common import acknowledge_nag_finding, publish_domain
 from .data import Data
-from .network import Network
+from .network import StackNetwork
 
 _PORT = 8000
 _VOLUME = "/data"
 
 
-def backend(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data, logs: s3.Bucket) -> dict[str, Source]:
+def define_backend(
+    stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Data, logs: s3.Bucket
+) -> dict[str, MetricOrigin]:
     """Define the Fargate service and its load balancer, and return the CloudWatch sources of their metrics."""
     stage = blueprint.stage
     cluster = ecs.Cluster(stack, "Cluster", vpc=net.vpc, container_insights_v2=ecs.ContainerInsights.ENABLED)
@@ -46,12 +48,12 @@ def backend(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data, 
     scaling = service.auto_scale_task_count(min_capacity=stage.min_tasks, max_capacity=stage.max_tasks)
     scaling.scale_on_cpu_utilization("Cpu", target_utilization_percent=60, scale_in_cooldown=cdk.Duration.minutes(15))
     return {
-        "service": Source("AWS/ECS", {"ClusterName": cluster.cluster_name, "ServiceName": service.service_name}),
+        "service": MetricOrigin("AWS/ECS", {"ClusterName": cluster.cluster_name, "ServiceName": service.service_name}),
         "targets": _balancer(stack, stage, net, service, logs),
     }
 
 
-def _task(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data) -> ecs.FargateTaskDefinition:
+def _task(stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Data) -> ecs.FargateTaskDefinition:
     stage = blueprint.stage
     task = ecs.FargateTaskDefinition(stack, "Task", cpu=stage.cpus * 1024, memory_limit_mib=stage.memory_gb * 1024)
     repository, _, tag = stage.image.partition(":")
@@ -84,18 +86,24 @@ def _task(stack: cdk.Stack, blueprint: Blueprint, net: Network, stored: Data) ->
     )
     task.add_volume(name="data")
     container.add_mount_points(ecs.MountPoint(source_volume="data", container_path=_VOLUME, read_only=False))
-    accept(task, "ECS2", "These variables are no secrets: a stage with a secret among its settings is refused.")
-    accept(task.execution_role, "IAM5[Resource::*]", "ecr:GetAuthorizationToken takes no resource.")
+    acknowledge_nag_finding(
+        task, "ECS2", "These variables are no secrets: a stage with a secret among its settings is refused."
+    )
+    acknowledge_nag_finding(task.execution_role, "IAM5[Resource::*]", "ecr:GetAuthorizationToken takes no resource.")
 
-    mirroring = Statement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(stored.mirror_arn,))
+    mirroring = IamStatement(sid="MirrorLedger", actions=mirror.PERMISSIONS, resources=(stored.mirror_arn,))
     for statement in (*blueprint.permissions, mirroring):
         task.add_to_task_role_policy(iam.PolicyStatement.from_json(statement.as_iam()))
     for pattern in sorted({arn for each in blueprint.permissions for arn in each.resources if "*" in arn}):
-        accept(task.task_role, f"IAM5[Resource::{pattern}]", "`doctor --iam` names a resource wherever one is known.")
+        acknowledge_nag_finding(
+            task.task_role, f"IAM5[Resource::{pattern}]", "`doctor --iam` names a resource wherever one is known."
+        )
     return task
 
 
-def _balancer(stack: cdk.Stack, stage: Stage, net: Network, service: ecs.FargateService, logs: s3.Bucket) -> Source:
+def _balancer(
+    stack: cdk.Stack, stage: DeploymentStage, net: StackNetwork, service: ecs.FargateService, logs: s3.Bucket
+) -> MetricOrigin:
     balancer = elb.ApplicationLoadBalancer(
         stack,
         "Balancer",
@@ -136,6 +144,6 @@ def _balancer(stack: cdk.Stack, stage: Stage, net: Network, service: ecs.Fargate
     first = (listener, *(role.node.find_child("DefaultPolicy") for role in roles))
     names = [stack.get_logical_id(each.node.default_child) for each in first]
     service.node.default_child.add_override("DependsOn", names)
-    publish(stack, "Api", stage, stage.api_domain, aliases.LoadBalancerTarget(balancer))
+    publish_domain(stack, "Api", stage, stage.api_domain, aliases.LoadBalancerTarget(balancer))
     dimensions = {"LoadBalancer": balancer.load_balancer_full_name, "TargetGroup": targets.target_group_full_name}
-    return Source("AWS/ApplicationELB", dimensions)
+    return MetricOrigin("AWS/ApplicationELB", dimensions)

@@ -5,15 +5,15 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_route53 as route53
 from aws_cdk import aws_sns as sns
 
-from ..stages import Stage
+from ..stages import DeploymentStage
 
 
-def accept(resource: cdk.IResource, rule: str, reason: str) -> None:
+def acknowledge_nag_finding(resource: cdk.IResource, rule: str, reason: str) -> None:
     """Acknowledge a cdk-nag finding for one resource."""
     cdk.Validations.of(resource).acknowledge(cdk.Acknowledgment(id=f"AwsSolutions-{rule}", reason=reason))
 
 
-def alarm_topic(stack: cdk.Stack, name: str, stage: Stage) -> sns.Topic:
+def define_alarm_topic(stack: cdk.Stack, name: str, stage: DeploymentStage) -> sns.Topic:
     """Define an SNS topic that the account's CloudWatch alarms can publish to, and output its ARN."""
     topic = sns.Topic(stack, name, enforce_ssl=True)
     topic.add_to_resource_policy(
@@ -28,7 +28,9 @@ def alarm_topic(stack: cdk.Stack, name: str, stage: Stage) -> sns.Topic:
     return topic
 
 
-def publish(stack: cdk.Stack, name: str, stage: Stage, domain: str, target: route53.IAliasRecordTarget) -> None:
+def publish_domain(
+    stack: cdk.Stack, name: str, stage: DeploymentStage, domain: str, target: route53.IAliasRecordTarget
+) -> None:
     """Point a domain at a target, and add the domain's URL to the stack's outputs."""
     zone = route53.HostedZone.from_hosted_zone_attributes(
         stack, f"{name}Zone", hosted_zone_id=stage.hosted_zone_id, zone_name=stage.domain

@@ -11,11 +11,11 @@ from aws_cdk import aws_logs as logs
 from aws_cdk import aws_rds as rds
 from aws_cdk import aws_secretsmanager as secretsmanager
 
-from incident_commander.server.operating.cloudwatch.definitions import Source
+from incident_commander.server.operating.cloudwatch.definitions import MetricOrigin
 
-from ..stages import Stage
-from .common import accept
-from .network import Network
+from ..stages import DeploymentStage
+from .common import acknowledge_nag_finding
+from .network import StackNetwork
 
 _NAME = "commander"
 _POSTGRES_PORT = 5432
@@ -31,10 +31,10 @@ class Data:
     secrets: dict[str, ecs.Secret]
     mirror_arn: str
     log: logs.LogGroup
-    database_metrics: Source
+    database_metrics: MetricOrigin
 
 
-def data(stack: cdk.Stack, stage: Stage, net: Network) -> Data:
+def define_data_resources(stack: cdk.Stack, stage: DeploymentStage, net: StackNetwork) -> Data:
     """Define the persistent resources of a stage."""
     generated = {
         "PGPASSWORD": _secret(stack, "DatabasePassword"),  # libpq reads it, so the URL is no secret
@@ -59,7 +59,7 @@ def data(stack: cdk.Stack, stage: Stage, net: Network) -> Data:
         secrets={name: ecs.Secret.from_secrets_manager(secret) for name, secret in generated.items()},
         mirror_arn=mirror.table_arn,
         log=log,
-        database_metrics=Source("AWS/RDS", {"DBClusterIdentifier": database.cluster_identifier}),
+        database_metrics=MetricOrigin("AWS/RDS", {"DBClusterIdentifier": database.cluster_identifier}),
     )
 
 
@@ -67,18 +67,20 @@ def _secret(stack: cdk.Stack, name: str, **as_json: str) -> secretsmanager.Secre
     # CloudFormation generates a new value whenever these options change.
     generator = secretsmanager.SecretStringGenerator(password_length=48, exclude_punctuation=True, **as_json)
     secret = secretsmanager.Secret(stack, name, generate_secret_string=generator, removal_policy=_KEEP)
-    accept(secret, "SMG4", _NOT_ROTATED)
+    acknowledge_nag_finding(secret, "SMG4", _NOT_ROTATED)
     stack.export_value(secret.secret_arn)  # stays exported if a stage gives its own secret
     return secret
 
 
-def _for_tasks(stack: cdk.Stack, name: str, net: Network, port: int) -> ec2.SecurityGroup:
+def _for_tasks(stack: cdk.Stack, name: str, net: StackNetwork, port: int) -> ec2.SecurityGroup:
     group = ec2.SecurityGroup(stack, name, vpc=net.vpc, allow_all_outbound=False)
     group.add_ingress_rule(net.tasks, ec2.Port.tcp(port), "From the tasks")
     return group
 
 
-def _database(stack: cdk.Stack, stage: Stage, net: Network, password: secretsmanager.Secret) -> rds.DatabaseCluster:
+def _database(
+    stack: cdk.Stack, stage: DeploymentStage, net: StackNetwork, password: secretsmanager.Secret
+) -> rds.DatabaseCluster:
     version = rds.AuroraPostgresEngineVersion.of(stage.postgres_version, stage.postgres_version.partition(".")[0])
     cluster = rds.DatabaseCluster(
         stack,
@@ -98,7 +100,7 @@ def _database(stack: cdk.Stack, stage: Stage, net: Network, password: secretsman
         backup=rds.BackupProps(retention=cdk.Duration.days(14)),
         deletion_protection=True,
     )
-    accept(cluster, "RDS6", "The workflow engine takes a fixed URL, so it cannot renew IAM tokens.")
+    acknowledge_nag_finding(cluster, "RDS6", "The workflow engine takes a fixed URL, so it cannot renew IAM tokens.")
     return cluster
 
 

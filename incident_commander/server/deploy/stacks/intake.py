@@ -6,28 +6,28 @@ from aws_cdk import aws_iam as iam
 from aws_cdk import aws_sns_subscriptions as subscriptions
 from aws_cdk import aws_sqs as sqs
 
-from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, change_kinds
+from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, list_change_event_types
 from incident_commander.alerts.sources.eventbridge import ALARMS
-from incident_commander.server.operating.cloudwatch.definitions import Source
+from incident_commander.server.operating.cloudwatch.definitions import MetricOrigin
 
-from ..stages import Stage
-from .common import alarm_topic
+from ..stages import DeploymentStage
+from .common import define_alarm_topic
 
 
-def intake(stack: cdk.Stack, stage: Stage) -> dict[str, Source]:
+def define_intake_queue(stack: cdk.Stack, stage: DeploymentStage) -> dict[str, MetricOrigin]:
     """Define the queue and its dead-letter queue, and return the CloudWatch sources of their metrics."""
     common = {"encryption": sqs.QueueEncryption.SQS_MANAGED, "enforce_ssl": True}
     dead = sqs.Queue(stack, "DeadLetters", retention_period=cdk.Duration.days(14), **common)
     redrive = sqs.DeadLetterQueue(queue=dead, max_receive_count=5)
     queue = sqs.Queue(stack, "Queue", queue_name=stage.prefix, dead_letter_queue=redrive, **common)
-    topic = alarm_topic(stack, "AlertTopic", stage)
+    topic = define_alarm_topic(stack, "AlertTopic", stage)
     topic.add_subscription(subscriptions.SqsSubscription(queue, dead_letter_queue=dead))
 
     # The alarms of autoscaling fire whenever a service is idle, and our own go straight to people.
     ignored = {"alarmName": [{"anything-but": {"prefix": ["TargetTracking-", f"{stage.prefix}-"]}}]}
     patterns = {
         "AlarmRule": {"detail-type": list(ALARMS), "detail": ignored},
-        "ChangeRule": {"detail-type": list(change_kinds()), "detail": WITHOUT_DATA_EVENTS},
+        "ChangeRule": {"detail-type": list(list_change_event_types()), "detail": WITHOUT_DATA_EVENTS},
     }
     target = events.CfnRule.TargetProperty(id="queue", arn=queue.queue_arn, dead_letter_config={"arn": dead.queue_arn})
     rules = [events.CfnRule(stack, name, event_pattern=pattern, targets=[target]) for name, pattern in patterns.items()]
@@ -41,6 +41,6 @@ def intake(stack: cdk.Stack, stage: Stage) -> dict[str, Source]:
             )
         )
     return {
-        "queue": Source("AWS/SQS", {"QueueName": stage.prefix}),
-        "dead_letters": Source("AWS/SQS", {"QueueName": dead.queue_name}),
+        "queue": MetricOrigin("AWS/SQS", {"QueueName": stage.prefix}),
+        "dead_letters": MetricOrigin("AWS/SQS", {"QueueName": dead.queue_name}),
     }

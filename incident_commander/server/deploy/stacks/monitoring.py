@@ -7,26 +7,31 @@ from aws_cdk import aws_budgets as budgets
 from aws_cdk import aws_cloudwatch as cloudwatch
 from aws_cdk import aws_sns_subscriptions as subscriptions
 
-from incident_commander.server.operating.cloudwatch.definitions import Source, alarms, dashboard, own_sources
+from incident_commander.server.operating.cloudwatch.definitions import (
+    MetricOrigin,
+    build_cloudwatch_alarms,
+    build_cloudwatch_dashboard,
+    build_own_metric_sources,
+)
 
-from ..stages import COST_TAG, Stage
-from .common import alarm_topic
+from ..stages import COST_TAG, DeploymentStage
+from .common import define_alarm_topic
 
 
-def monitoring(stack: cdk.Stack, stage: Stage, of_stack: Mapping[str, Source]) -> None:
+def define_monitoring(stack: cdk.Stack, stage: DeploymentStage, of_stack: Mapping[str, MetricOrigin]) -> None:
     """Define the dashboard and the alarms. The alarms use their own SNS topic, because the server may be down."""
-    sources = {**own_sources(stage.name), **of_stack}
-    body = stack.to_json_string(dashboard(sources, stage.region))
+    sources = {**build_own_metric_sources(stage.name), **of_stack}
+    body = stack.to_json_string(build_cloudwatch_dashboard(sources, stage.region))
     cloudwatch.CfnDashboard(stack, "Dashboard", dashboard_name=stage.prefix, dashboard_body=body)
-    topic = alarm_topic(stack, "OwnAlarmTopic", stage)
+    topic = define_alarm_topic(stack, "OwnAlarmTopic", stage)
     topic.add_subscription(subscriptions.EmailSubscription(stage.email))
     actions = {"AlarmActions": [topic.topic_arn], "OKActions": [topic.topic_arn]}
-    for name, alarm in alarms(sources).items():
+    for name, alarm in build_cloudwatch_alarms(sources).items():
         properties = {"AlarmName": f"{stage.prefix}-{name}", **alarm, **actions}
         cdk.CfnResource(stack, f"{name}Alarm", type="AWS::CloudWatch::Alarm", properties=properties)
 
 
-def budget(stack: cdk.Stack, stage: Stage) -> None:
+def define_budget(stack: cdk.Stack, stage: DeploymentStage) -> None:
     """Define the budget for everything that has the stage's tag."""
     cfn = budgets.CfnBudget
     cfn(

@@ -5,12 +5,12 @@ from dataclasses import dataclass
 import aws_cdk as cdk
 from aws_cdk import aws_ec2 as ec2
 
-from ..stages import Stage
-from .common import accept
+from ..stages import DeploymentStage
+from .common import acknowledge_nag_finding
 
 
 @dataclass(frozen=True, slots=True)
-class Network:
+class StackNetwork:
     """The VPC and security groups that the other resources use."""
 
     vpc: ec2.Vpc
@@ -18,7 +18,7 @@ class Network:
     tasks: ec2.SecurityGroup
 
 
-def network(stack: cdk.Stack, stage: Stage) -> Network:
+def define_network(stack: cdk.Stack, stage: DeploymentStage) -> StackNetwork:
     """Define a VPC with three kinds of subnet: public for the load balancer, private for tasks, isolated for data."""
     kinds = {
         "Public": ec2.SubnetType.PUBLIC,
@@ -40,5 +40,7 @@ def network(stack: cdk.Stack, stage: Stage) -> Network:
     vpc.add_gateway_endpoint("S3", service=ec2.GatewayVpcEndpointAwsService.S3, subnets=of_tasks)
     vpc.add_gateway_endpoint("DynamoDb", service=ec2.GatewayVpcEndpointAwsService.DYNAMODB, subnets=of_tasks)
     balancer = ec2.SecurityGroup(stack, "BalancerGroup", vpc=vpc, allow_all_outbound=False)
-    accept(balancer, "EC23", "People, Slack and alert sources come from anywhere; the product authenticates them.")
-    return Network(vpc, balancer, ec2.SecurityGroup(stack, "TaskGroup", vpc=vpc))
+    acknowledge_nag_finding(
+        balancer, "EC23", "People, Slack and alert sources come from anywhere; the product authenticates them."
+    )
+    return StackNetwork(vpc, balancer, ec2.SecurityGroup(stack, "TaskGroup", vpc=vpc))

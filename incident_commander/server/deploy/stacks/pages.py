@@ -10,11 +10,11 @@ from aws_cdk import aws_route53_targets as aliases
 from aws_cdk import aws_s3 as s3
 
 from ..regions import REGIONS
-from ..stages import Stage
-from .common import accept, publish
+from ..stages import DeploymentStage
+from .common import acknowledge_nag_finding, publish_domain
 
 
-def access_logs(stack: cdk.Stack) -> s3.Bucket:
+def define_access_logs(stack: cdk.Stack) -> s3.Bucket:
     """Define the bucket for the access logs of the load balancer, CloudFront and the pages' bucket."""
     return _bucket(
         stack,
@@ -24,7 +24,7 @@ def access_logs(stack: cdk.Stack) -> s3.Bucket:
     )
 
 
-def pages(stack: cdk.Stack, stage: Stage, logs: s3.Bucket) -> None:
+def define_page_hosting(stack: cdk.Stack, stage: DeploymentStage, logs: s3.Bucket) -> None:
     """Define the bucket and the distribution. API calls bypass CloudFront, so no alert or action depends on it."""
     bucket = _bucket(stack, "Pages", server_access_logs_bucket=logs, server_access_logs_prefix="bucket/")
     routing = cloudfront.Function(
@@ -54,12 +54,14 @@ def pages(stack: cdk.Stack, stage: Stage, logs: s3.Bucket) -> None:
         **({"log_bucket": logs, "log_file_prefix": "cloudfront/"} if can_log else {}),
     )
     if not can_log:
-        accept(
+        acknowledge_nag_finding(
             distribution, "CFR3", "CloudFront cannot log to a bucket in an opt-in region. It serves only static files."
         )
-    accept(distribution, "CFR1", "People are on call in any country.")
-    accept(distribution, "CFR2", "It serves only static files, which are the same for every installation.")
-    publish(stack, "Pages", stage, stage.domain, aliases.CloudFrontTarget(distribution))
+    acknowledge_nag_finding(distribution, "CFR1", "People are on call in any country.")
+    acknowledge_nag_finding(
+        distribution, "CFR2", "It serves only static files, which are the same for every installation."
+    )
+    publish_domain(stack, "Pages", stage, stage.domain, aliases.CloudFrontTarget(distribution))
     cdk.CfnOutput(stack, "PagesBucket", value=bucket.bucket_name)
     cdk.CfnOutput(stack, "DistributionId", value=distribution.distribution_id)
 

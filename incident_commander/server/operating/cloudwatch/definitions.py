@@ -16,7 +16,7 @@ PERIOD_SECONDS = 300
 
 
 @dataclass(frozen=True, slots=True)
-class Source:
+class MetricOrigin:
     """The namespace and dimensions of a group of metrics."""
 
     namespace: str
@@ -27,14 +27,14 @@ class Source:
         return [{"Name": name, "Value": value} for name, value in sorted(self.dimensions.items())]
 
 
-def own_sources(installation: str) -> dict[str, Source]:
+def build_own_metric_sources(installation: str) -> dict[str, MetricOrigin]:
     """Return the sources of the metrics that the leader publishes. Real and practice incidents have separate series."""
     named = {"Installation": installation}
-    by_environment = {each: Source(NAMESPACE, named | {"Environment": each}) for each in ("live", "practice")}
-    return {"own": Source(NAMESPACE, named), **by_environment}
+    by_environment = {each: MetricOrigin(NAMESPACE, named | {"Environment": each}) for each in ("live", "practice")}
+    return {"own": MetricOrigin(NAMESPACE, named), **by_environment}
 
 
-def dashboard(sources: Mapping[str, Source], region: str) -> dict[str, object]:
+def build_cloudwatch_dashboard(sources: Mapping[str, MetricOrigin], region: str) -> dict[str, object]:
     """Return the dashboard body. A chart is included only if its source is in `sources`."""
 
     def line(metric: _Metric) -> list[object]:
@@ -50,7 +50,7 @@ def dashboard(sources: Mapping[str, Source], region: str) -> dict[str, object]:
     return {"widgets": [{"type": "metric", "width": 8, "height": 6, "properties": chart} for chart in charts]}
 
 
-def alarms(sources: Mapping[str, Source]) -> dict[str, dict[str, object]]:
+def build_cloudwatch_alarms(sources: Mapping[str, MetricOrigin]) -> dict[str, dict[str, object]]:
     """Return the properties of each alarm whose source is in `sources`, keyed by the alarm's short name."""
     return {
         name: {

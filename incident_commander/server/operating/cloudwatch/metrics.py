@@ -6,16 +6,16 @@ from typing import NamedTuple
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.event import AgentRun
-from incident_commander.incidents.impact.periods import ALL, period_of
+from incident_commander.incidents.impact.periods import ALL, parse_reporting_period
 from incident_commander.web.views.operations import Operations
 
-from .definitions import NAMESPACE, PERIOD_SECONDS, own_sources
+from .definitions import NAMESPACE, PERIOD_SECONDS, build_own_metric_sources
 
 MIRROR_ROW = "ledger mirror"
 """The name of the mirror's row in /health."""
 
 _FIGURES = {"mttr": ("MTTR", "Seconds"), "cost_avoided": ("CostSavings", "None")}
-_NEWEST_RUNS = 1000
+_MAX_AGENT_RUNS = 1000
 
 
 class _Point(NamedTuple):
@@ -25,9 +25,9 @@ class _Point(NamedTuple):
     unit: str = "Count"
 
 
-async def publish(aws: Aws, operations: Operations, installation: str) -> None:
+async def publish_metrics(aws: Aws, operations: Operations, installation: str) -> None:
     """Send the current values in one request. Raises AwsError if the request fails."""
-    sources, now = own_sources(installation), datetime.now(UTC)
+    sources, now = build_own_metric_sources(installation), datetime.now(UTC)
     points = [*await _backend(operations, now), *await _incidents(operations, now), *await _agents(operations, now)]
     data = [
         {"MetricName": name, "Dimensions": sources[source].listed(), "Value": float(value), "Unit": unit}
@@ -58,7 +58,7 @@ async def _incidents(operations: Operations, now: datetime) -> list[_Point]:
         _Point("live", "ActiveIncidents", len(active)),
         _Point("live", "AwaitingApproval", sum(each.status == "awaiting_approval" for each in active)),
     ]
-    results = await operations.results.of(period_of(ALL, now), amounts="all")
+    results = await operations.results.of(parse_reporting_period(ALL, now), amounts="all")
     for source, found in (("live", results.live), ("practice", results.practice)):
         # Of a range, this is the lower bound.
         points += (_Point(source, name, found.figures[key].value, unit) for key, (name, unit) in _FIGURES.items())
@@ -68,7 +68,7 @@ async def _incidents(operations: Operations, now: datetime) -> list[_Point]:
 async def _agents(operations: Operations, now: datetime) -> list[_Point]:
     since = now - timedelta(seconds=PERIOD_SECONDS)
     async with operations.database.read() as unit:
-        events = await unit.ledger.recent("agent.ran", _NEWEST_RUNS)
+        events = await unit.ledger.recent("agent.ran", _MAX_AGENT_RUNS)
     live = (each for each in events if each.clock == "wall" and each.recorded_at >= since)
     runs = [AgentRun.model_validate(each.payload) for each in live]
     return [

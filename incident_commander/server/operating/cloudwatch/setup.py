@@ -7,9 +7,9 @@ from typing import Any
 from pydantic import Json
 
 from incident_commander.core.aws.sdk import Aws, NotFound, Pascal
-from incident_commander.llm.setup.parts import Step, step_of
+from incident_commander.llm.setup.parts import SetupStep, build_setup_step
 
-from .definitions import NAMESPACE, alarms, dashboard, own_sources
+from .definitions import NAMESPACE, build_cloudwatch_alarms, build_cloudwatch_dashboard, build_own_metric_sources
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,25 +27,27 @@ class Monitoring:
     name = "cloudwatch"
     service = None
 
-    async def step(self, *, apply: bool) -> Step:
+    async def step(self, *, apply: bool) -> SetupStep:
         """Return the state of the dashboard and alarms. If `apply` is set, write any that are missing or outdated."""
         if not self.installation:
-            return step_of(
+            return build_setup_step(
                 self, "cannot", "a dashboard and alarms are billed monthly; create them with --only cloudwatch"
             )
         title = f"{NAMESPACE}-{self.installation}"
-        body = dashboard(own_sources(self.installation), (await self.aws.place("cloudwatch")).region)
+        body = build_cloudwatch_dashboard(
+            build_own_metric_sources(self.installation), (await self.aws.place("cloudwatch")).region
+        )
         new_dashboard = body != await self._dashboard(title)
         new_alarms = await self._outdated_alarms(title)
         setting = {"IC_CLOUDWATCH_INSTALLATION": self.installation}
         if not new_dashboard and not new_alarms:
-            return step_of(self, "there", f"the dashboard {title} and its alarms", **setting)
+            return build_setup_step(self, "there", f"the dashboard {title} and its alarms", **setting)
         details = [f"the dashboard {title}"] if new_dashboard else []
         if new_alarms:
             silent = not all(each["AlarmActions"] for each in new_alarms)
             details.append(f"{len(new_alarms)} alarm(s){', which notify nobody without --alarm-topic' * silent}")
         if not apply:
-            return step_of(self, "missing", "; ".join(details))
+            return build_setup_step(self, "missing", "; ".join(details))
         for alarm in new_alarms:
             await self.aws.write("cloudwatch", "PutMetricAlarm", alarm)
         if new_dashboard:
@@ -53,7 +55,7 @@ class Monitoring:
             request = {"DashboardName": title, "DashboardBody": json.dumps(body)}
             put = await self.aws.read(_Put, "cloudwatch", "PutDashboard", request)
             details += [f"CloudWatch warns of {it.data_path}: {it.message}" for it in put.dashboard_validation_messages]
-        return step_of(self, "made", "; ".join(details), **setting)
+        return build_setup_step(self, "made", "; ".join(details), **setting)
 
     async def _dashboard(self, title: str) -> object:
         try:
@@ -63,7 +65,10 @@ class Monitoring:
         return found.dashboard_body
 
     async def _outdated_alarms(self, title: str) -> list[dict[str, object]]:
-        wanted = {f"{title}-{name}": each for name, each in alarms(own_sources(self.installation)).items()}
+        wanted = {
+            f"{title}-{name}": each
+            for name, each in build_cloudwatch_alarms(build_own_metric_sources(self.installation)).items()
+        }
         found = await self.aws.read_all(_Alarms, "cloudwatch", "DescribeAlarms", {"AlarmNames": list(wanted)})
         existing = {each["AlarmName"]: each for each in found.metric_alarms}
         outdated = []

@@ -5,25 +5,25 @@ import json
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from incident_commander.core.files.text import decoded
+from incident_commander.core.files.text import decode_text
 from incident_commander.core.kubernetes import (
     KINDS,
-    Claim,
     ClusterState,
     Deployment,
-    Event,
+    KubernetesEvent,
+    KubernetesService,
     Node,
+    PersistentVolumeClaim,
     Pod,
-    Service,
     Workload,
 )
 from incident_commander.core.telemetry import Gap
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 
-from ..documents import COMPRESSED, MOST_UNPACKED_BYTES, Skipped, Unusable, read_blocks
+from ..documents import COMPRESSED, MAX_UNPACKED_BYTES, Skipped, UnusableFile, read_blocks
 from .fields import Field
-from .objects import EXPORT, Dump, Exported, collect
-from .syntax import ContainerLog, parts_of
+from .objects import EXPORT, Dump, Exported, collect_dump_objects
+from .syntax import ContainerLog, split_kubectl_output
 
 NAMES = ("kubernetes.json", "kubernetes.yaml", "kubernetes.yml")
 FOLDER = "kubernetes"
@@ -35,12 +35,16 @@ _BLOCK_BYTES = 2**16
 """
 
 
-def dump_files(folder: Path) -> list[Path]:
+def find_dump_files(folder: Path) -> list[Path]:
     """Search a folder for files that contain cluster objects or container logs. Raises OSError."""
-    found = _named(folder.iterdir(), NAMES)
+    found = _select_named_paths(folder.iterdir(), NAMES)
     for root in (folder, folder / FOLDER):
-        if root.is_dir() and (lists := _named(root.iterdir(), _LISTS)):
-            found += (*lists, *_named(root.glob("*/*"), _LISTS), *_named(root.glob("*/*/logs.txt*"), ("logs.txt",)))
+        if root.is_dir() and (lists := _select_named_paths(root.iterdir(), _LISTS)):
+            found += (
+                *lists,
+                *_select_named_paths(root.glob("*/*"), _LISTS),
+                *_select_named_paths(root.glob("*/*/logs.txt*"), ("logs.txt",)),
+            )
     return list(dict.fromkeys(found))
 
 
@@ -49,7 +53,7 @@ def read_dumps(files: Sequence[Path], folder: Path) -> tuple[list[Dump], list[Ga
     dumps, gaps = [Dump()], list[Gap]()
     for path in files:
         skipped = Skipped(path.relative_to(folder).as_posix(), "cluster", "objects")
-        collect(_parts(path, skipped), dumps, skipped)
+        collect_dump_objects(_parts(path, skipped), dumps, skipped)
         gaps += skipped.found()
     dumps = [each for each in dumps if each.objects or each.listed or each.exported]
     if files and not dumps and not gaps:
@@ -58,20 +62,26 @@ def read_dumps(files: Sequence[Path], folder: Path) -> tuple[list[Dump], list[Ga
     return dumps, gaps
 
 
-def lacking(dump: Dump, state: ClusterState) -> tuple[Gap, ...]:
+def find_dump_gaps(dump: Dump, state: ClusterState) -> tuple[Gap, ...]:
     """Return a gap if the dump lacks a standard object kind, or a kind that one of its objects refers to."""
     pods = state.of(Pod)
-    wanted = {Pod.kind, Node.kind, Event.kind, Service.kind, *(() if state.of(Workload) else (Deployment.kind,))}
+    wanted = {
+        Pod.kind,
+        Node.kind,
+        KubernetesEvent.kind,
+        KubernetesService.kind,
+        *(() if state.of(Workload) else (Deployment.kind,)),
+    }
     wanted |= {each.owner.kind for found in state.objects.values() for each in found if each.owner}
-    wanted |= {Claim.kind for pod in pods if pod.spec.claims}
+    wanted |= {PersistentVolumeClaim.kind for pod in pods if pod.spec.claims}
     absent = [kind for kind in KINDS if kind in wanted and kind not in state.objects and kind not in dump.listed]
     if not absent or dump.exported:
         return ()
-    reason = f"the dump has no {listed([KINDS[kind].resource for kind in absent])}, so they were not checked"
+    reason = f"the dump has no {join_with_and([KINDS[kind].resource for kind in absent])}, so they were not checked"
     return (Gap(signal="cluster", reason=reason, remedy=_command(absent)),)
 
 
-def dump_text(states: Iterable[ClusterState]) -> str:
+def format_cluster_dump(states: Iterable[ClusterState]) -> str:
     """Serialize each state as a v1 List, with one object per line."""
     lists = []
     for state in states:
@@ -90,7 +100,7 @@ def dump_text(states: Iterable[ClusterState]) -> str:
     return "".join(lists)
 
 
-def _named(paths: Iterable[Path], names: Iterable[str]) -> list[Path]:
+def _select_named_paths(paths: Iterable[Path], names: Iterable[str]) -> list[Path]:
     """Return the paths that have one of the given names, preferring the uncompressed file if both forms exist."""
     by_name = {path.with_name(path.name.removesuffix(COMPRESSED) or "-"): path for path in sorted(paths, reverse=True)}
     return [path for plain, path in sorted(by_name.items()) if plain.name in names]
@@ -99,19 +109,19 @@ def _named(paths: Iterable[Path], names: Iterable[str]) -> list[Path]:
 def _parts(path: Path, skipped: Skipped) -> Iterator[Field | ContainerLog]:
     content, error = io.BytesIO(), None
     try:
-        if path.is_file() and path.stat().st_size > MOST_UNPACKED_BYTES:
-            raise Unusable(f"it is larger than {MOST_UNPACKED_BYTES // 2**30} GiB, so dump fewer namespaces")
+        if path.is_file() and path.stat().st_size > MAX_UNPACKED_BYTES:
+            raise UnusableFile(f"it is larger than {MAX_UNPACKED_BYTES // 2**30} GiB, so dump fewer namespaces")
         for block in read_blocks(path, _BLOCK_BYTES):
             content.write(block)
-    except (Unusable, OSError) as cause:
-        error = Unusable(str(cause))
-        if content.tell() > MOST_UNPACKED_BYTES - _BLOCK_BYTES:
+    except (UnusableFile, OSError) as cause:
+        error = UnusableFile(str(cause))
+        if content.tell() > MAX_UNPACKED_BYTES - _BLOCK_BYTES:
             raise error from cause
-    text = decoded(content.getvalue()).lstrip("\ufeff")
+    text = decode_text(content.getvalue()).lstrip("\ufeff")
     content.close()
     if "\r" in text:
         text = text.replace("\r\n", "\n").replace("\r", "\n")
-    yield from parts_of(text, skipped)
+    yield from split_kubectl_output(text, skipped)
     if error is not None:
         raise error
 

@@ -15,7 +15,7 @@ from incident_commander.core.kubernetes import (
     KINDS,
     ClusterState,
     Custom,
-    Event,
+    KubernetesEvent,
     Node,
     Object,
     Part,
@@ -24,9 +24,9 @@ from incident_commander.core.kubernetes import (
     Workload,
 )
 from incident_commander.core.kubernetes.workloads import RevisionData
-from incident_commander.telemetry.fields import shown
+from incident_commander.telemetry.fields import format_field_value
 
-from ..documents import Skipped, Unusable
+from ..documents import Skipped, UnusableFile
 from .fields import END, ITEM, Field
 from .syntax import ContainerLog
 
@@ -47,7 +47,7 @@ _SPELLINGS = {kind.lower(): kind for kind in KINDS}
 Kinds are matched case-insensitively, because an object that was skipped for its capitalisation would appear to be
 missing from the cluster.
 """
-_LATEST = datetime(2200, 1, 1, tzinfo=UTC)
+_MAX_TIMESTAMP = datetime(2200, 1, 1, tzinfo=UTC)
 
 
 class Exported(Part):
@@ -87,7 +87,9 @@ class Dump:
         if (said := self.exported) is not None:
             complete = frozenset(said.complete) - broken if self.whole else frozenset()
             return ClusterState(said.name, said.at, objects, complete, said.names, said.source)
-        times = [at for found in objects.values() for each in found for at in _times(each) if at and at < _LATEST]
+        times = [
+            at for found in objects.values() for each in found for at in _times(each) if at and at < _MAX_TIMESTAMP
+        ]
         at = max((*times, earliest or datetime.fromtimestamp(0, UTC)))
         # One object alone was asked for by name. A manifest without a namespace says nothing about all namespaces.
         whole = self.whole if self.listed or sum(map(len, objects.values())) > 1 else set()
@@ -95,7 +97,7 @@ class Dump:
         return ClusterState("", at, objects, complete)
 
 
-def collect(parts: Iterable[Field | ContainerLog], dumps: list[Dump], skipped: Skipped) -> None:
+def collect_dump_objects(parts: Iterable[Field | ContainerLog], dumps: list[Dump], skipped: Skipped) -> None:
     """Add the contents of a file to `dumps`.
 
     Each List that Incident Commander exported is appended as a new dump. Everything else is added to the first dump.
@@ -112,12 +114,12 @@ def collect(parts: Iterable[Field | ContainerLog], dumps: list[Dump], skipped: S
                 document, last = _Document(dumps, skipped), document.last or last
             else:
                 document.add(*part)
-    except Unusable as error:
+    except UnusableFile as error:
         document.add_waiting()
         document.dump.broken |= document.seen
         last = document.last or last
         lost = f"; everything after {last.kind} {last.path} is missing" if last else ""
-        skipped.break_off(Unusable(f"{error}{lost}"))
+        skipped.break_off(UnusableFile(f"{error}{lost}"))
 
 
 class _Document:
@@ -138,7 +140,7 @@ class _Document:
             try:
                 self.dump = Dump(Exported.model_validate(value))
             except ValidationError as error:
-                raise Unusable(f"its field {EXPORT} is not valid") from error
+                raise UnusableFile(f"its field {EXPORT} is not valid") from error
             self._dumps.append(self.dump)
         elif name != ITEM:
             self._fields[name] = value
@@ -166,7 +168,9 @@ class _Document:
             self.dump.listed.add(_item_kind(self._fields))
         if _inner(self._fields, "metadata").get("continue"):
             self.dump.broken |= self.seen
-            self._skipped.break_off(Unusable(f"it holds only one page of a {shown(self._fields.get('kind'))}"))
+            self._skipped.break_off(
+                UnusableFile(f"it holds only one page of a {format_field_value(self._fields.get('kind'))}")
+            )
         self.dump.whole |= self.seen if self.dump.exported is None else {("", "")}
 
     def _add_object(self, fields: JsonObject) -> None:
@@ -178,12 +182,12 @@ class _Document:
             return
         metadata = _inner(fields, "metadata")
         try:
-            if not kind or not (metadata.get("name") or kind == Event.kind):
-                raise Unusable("it has no name" if kind else "it has no kind")
-            found = _typed(kind, fields)
-        except Unusable as error:
+            if not kind or not (metadata.get("name") or kind == KubernetesEvent.kind):
+                raise UnusableFile("it has no name" if kind else "it has no kind")
+            found = _parse_object(kind, fields)
+        except UnusableFile as error:
             self.dump.broken.add((kind, str(metadata.get("namespace") or "")))
-            self._skipped.skip(f"{kind or 'object'} {shown(metadata.get('name') or '')}", str(error))
+            self._skipped.skip(f"{kind or 'object'} {format_field_value(metadata.get('name') or '')}", str(error))
             return
         known = self.dump.objects[kind]
         known[found.path if found.name else str(len(known))] = self.last = found
@@ -197,24 +201,27 @@ class _Document:
         try:
             found = Custom.model_validate(_without_nulls(fields))
         except (ValidationError, RecursionError):
-            self._skipped.skip(f"{shown(fields['kind'])} {shown(name)}", "its metadata or status is not valid")
+            self._skipped.skip(
+                f"{format_field_value(fields['kind'])} {format_field_value(name)}",
+                "its metadata or status is not valid",
+            )
         else:
             self.dump.objects[found.qualified_kind][found.path] = found
 
 
-def _typed(kind: str, fields: JsonObject) -> Object:
+def _parse_object(kind: str, fields: JsonObject) -> Object:
     fields = _current(kind, fields)
     with suppress(ValidationError):
-        return _validated(kind, fields)
+        return _validate_object(kind, fields)
     try:
-        return _validated(kind, _without_nulls(fields))
+        return _validate_object(kind, _without_nulls(fields))
     except ValidationError as error:
-        raise Unusable(f"its field {'.'.join(map(str, error.errors()[0]['loc']))[:200]!a} is not valid") from error
+        raise UnusableFile(f"its field {'.'.join(map(str, error.errors()[0]['loc']))[:200]!a} is not valid") from error
     except RecursionError as error:
-        raise Unusable("its values are nested too deeply") from error
+        raise UnusableFile("its values are nested too deeply") from error
 
 
-def _validated(kind: str, fields: JsonValue) -> Object:
+def _validate_object(kind: str, fields: JsonValue) -> Object:
     """Validate an object, including its pod template, which would otherwise be validated on first use."""
     found = KINDS[kind].type.model_validate(fields)
     if isinstance(found, Workload | StoredRevision):
@@ -226,13 +233,13 @@ def _validated(kind: str, fields: JsonValue) -> Object:
 
 def _current(kind: str, fields: JsonObject) -> JsonObject:
     """Convert an object from another API version to the version that Incident Commander uses."""
-    if kind == Event.kind and "regarding" in fields:
+    if kind == KubernetesEvent.kind and "regarding" in fields:
         return {_NEW_EVENT.get(name, name): value for name, value in fields.items()}
     if isinstance(conditions := _inner(_inner(fields, "metadata"), "annotations").get(_V1_CONDITIONS), str):
         try:
             return fields | {"status": _inner(fields, "status") | {"conditions": json.loads(conditions)}}
         except (ValueError, RecursionError) as error:
-            raise Unusable(f"its annotation {_V1_CONDITIONS} is not JSON") from error
+            raise UnusableFile(f"its annotation {_V1_CONDITIONS} is not JSON") from error
     return fields
 
 
@@ -246,7 +253,10 @@ def _is_built_in(kind: str, fields: JsonObject) -> bool:
     """Return whether an object is of a built-in Kubernetes kind, rather than a custom resource with the same name."""
     version = str(fields.get("apiVersion") or KINDS[kind].api_version)
     group = version.rpartition("/")[0]
-    return group == KINDS[kind].api_version.rpartition("/")[0] or (kind, group) == (Event.kind, "events.k8s.io")
+    return group == KINDS[kind].api_version.rpartition("/")[0] or (kind, group) == (
+        KubernetesEvent.kind,
+        "events.k8s.io",
+    )
 
 
 def _item_kind(document: JsonObject) -> str:
@@ -257,7 +267,7 @@ def _item_kind(document: JsonObject) -> str:
 
 def _kind_by_shape(fields: JsonObject) -> str:
     """Infer the kind of an item in a truncated list from its fields. Return an empty string if the kind is unclear."""
-    marks = {"involvedObject": Event.kind, "containers": Pod.kind, "nodeInfo": Node.kind}
+    marks = {"involvedObject": KubernetesEvent.kind, "containers": Pod.kind, "nodeInfo": Node.kind}
     names = {*fields, *_inner(fields, "spec"), *_inner(fields, "status")}
     return next((kind for mark, kind in marks.items() if mark in names), "")
 
@@ -269,7 +279,7 @@ def _inner(fields: JsonObject, name: str) -> JsonObject:
 
 def _times(found: Object) -> Iterator[datetime | None]:
     yield found.created
-    if isinstance(found, Event):
+    if isinstance(found, KubernetesEvent):
         yield found.last
     elif isinstance(found, Pod | Node | Workload | Custom):
         yield from (each.last_transition_time for each in found.status.conditions)

@@ -9,7 +9,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.privacy.redaction import redact_secrets
 
-from ..documents import Skipped, Unusable
+from ..documents import Skipped, UnusableFile
 from .fields import END, ITEM, Field
 
 _DECODER = json.JSONDecoder()
@@ -34,7 +34,7 @@ class ContainerLog:
     text: str
 
 
-def parts_of(text: str, skipped: Skipped) -> Iterator[Field | ContainerLog]:
+def split_kubectl_output(text: str, skipped: Skipped) -> Iterator[Field | ContainerLog]:
     """Yield the fields of all documents and the logs between them. kubectl's errors are added to `skipped` as gaps.
 
     Raises:
@@ -49,7 +49,7 @@ def parts_of(text: str, skipped: Skipped) -> Iterator[Field | ContainerLog]:
         marker = f"==== END {log[1]}"
         end = text.find(marker, log.end())
         if end < 0:
-            raise Unusable(f"it is cut off in the log of pod {log[3][:300]}")
+            raise UnusableFile(f"it is cut off in the log of pod {log[3][:300]}")
         yield ContainerLog(log[3], log[2], text[log.end() : end])
         line += text.count("\n", position, end)
         position = end + len(marker)
@@ -63,14 +63,14 @@ def _documents(text: str, line: int, skipped: Skipped) -> Iterator[Field]:
         _report_errors(before, skipped)
         if start is None:
             if (position or line > 1) and _NOTICE.sub("", before).strip():
-                raise Unusable("it ends with text that is neither JSON nor YAML")
+                raise UnusableFile("it ends with text that is neither JSON nor YAML")
             return
         if not start["json"]:
-            from .yaml_fields import yaml_fields  # most files are JSON, and the import takes time
+            from .yaml_fields import read_yaml_fields  # most files are JSON, and the import takes time
 
             _report_errors(text[start.start() :], skipped)
             line += text.count("\n", 0, start.start())
-            yield from yaml_fields(_NOTICE.sub("", text[start.start() :]), line)
+            yield from read_yaml_fields(_NOTICE.sub("", text[start.start() :]), line)
             return
         reader = _Json(text, start.start("json"))
         try:
@@ -78,13 +78,13 @@ def _documents(text: str, line: int, skipped: Skipped) -> Iterator[Field]:
         except (ValueError, RecursionError) as error:
             at = error.pos if isinstance(error, json.JSONDecodeError) else reader.position
             problem = "is cut off" if text.find("\n", at, len(text.rstrip())) < 0 else "is not valid JSON"
-            raise Unusable(f"it {problem} at line {line + text.count(chr(10), 0, at):,}") from error
+            raise UnusableFile(f"it {problem} at line {line + text.count(chr(10), 0, at):,}") from error
         position = reader.position
 
 
 def _report_errors(text: str, skipped: Skipped) -> None:
     if error := _ERROR.search(text):
-        skipped.break_off(Unusable(f"kubectl reported: {redact_secrets(error[0][:2000])[:300]}"))
+        skipped.break_off(UnusableFile(f"kubectl reported: {redact_secrets(error[0][:2000])[:300]}"))
 
 
 class _Json:

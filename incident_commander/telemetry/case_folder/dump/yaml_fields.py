@@ -10,15 +10,15 @@ from collections.abc import Iterator
 import yaml  # type: ignore[import-untyped]
 from pydantic import JsonValue
 
-from ..documents import Unusable
+from ..documents import UnusableFile
 from .fields import END, ITEM, Field
 
-_DEEPEST = 100
+_MAX_DEPTH = 100
 _WORDS: dict[str, JsonValue] = {"true": True, "True": True, "false": False, "False": False, "null": None, "~": None}
 _WHOLE_NUMBER = re.compile(r"0|-?[1-9][0-9]{0,17}")
 
 
-def yaml_fields(text: str, line: int) -> Iterator[Field]:
+def read_yaml_fields(text: str, line: int) -> Iterator[Field]:
     """Yield the fields of all YAML documents in a text. `line` is the line of the file at which the text begins.
 
     Raises:
@@ -30,7 +30,7 @@ def yaml_fields(text: str, line: int) -> Iterator[Field]:
         # The parser's own message quotes the line, which may hold a secret.
         mark = getattr(error, "problem_mark", None)
         problem = "is cut off" if mark and mark.line >= text.rstrip().count("\n") else "is not valid YAML"
-        raise Unusable(f"it {problem}" + (f" at line {line + mark.line:,}" if mark else "")) from None
+        raise UnusableFile(f"it {problem}" + (f" at line {line + mark.line:,}" if mark else "")) from None
 
 
 class _Yaml:
@@ -67,7 +67,7 @@ class _Yaml:
             else:
                 yield name, self._value(event, 0)
         if "kind" not in seen:
-            raise Unusable("it is cut off: a document ends without `kind`")
+            raise UnusableFile("it is cut off: a document ends without `kind`")
         yield from held
 
     def _values(self, depth: int) -> Iterator[JsonValue]:
@@ -84,8 +84,8 @@ class _Yaml:
                 value = int(written) if _WHOLE_NUMBER.fullmatch(written) else _WORDS.get(written, written or None)
         elif kind is yaml.AliasEvent:
             return self._alias(event.anchor)
-        elif depth > _DEEPEST:
-            raise Unusable(f"its values are nested more than {_DEEPEST} levels deep")
+        elif depth > _MAX_DEPTH:
+            raise UnusableFile(f"its values are nested more than {_MAX_DEPTH} levels deep")
         else:
             self._size += 1
             value = values = list(self._values(depth + 1))
@@ -99,9 +99,9 @@ class _Yaml:
 
     def _alias(self, anchor: str) -> JsonValue:
         if anchor not in self._anchors:
-            raise Unusable("it has a YAML alias without an anchor")
+            raise UnusableFile("it has a YAML alias without an anchor")
         value, size = self._anchors[anchor]
         self._size += size
         if self._size > self._largest:
-            raise Unusable("its YAML aliases expand to more than ten times its size")
+            raise UnusableFile("its YAML aliases expand to more than ten times its size")
         return value

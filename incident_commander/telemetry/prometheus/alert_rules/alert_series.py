@@ -27,7 +27,7 @@ _OF_AN_INSTANCE = frozenset(
 """Labels that change when a process is restarted, moved or deployed again."""
 
 
-def own_series(
+def find_alert_series(
     results: Sequence[RangeSeries], labels: Mapping[str, str], fired_at: float, is_high_bad: bool
 ) -> RangeSeries | None:
     """Return the series that matches an alert's labels, or None if no series matches.
@@ -44,7 +44,9 @@ def own_series(
     fitting = [each for each in results if not _differing(each, labels)]
     if not fitting:
         return None
-    own = max(fitting, key=lambda each: (len(each.labels.keys() & labels.keys()), sign * value_at(each, fired_at)))
+    own = max(
+        fitting, key=lambda each: (len(each.labels.keys() & labels.keys()), sign * find_nearest_value(each, fired_at))
+    )
     later: dict[float, float] = {}
     for each in results:
         # An instance that was already there when the alert fired is a peer, and may have a problem of its own.
@@ -56,12 +58,12 @@ def own_series(
     return RangeSeries(own.labels, np.append(own.timestamps, times), np.append(own.values, [later[at] for at in times]))
 
 
-def value_at(series: RangeSeries, at: float) -> float:
+def find_nearest_value(series: RangeSeries, at: float) -> float:
     """Return the value of the sample that is nearest to a time."""
     return float(series.values[np.argmin(np.abs(series.timestamps - at))])
 
 
-def with_zeros(series: RangeSeries, times: FloatArray) -> RangeSeries:
+def fill_missing_with_zeros(series: RangeSeries, times: FloatArray) -> RangeSeries:
     """Return the series with a zero added at each of the given times that has no sample."""
     missing = times[~np.isin(np.round(times), np.round(series.timestamps))]
     every = np.append(series.timestamps, missing)
@@ -69,14 +71,16 @@ def with_zeros(series: RangeSeries, times: FloatArray) -> RangeSeries:
     return RangeSeries(series.labels, every[order], np.append(series.values, np.zeros(missing.size))[order])
 
 
-def crossed(series: RangeSeries, limits: Sequence[tuple[str, float]], fired_at: float) -> tuple[float, Direction]:
+def find_crossed_threshold(
+    series: RangeSeries, limits: Sequence[tuple[str, float]], fired_at: float
+) -> tuple[float, Direction]:
     """Return the threshold that a series crossed to trigger its alert, and whether the alert fires above or below it.
 
     Args:
         limits: One or more (comparison, threshold) pairs. If the series does not show which one was crossed, the first
             is used.
     """
-    before, then = series.values[series.timestamps <= fired_at], value_at(series, fired_at)
+    before, then = series.values[series.timestamps <= fired_at], find_nearest_value(series, fired_at)
     sides = [(limit, _side(comparison, limit, before, then)) for comparison, limit in limits]
 
     def evidence(side: tuple[float, Direction]) -> tuple[int, bool]:

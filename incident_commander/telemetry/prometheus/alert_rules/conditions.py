@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 import promql_parser as promql
 
-from ..expressions import name_of, parts_of
+from ..expressions import get_selector_metric, list_expression_nodes
 from ..families import RATE_UNITS, UNITS
 
 _MIRRORED = {">": "<", ">=": "<=", "<": ">", "<=": ">=", "==": "==", "!=": "!="}
@@ -40,7 +40,7 @@ class Bound:
 
 
 @dataclass(frozen=True, slots=True)
-class Condition:
+class AlertRuleCondition:
     """A value and the comparisons that trigger an alert on it. There can be up to two comparisons, as in `3 <= x < 20`.
 
     Attributes:
@@ -65,7 +65,7 @@ class Condition:
         """
         if not any(bound.comparison in (">", ">=") for bound in self.bounds) or self.unit in ("seconds", "ms"):
             return False
-        parts = parts_of(self.value)
+        parts = list_expression_nodes(self.value)
         if any(isinstance(part, promql.AggregateExpr) and str(part.op) == "count" for part in parts):
             return True
         calls = (part for part in parts if isinstance(part, promql.Call))
@@ -73,38 +73,40 @@ class Condition:
         return first is not None and _FAILURES.search(first.prettify()) is not None
 
 
-def conditions_of(expression: promql.Expr) -> list[Condition]:
+def extract_rule_conditions(expression: promql.Expr) -> list[AlertRuleCondition]:
     """Return the conditions under which a rule fires, from left to right. Only a rule with `or` has several."""
     expression = _bare(expression)
     if isinstance(expression, promql.Call) and expression.func.name in ("absent", "absent_over_time"):
         looked_for = expression.args[0].prettify()
         present = looked_for if expression.func.name == "absent" else f"count_over_time({looked_for})"
-        return [Condition(promql.parse(f"count({present}) or vector(0)"), (Bound("==", 0.0),), counts_series=True)]
+        return [
+            AlertRuleCondition(promql.parse(f"count({present}) or vector(0)"), (Bound("==", 0.0),), counts_series=True)
+        ]
     if not isinstance(expression, promql.BinaryExpr):
-        return [Condition(expression)]
+        return [AlertRuleCondition(expression)]
     name, modifier = str(expression.op), expression.modifier
     if name in _MIRRORED and not (modifier and modifier.return_bool):
-        return _compared(expression)
-    left = conditions_of(expression.lhs)
+        return _parse_comparison(expression)
+    left = extract_rule_conditions(expression.lhs)
     if name == "or":
-        either = [each for each in (*left, *conditions_of(expression.rhs)) if each.bounds]
-        return either or [Condition(expression)]
-    if name == "and" and not left[0].bounds and (right := conditions_of(expression.rhs))[0].bounds:
+        either = [each for each in (*left, *extract_rule_conditions(expression.rhs)) if each.bounds]
+        return either or [AlertRuleCondition(expression)]
+    if name == "and" and not left[0].bounds and (right := extract_rule_conditions(expression.rhs))[0].bounds:
         return right
     # `(x > 5) * on (instance) group_left (nodename) node_uname_info` only adds labels to the alert.
     adds_labels = modifier is not None and modifier.card == promql.VectorMatchCardinality.ManyToOne and left[0].bounds
-    return left if name in ("and", "unless") or adds_labels else [Condition(expression)]
+    return left if name in ("and", "unless") or adds_labels else [AlertRuleCondition(expression)]
 
 
-def _compared(comparison: promql.BinaryExpr) -> list[Condition]:
+def _parse_comparison(comparison: promql.BinaryExpr) -> list[AlertRuleCondition]:
     name, value, limit = str(comparison.op), comparison.lhs, comparison.rhs
     if _is_scalar(value):
         name, value, limit = _MIRRORED[name], limit, value
     number = _constant(limit)
     bound = Bound(name, limit if number is None else number)
-    inner = conditions_of(value)
+    inner = extract_rule_conditions(value)
     if not all(each.bounds for each in inner):
-        return [Condition(value, (bound,))]
+        return [AlertRuleCondition(value, (bound,))]
     return [each if each.counts_series else replace(each, bounds=(bound, *each.bounds)) for each in inner]
 
 
@@ -142,7 +144,7 @@ def _unit(expression: promql.Expr) -> str:
         case promql.MatrixSelector():
             return _unit(expression.vector_selector)
         case promql.VectorSelector():
-            name = name_of(expression)
+            name = get_selector_metric(expression)
             if name.endswith("_count") or ":" in name:  # a recording rule's name says nothing certain about its unit
                 return ""
             return UNITS.get(re.sub(r"_(total|sum|bucket)$", "", name).rpartition("_")[2], "")
@@ -201,8 +203,17 @@ def _unit_of_quotient(dividend: promql.Expr, divisor: promql.Expr) -> str:
 
 
 def _first_metric(expression: promql.Expr) -> str:
-    return next((name_of(part) for part in parts_of(expression) if isinstance(part, promql.VectorSelector)), "")
+    return next(
+        (
+            get_selector_metric(part)
+            for part in list_expression_nodes(expression)
+            if isinstance(part, promql.VectorSelector)
+        ),
+        "",
+    )
 
 
 def _unit_of_first_metric(expression: promql.Expr) -> str:
-    return next((_unit(part) for part in parts_of(expression) if isinstance(part, promql.VectorSelector)), "")
+    return next(
+        (_unit(part) for part in list_expression_nodes(expression) if isinstance(part, promql.VectorSelector)), ""
+    )

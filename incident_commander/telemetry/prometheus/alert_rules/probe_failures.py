@@ -6,15 +6,15 @@ from dataclasses import replace
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.discovery.hosts import Address
-from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, from_epoch, gaps_of
-from incident_commander.core.texts.wording import date_time
+from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, convert_epoch_to_utc, get_result_gaps
+from incident_commander.core.texts.wording import format_utc_date_time
 from incident_commander.telemetry.json_api import ApiError
 
 from ..client import PrometheusClient, RangeSeries
-from ..naming import escaped
-from ..pace import Grid
+from ..naming import escape_regex
+from ..pace import PrometheusGrid
 
-MOST_PROBES = 20
+MAX_PROBES = 20
 """The maximum number of failing probes that are explained for one incident."""
 
 _METRICS = (
@@ -25,23 +25,23 @@ _AT_ONCE_SECONDS = 1.0
 """A probe that fails sooner than this was refused. One that takes longer ran into its timeout."""
 
 
-async def with_probe_failures(
+async def add_probe_failures(
     client: PrometheusClient,
     match: str,
-    grid: Grid,
+    grid: PrometheusGrid,
     probes: Set[tuple[str, str]],
     alerts: Sequence[Alert],
     signals: Sequence[AlertSignal | None],
 ) -> tuple[AlertSignal | None, ...]:
     """Add to the signal of each alert about a probe how that probe fails. This takes one query."""
     targets = [(alert.labels.get("job", ""), alert.labels.get("instance", "")) for alert in alerts]
-    hosts = list(dict.fromkeys(Address.of(target[1]).host for target in targets if target in probes))[:MOST_PROBES]
-    gaps = gaps_of(signals)
+    hosts = list(dict.fromkeys(Address.of(target[1]).host for target in targets if target in probes))[:MAX_PROBES]
+    gaps = get_result_gaps(signals)
     if not hosts or grid.empty:
         return Incomplete(signals, gaps) if gaps else tuple(signals)
     # Other probes of the same host show whether it accepts connections.
-    related = sorted({instance for _, instance in probes if Address.of(instance).host in hosts})[: 3 * MOST_PROBES]
-    query = f'{{{match},__name__=~"probe_(?:{_METRICS})",instance=~{json.dumps("|".join(map(escaped, related)))}}}'
+    related = sorted({instance for _, instance in probes if Address.of(instance).host in hosts})[: 3 * MAX_PROBES]
+    query = f'{{{match},__name__=~"probe_(?:{_METRICS})",instance=~{json.dumps("|".join(map(escape_regex, related)))}}}'
     try:
         answer = await client.range(query, grid.first, grid.last, grid.step)
     except ApiError as error:
@@ -73,7 +73,7 @@ def _failure(target: tuple[str, str], by_target: Mapping[tuple[str, str], Mappin
     if response := _wrong_response(now):
         return f"{probe} {response}."
     if expires <= at:
-        return f"{probe} fails in the TLS handshake: the certificate expired at {date_time(from_epoch(expires))} UTC."
+        return f"{probe} fails in the TLS handshake: the certificate expired at {format_utc_date_time(convert_epoch_to_utc(expires))} UTC."
     if now.get("connect") or now.get("tls"):
         return f"{probe} connects, but gets no response."
     if now.get("duration_seconds", 0.0) >= _AT_ONCE_SECONDS:

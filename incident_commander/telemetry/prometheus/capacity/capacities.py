@@ -15,23 +15,37 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, MetricSeries, Window
-from incident_commander.diagnosis.risks import headroom
+from incident_commander.diagnosis.risks import compute_headroom
 from incident_commander.telemetry.json_api import ApiError
 
-from ..client import PrometheusClient, RangeSeries, partial_gaps
-from ..dotted_names import DottedNames, classic_labels
-from ..families import Labels, instance_of
+from ..client import PrometheusClient, RangeSeries, convert_warnings_to_gaps
+from ..dotted_names import DottedNames, convert_to_classic_labels
+from ..families import Labels, get_series_instance
 from ..naming import Naming
-from ..pace import INTERVAL, Pace
+from ..pace import INTERVAL, ScrapePace
 from ..queries import Queries
-from ..readings import selected_names
-from ..selectors import one_of
+from ..readings import list_selected_metrics
+from ..selectors import format_one_of_matcher
 from ..services.inventory import Surveyor
-from ..services.survey import measures_of, metadata_of
-from .resource_identity import identity_of, identity_of_expiry, is_image, name_of, replica_set_of
-from .resource_pages import ANY_POD, LIMIT, history_query, key_of, of_workload, pages_of, replaceable_pod_label
-from .resources import Resource, resources_among, seconds_until_expiry
-from .upkeep import Upkeep, with_own_namespace
+from ..services.survey import interpret_metrics, read_metric_metadata
+from .resource_identity import (
+    build_expiry_identity,
+    build_resource_identity,
+    find_resource_name,
+    find_shared_claim_name,
+    is_image,
+)
+from .resource_pages import (
+    ANY_POD,
+    LIMIT,
+    build_history_query,
+    build_resource_key,
+    clear_pod_labels,
+    find_replaceable_pod_label,
+    paginate_resources,
+)
+from .resources import CapacityResource, compute_time_to_expiry, find_limited_resources
+from .upkeep import Upkeep, restore_resource_namespace
 
 NAME = "Prometheus"
 POINTS = 300
@@ -44,7 +58,7 @@ class _BudgetSpent(Exception):
     """The scan may send no more queries."""
 
 
-class Scan:
+class PrometheusCapacityScan:
     """One reading of a server's resources. It sends one query at a time, with a client that incidents do not use."""
 
     def __init__(self, client: PrometheusClient, queries: Queries, match: str, surveyor: Surveyor) -> None:
@@ -62,7 +76,7 @@ class Scan:
                 cursor = f"{key}\t{first_value if key == first_key else ''}"
                 try:
                     members = await self._members(resource)
-                    for value, label, page in pages_of(resource, members, cursor.partition("\t")[2], PAGE):
+                    for value, label, page in paginate_resources(resource, members, cursor.partition("\t")[2], PAGE):
                         cursor = f"{key}\t{value}"
                         found += await self._read(resource, label, page)
                 except ApiError as error:
@@ -84,7 +98,9 @@ class Scan:
         wanted, found = [json.loads(each) for each in locators], list[Capacity]()
         try:
             for key, resource in (await self._prepare(window)).items():
-                for _, label, page in pages_of(resource, [labels for of, labels in wanted if of == key], "", PAGE):
+                for _, label, page in paginate_resources(
+                    resource, [labels for of, labels in wanted if of == key], "", PAGE
+                ):
                     found += await self._read(resource, label, page)
         except ApiError as error:
             raise SourceUnavailable(_gap(error)) from error
@@ -92,19 +108,21 @@ class Scan:
             raise SourceUnavailable(*self._gaps)
         return tuple(found)
 
-    async def _prepare(self, window: Window) -> Mapping[str, Resource]:
+    async def _prepare(self, window: Window) -> Mapping[str, CapacityResource]:
         """Find out how much history the server has, what its services are called, and which resources it knows."""
-        self._pace = Pace.of(await self._client.scalar(INTERVAL))
+        self._pace = ScrapePace.of(await self._client.scalar(INTERVAL))
         self._start = window.start.timestamp() + self._pace.ahead
         self._end = math.floor(min(window.end.timestamp(), time.time()) + self._pace.ahead)
         names, warnings = await self._client.names([f'{{{self._match},__name__=~".+"}}'], self._end - 3600, self._end)
-        self._gaps += partial_gaps("metrics", warnings)
+        self._gaps += convert_warnings_to_gaps("metrics", warnings)
         self._names = await self._spellings(names)
         self._upkeep = Upkeep(self._latest, self._history, self._names.classic_metrics)
-        measures = await asyncio.to_thread(measures_of, self._names.classic_metrics, await metadata_of(self._client))
-        resources = await asyncio.to_thread(resources_among, measures, self._queries)
-        used = {self._names.stored(name) for each in resources.values() for name in selected_names(each.used)}
-        ages = f"count({{$match,{one_of('__name__', sorted({'up', *used}))}}})"
+        measures = await asyncio.to_thread(
+            interpret_metrics, self._names.classic_metrics, await read_metric_metadata(self._client)
+        )
+        resources = await asyncio.to_thread(find_limited_resources, measures, self._queries)
+        used = {self._names.stored(name) for each in resources.values() for name in list_selected_metrics(each.used)}
+        ages = f"count({{$match,{format_one_of_matcher('__name__', sorted({'up', *used}))}}})"
         try:
             while start := self._later_start(await self._range(ages, self._start), self._start, 0.8):
                 self._start = start
@@ -123,21 +141,21 @@ class Scan:
             return DottedNames(metrics)
         self._sent += 1
         labels, warnings = await self._client.label_names(self._end - 3600, self._end)
-        self._gaps += partial_gaps("metrics", warnings)
+        self._gaps += convert_warnings_to_gaps("metrics", warnings)
         return DottedNames(metrics, labels)
 
-    async def _members(self, resource: Resource) -> list[Labels]:
+    async def _members(self, resource: CapacityResource) -> list[Labels]:
         """Return the labels of each resource of one kind that exists now."""
         listed = (each.labels for each in await self._latest(resource.listing))
-        members = [labels for labels in listed if not is_image(classic_labels(labels))]
+        members = [labels for labels in listed if not is_image(convert_to_classic_labels(labels))]
         if resource.ends_with_pod:
-            return list({key_of(each): each for each in map(of_workload, members)}.values())
+            return list({build_resource_key(each): each for each in map(clear_pod_labels, members)}.values())
         return members
 
-    async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
+    async def _read(self, resource: CapacityResource, label: str, page: Sequence[Labels]) -> list[Capacity]:
         """Read a page of resources."""
         fingerprints = await self._upkeep.fingerprints(resource)
-        members = {key_of(each): each for each in page}
+        members = {build_resource_key(each): each for each in page}
         capacities: list[Capacity] = []
         for key, sides in (await self._histories(resource, label, page)).items():
             used, limits = sides.get(False), sides.get(True)
@@ -152,24 +170,24 @@ class Scan:
         return [self._in_local_time(each) for each in await self._upkeep.applied(resource, named)]
 
     async def _histories(
-        self, resource: Resource, label: str, page: Sequence[Labels]
+        self, resource: CapacityResource, label: str, page: Sequence[Labels]
     ) -> dict[str, dict[bool, RangeSeries]]:
         """Return each resource's usage (False) and limit (True). New resources are read again with a shorter step."""
         found, start = dict[str, dict[bool, RangeSeries]](), self._start
         while start and (not found or self._sent < self._most):
-            wanted = set(map(key_of, page))
-            for each in await self._range(history_query(resource, label, page), start):
-                if each.values.size and (key := key_of(each.labels)) in wanted:
+            wanted = set(map(build_resource_key, page))
+            for each in await self._range(build_history_query(resource, label, page), start):
+                if each.values.size and (key := build_resource_key(each.labels)) in wanted:
                     found.setdefault(key, {})[LIMIT in each.labels] = each
             used = (sides[False] for key, sides in found.items() if key in wanted and False in sides)
             young = [each for each in used if self._later_start([each], start, 0.1)]
-            again, start = {key_of(each.labels) for each in young}, self._later_start(young, start, 0.1)
-            page = [each for each in page if key_of(each) in again]
+            again, start = {build_resource_key(each.labels) for each in young}, self._later_start(young, start, 0.1)
+            page = [each for each in page if build_resource_key(each) in again]
         return found
 
-    def _described(self, resource: Resource, member: Labels, used: RangeSeries) -> Capacity:
+    def _described(self, resource: CapacityResource, member: Labels, used: RangeSeries) -> Capacity:
         """Return a resource with its names and texts. Its values have yet to be interpreted."""
-        labels = classic_labels(used.labels)
+        labels = convert_to_classic_labels(used.labels)
         service, original = self._services_of(resource, labels)
         series = MetricSeries(
             service,
@@ -179,7 +197,7 @@ class Scan:
             used.values,
             self._client.name,
             0.0,
-            instance_of(labels),
+            get_series_instance(labels),
         )
         return Capacity(
             series,
@@ -188,14 +206,14 @@ class Scan:
             subject=_subject(used.labels, service),
             source=NAME,
             locator=json.dumps([resource.used, member], sort_keys=True),
-            labels=tuple(_with_original(with_own_namespace(used.labels), service, original).items()),
-            name=name_of(resource, labels),
+            labels=tuple(_with_original(restore_resource_namespace(used.labels), service, original).items()),
+            name=find_resource_name(resource, labels),
             outcome=resource.outcome,
             advice=resource.advice,
-            replica_set=replica_set_of(labels),
+            replica_set=find_shared_claim_name(labels),
         )
 
-    def _services_of(self, resource: Resource, labels: Labels) -> tuple[ServiceName, str]:
+    def _services_of(self, resource: CapacityResource, labels: Labels) -> tuple[ServiceName, str]:
         """Return a resource's service, and the one that it had before services were split or joined."""
         name, is_of_machine = _name_in(labels, resource, self._naming)
         if is_of_machine:
@@ -233,52 +251,52 @@ class Scan:
         first = self._end - max(0, self._end - start) // step * step
         query = self._names.translated(query).replace("$match", self._match)
         answer = await self._client.range(query, first, self._end, step, is_exact=True)
-        self._gaps += partial_gaps("metrics", answer.warnings)
+        self._gaps += convert_warnings_to_gaps("metrics", answer.warnings)
         return list(answer.series)
 
 
 def _as_expiry(
-    capacity: Capacity, resource: Resource, used: RangeSeries, fingerprints: Mapping[str, str]
+    capacity: Capacity, resource: CapacityResource, used: RangeSeries, fingerprints: Mapping[str, str]
 ) -> Iterator[Capacity]:
     """Yield the seconds that are left, unless the values are not what the metric's name suggests."""
-    if countdown := seconds_until_expiry(resource, used.timestamps, used.values):
+    if countdown := compute_time_to_expiry(resource, used.timestamps, used.values):
         times, seconds_left = countdown
         labels = {
             "fingerprint_sha256": fingerprints.get(used.labels.get("instance", ""), ""),
-            **classic_labels(used.labels),
+            **convert_to_classic_labels(used.labels),
         }
         yield replace(
             capacity,
             series=replace(capacity.series, timestamps=times, values=seconds_left, unit="seconds"),
             limit=0.0,
             direction="below",
-            identity=tuple(identity_of_expiry(resource, labels, times[-1] + seconds_left[-1]).items()),
+            identity=tuple(build_expiry_identity(resource, labels, times[-1] + seconds_left[-1]).items()),
         )
 
 
 def _with_limit(
-    capacity: Capacity, resource: Resource, used: RangeSeries, limits: RangeSeries | None
+    capacity: Capacity, resource: CapacityResource, used: RangeSeries, limits: RangeSeries | None
 ) -> Iterator[Capacity]:
     """Yield the usage in relation to today's limit, unless there is no limit any more."""
-    labels = classic_labels(used.labels)
+    labels = convert_to_classic_labels(used.labels)
     if limits is None:
-        yield replace(capacity, identity=tuple(identity_of(resource, labels, None).items()))
+        yield replace(capacity, identity=tuple(build_resource_identity(resource, labels, None).items()))
     elif (limit := float(limits.values[-1])) > 0:
         is_set = limits.values > 0
         sizes = np.interp(used.timestamps, limits.timestamps[is_set], limits.values[is_set])
-        is_share = bool(replaceable_pod_label(resource, used.labels))
-        room = headroom(used.values * sizes if is_share else used.values, sizes)
+        is_share = bool(find_replaceable_pod_label(resource, used.labels))
+        room = compute_headroom(used.values * sizes if is_share else used.values, sizes)
         yield replace(
             capacity,
             series=replace(capacity.series, values=room.used),
             limit=limit,
             is_elastic=room.is_autoscaled,
             raises=room.raises,
-            identity=tuple(identity_of(resource, labels, None if room.is_pooled else limit).items()),
+            identity=tuple(build_resource_identity(resource, labels, None if room.is_pooled else limit).items()),
         )
 
 
-def _name_in(labels: Labels, resource: Resource, naming: Naming) -> tuple[str, bool]:
+def _name_in(labels: Labels, resource: CapacityResource, naming: Naming) -> tuple[str, bool]:
     """Return the name that a resource's labels give its owner, and whether that owner is a machine."""
     stated = _stated_service(labels, naming) if resource.named_by else ""
     name = stated or Naming(resource.named_by).service_of(labels) or naming.service_of(labels)
@@ -302,7 +320,7 @@ def _subject(labels: Labels, service: str) -> str:
     """Name a resource within its service. A volume keeps its name when it moves to another node."""
     skipped = (*_OF_SCRAPE, "device") if "mountpoint" in labels else _OF_SCRAPE
     own = (labels[name] for name in sorted(labels) if name not in skipped and not name.startswith("container_label_"))
-    words = dict.fromkeys(("" if "persistentvolumeclaim" in labels else instance_of(labels), *own))
+    words = dict.fromkeys(("" if "persistentvolumeclaim" in labels else get_series_instance(labels), *own))
     words = dict.fromkeys(word.removesuffix(ANY_POD) for word in words)
     return " ".join(word for word in words if word not in ("", service))
 

@@ -65,6 +65,6 @@ class KnownLimits(Value):
 
 
 @cache
-def known_limits() -> KnownLimits:
+def load_known_limits() -> KnownLimits:
     """Return the built-in table."""
     return load_toml(Path(__file__).with_name("limits.toml"), KnownLimits)

@@ -6,9 +6,9 @@ The labels are expected in their classic spelling, without dots.
 import re
 from urllib.parse import urlsplit
 
-from ..families import Labels, instance_of
+from ..families import Labels, get_series_instance
 from ..naming import POD_WORKLOAD
-from .resources import Resource
+from .resources import CapacityResource
 
 Identity = dict[str, str]
 """Facts about a resource. See `Capacity.identity`."""
@@ -38,7 +38,7 @@ def is_image(labels: Labels) -> bool:
     return _first(labels, _FILE_SYSTEM) in _IMAGES
 
 
-def name_of(resource: Resource, labels: Labels) -> str:
+def find_resource_name(resource: CapacityResource, labels: Labels) -> str:
     """Return what people call a resource, such as a mount point or a certificate's name, or an empty string."""
     if resource.name_labels:
         own = (each for each in resource.name_labels if f"exported_{each}" not in labels)
@@ -48,25 +48,25 @@ def name_of(resource: Resource, labels: Labels) -> str:
     return _first(labels, (_CLAIM, *_MOUNT, *_DEVICE)) if resource.kind in ("disk", "inodes") else ""
 
 
-def replica_set_of(labels: Labels) -> str:
+def find_shared_claim_name(labels: Labels) -> str:
     """Return the name that the claims of a StatefulSet's pods share, or an empty string for any other series."""
     stem, _, ordinal = labels.get(_CLAIM, "").rpartition("-")
     return stem if ordinal.isdecimal() else ""
 
 
-def identity_of(resource: Resource, labels: Labels, size: float | None) -> Identity:
+def build_resource_identity(resource: CapacityResource, labels: Labels, size: float | None) -> Identity:
     """Return the facts about a resource with a limit. `size` is None if the limit differs between its reports."""
     is_storage = resource.kind in ("disk", "inodes") and not resource.outcome
     if is_storage and (_CLAIM in labels or _first(labels, _DEVICE)):
         sized = {} if size is None else {"size": f"{size:.6g}"}
         return {"type": "file system", **sized, **_file_system(labels)}
     if resource.is_shared:
-        others = _listed(labels, _OF_COLLECTOR | _OF_MEMBER)
+        others = _format_labels(labels, _OF_COLLECTOR | _OF_MEMBER)
         return {"type": resource.outcome, "series": others, "workload": _workload(labels)}
     return _series(resource, labels)
 
 
-def identity_of_expiry(resource: Resource, labels: Labels, expires_at: float) -> Identity:
+def build_expiry_identity(resource: CapacityResource, labels: Labels, expires_at: float) -> Identity:
     """Return the facts about something that expires. Only series with the same time of expiry are compared."""
     if known := {name: labels[name] for name in _CERTIFICATE_ID if labels.get(name)}:
         return {"type": "certificate", **known}
@@ -76,8 +76,8 @@ def identity_of_expiry(resource: Resource, labels: Labels, expires_at: float) ->
         return {"type": "certificate", "domain": ".".join(host.split(".")[-2:]) if is_distinctive else host}
     if not is_distinctive:
         return _series(resource, labels)
-    own = _listed(labels, _OF_COLLECTOR | _OF_TARGET | _OF_MEMBER)
-    is_of_pod = not name_of(resource, labels)
+    own = _format_labels(labels, _OF_COLLECTOR | _OF_TARGET | _OF_MEMBER)
+    is_of_pod = not find_resource_name(resource, labels)
     return {"type": "certificate", resource.metric: f"{own} {_workload(labels) if is_of_pod else ''}"}
 
 
@@ -100,17 +100,17 @@ def _target_host(labels: Labels) -> str:
     """Return the scraped host. If an agent scrapes its own host, only the other labels can tell the hosts apart."""
     host = _host_of(labels.get("instance", ""))
     is_known = host not in ("", *_LOCAL_HOSTS)
-    return host if is_known else _listed(labels, _OF_COLLECTOR.union(_MOUNT, _DEVICE))
+    return host if is_known else _format_labels(labels, _OF_COLLECTOR.union(_MOUNT, _DEVICE))
 
 
-def _series(resource: Resource, labels: Labels) -> Identity:
+def _series(resource: CapacityResource, labels: Labels) -> Identity:
     """Return an identity that only the copies of one series share."""
-    has_address = _host_of(instance_of(labels)) not in ("", *_LOCAL_HOSTS)
+    has_address = _host_of(get_series_instance(labels)) not in ("", *_LOCAL_HOSTS)
     ignored = _OF_COLLECTOR | (_OF_TARGET - {"container"}) if has_address else _OF_COLLECTOR
-    return {"type": resource.outcome or resource.metric, "series": _listed(labels, ignored)}
+    return {"type": resource.outcome or resource.metric, "series": _format_labels(labels, ignored)}
 
 
-def _probed_host(resource: Resource, labels: Labels) -> str:
+def _probed_host(resource: CapacityResource, labels: Labels) -> str:
     if not resource.metric.startswith(("probe_", "ssl_")):
         return ""
     return _host_of(_first(labels, ("target", "instance")))
@@ -132,5 +132,5 @@ def _first(labels: Labels, names: tuple[str, ...]) -> str:
     return next(filter(None, map(labels.get, names)), "")
 
 
-def _listed(labels: Labels, ignored: frozenset[str]) -> str:
+def _format_labels(labels: Labels, ignored: frozenset[str]) -> str:
     return repr(sorted(item for item in labels.items() if item[0] not in ignored))

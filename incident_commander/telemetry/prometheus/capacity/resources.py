@@ -7,31 +7,31 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from incident_commander.core.diagnosis.risk import CERTIFICATE, UTILIZATIONS, RiskKind
-from incident_commander.core.discovery.programs import program, program_named
+from incident_commander.core.discovery.programs import find_program_by_name, get_program
 from incident_commander.core.telemetry import FloatArray
-from incident_commander.diagnosis.meaning import Measure, pairs_among
+from incident_commander.diagnosis.meaning import Measure, find_metric_pairs
 
-from ..naming import Label
+from ..naming import ServiceLabel
 from ..queries import Queries
-from ..readings import MetricDefinition, selected_names
-from ..services.survey import prefix_of
-from .limits import KnownLimit, Reset, known_limits
+from ..readings import PrometheusMetricDefinition, list_selected_metrics
+from ..services.survey import get_metric_prefix
+from .limits import KnownLimit, Reset, load_known_limits
 
 _HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))  # these may reach their limit
 _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"  # such as the generations of a heap
-_EARLIEST_TIMESTAMP = 1e9  # in 2001; a smaller value is a duration, or 0 for an unknown time
-_EARLIEST_IN_MILLISECONDS = 1e12
+_MIN_EPOCH_SECONDS = 1e9  # in 2001; a smaller value is a duration, or 0 for an unknown time
+_MIN_EPOCH_MS = 1e12
 _NAMED_BY = {
     "machine": (
-        Label(label="node", otherwise=("nodename", "host_name", "host")),
-        Label(label="instance", take="(.+?)(?::[0-9]+)?"),
+        ServiceLabel(label="node", otherwise=("nodename", "host_name", "host")),
+        ServiceLabel(label="instance", take="(.+?)(?::[0-9]+)?"),
     ),
-    "claim": (Label(label="persistentvolumeclaim"),),
+    "claim": (ServiceLabel(label="persistentvolumeclaim"),),
 }
 
 
 @dataclass(frozen=True, slots=True)
-class Resource:
+class CapacityResource:
     """The queries for one kind of resource. `limits.toml` explains the fields that are only set there.
 
     Attributes:
@@ -45,7 +45,7 @@ class Resource:
     used: str
     limit: str = ""
     grouping: str = ""  # the aggregation of the series that share one limit
-    named_by: tuple[Label, ...] = ()
+    named_by: tuple[ServiceLabel, ...] = ()
     is_cache: bool = False
     fixed_limit: float = 100.0
     is_shared: bool = False
@@ -73,35 +73,43 @@ class Resource:
         return query + exporters if self.metric.startswith("process_") else query
 
 
-def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[str, Resource]:
+def find_limited_resources(measures: Mapping[str, Measure], queries: Queries) -> dict[str, CapacityResource]:
     """Return the resources that a server's metrics describe, each under a key that is the same in every scan."""
     readings = [each for each in queries.readings if each.metric in UTILIZATIONS and each.names & measures.keys()]
-    found = [_of_reading(each) for each in readings if each.part and selected_names(each.part)[0] in measures]
+    found = [_of_reading(each) for each in readings if each.part and list_selected_metrics(each.part)[0] in measures]
     taken = {name for each in readings if each.part for name in each.names}
-    known = [] if queries.replace else [each for row in known_limits().limits for each in _of_row(row, measures.keys())]
+    known = (
+        []
+        if queries.replace
+        else [each for row in load_known_limits().limits for each in _of_row(row, measures.keys())]
+    )
     found += known
-    taken.update(name for each in known for name in selected_names(f"{each.used} {each.limit}"))
+    taken.update(name for each in known for name in list_selected_metrics(f"{each.used} {each.limit}"))
     gauges = {name: each for name, each in measures.items() if "gauge" in each.tags and name not in taken}
     for each in () if queries.replace else (*_with_limits(gauges), *_expiries(measures)):
-        taken.update(selected_names(each.used))
+        taken.update(list_selected_metrics(each.used))
         # An exporter that reports on other things, such as machines or volumes, has its own labels for their names.
-        same = [other.named_by for other in queries.readings if prefix_of(each.metric) in map(prefix_of, other.names)]
+        same = [
+            other.named_by
+            for other in queries.readings
+            if get_metric_prefix(each.metric) in map(get_metric_prefix, other.names)
+        ]
         found.append(replace(each, named_by=same[0] if same and all(same) else ()))
     found += [_of_reading(each) for each in readings if each.max and each.names.isdisjoint(taken)]
     recorded = UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
-    found += [Resource(name, UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
+    found += [CapacityResource(name, UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
     return dict(sorted({each.used: each for each in reversed(found)}.items()))
 
 
-def seconds_until_expiry(
-    resource: Resource, times: FloatArray, values: FloatArray
+def compute_time_to_expiry(
+    resource: CapacityResource, times: FloatArray, values: FloatArray
 ) -> tuple[FloatArray, FloatArray] | None:
     """Return the times and the seconds that were left at each, or None if the values do not describe an expiry."""
     if not values.size:
         return None
-    if values[-1] > _EARLIEST_TIMESTAMP:
-        known = values > _EARLIEST_TIMESTAMP
-        per_second = 1000 if values[-1] > _EARLIEST_IN_MILLISECONDS else 1
+    if values[-1] > _MIN_EPOCH_SECONDS:
+        known = values > _MIN_EPOCH_SECONDS
+        per_second = 1000 if values[-1] > _MIN_EPOCH_MS else 1
         return times[known], (values / per_second - times)[known]
     if resource.unit == "days":
         return times, values * 86400
@@ -109,14 +117,14 @@ def seconds_until_expiry(
     return (times, values) if resource.unit and counts_down else None
 
 
-def _of_row(row: KnownLimit, metrics: Set[str]) -> Iterator[Resource]:
+def _of_row(row: KnownLimit, metrics: Set[str]) -> Iterator[CapacityResource]:
     """Yield the resources that a row of `limits.toml` describes, if the server has their metrics."""
     limit, fixed_limit = (row.limit, 0.0) if isinstance(row.limit, str) else ("", row.limit)
     matching = [f"{name}{{$match}}" for name in metrics if row.named and row.named.fullmatch(name)]
     for used in filter(None, (row.used, *matching)):
-        if all(name in metrics for name in selected_names(f"{used} {limit}")):
-            yield Resource(
-                metric=" - ".join(selected_names(used)) if " - " in used else selected_names(used)[0],
+        if all(name in metrics for name in list_selected_metrics(f"{used} {limit}")):
+            yield CapacityResource(
+                metric=" - ".join(list_selected_metrics(used)) if " - " in used else list_selected_metrics(used)[0],
                 kind=row.kind,
                 unit=row.unit,
                 used=used,
@@ -132,20 +140,22 @@ def _of_row(row: KnownLimit, metrics: Set[str]) -> Iterator[Resource]:
             )
 
 
-def _of_reading(reading: MetricDefinition) -> Resource:
+def _of_reading(reading: PrometheusMetricDefinition) -> CapacityResource:
     """Use a definition from the queries file, which knows the pairs whose names have nothing in common."""
     kind, named_by = UTILIZATIONS[reading.metric], reading.named_by
     if not reading.part:
-        return Resource(reading.metric, kind, "percent", f"{reading.times:g} * ({reading.max})", named_by=named_by)
+        return CapacityResource(
+            reading.metric, kind, "percent", f"{reading.times:g} * ({reading.max})", named_by=named_by
+        )
     # A container's usage and its limit come from different exporters, which have only these labels in common.
     grouped = "max by (cluster,namespace,pod,container)" if reading.per_container else _PARTS
-    name, unit = selected_names(reading.part)[0], "bytes" if kind in ("memory", "disk") else "count"
-    return Resource(name, kind, unit, reading.part, reading.whole, grouped, named_by)
+    name, unit = list_selected_metrics(reading.part)[0], "bytes" if kind in ("memory", "disk") else "count"
+    return CapacityResource(name, kind, unit, reading.part, reading.whole, grouped, named_by)
 
 
-def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
+def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[CapacityResource]:
     """Yield a resource for each limit that is paired with the amount that is free, or else the amount that is used."""
-    pairs = {each.second: each.first for each in pairs_among(gauges) if each.relation == "used and limit"}
+    pairs = {each.second: each.first for each in find_metric_pairs(gauges) if each.relation == "used and limit"}
     spare = {name: each for name, each in gauges.items() if each.resource in ("disk", "memory")}
     sizes = {
         (each.without("ceiling", "size", "sum", "bytes"), "bytes" in each.tags): name
@@ -163,14 +173,14 @@ def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
         is_soft = "heap" in measure.words and "ceiling" not in gauges[limit].tags  # a heap's total size grows with it
         if is_soft or _HARMLESS.intersection(measure.words) or measure.tags.isdisjoint(("used", "idle", "bytes")):
             continue
-        stores = program(program_named(prefix_of(name))).kind == "cache" and kind == "memory"
+        stores = get_program(find_program_by_name(get_metric_prefix(name))).kind == "cache" and kind == "memory"
         is_cache = stores or not {"cache", "cached", "buffer"}.isdisjoint(measure.words)
         terms = (limit, name) if "idle" in measure.tags else (name,)
         used, unit = " - ".join(f"{term}{{$match}}" for term in terms), "bytes" if is_bytes else "count"
-        yield Resource(" - ".join(terms), kind, unit, used, f"{limit}{{$match}}", is_cache=is_cache)
+        yield CapacityResource(" - ".join(terms), kind, unit, used, f"{limit}{{$match}}", is_cache=is_cache)
 
 
-def _expiries(measures: Mapping[str, Measure]) -> Iterator[Resource]:
+def _expiries(measures: Mapping[str, Measure]) -> Iterator[CapacityResource]:
     """Yield the gauges that may hold a time of expiry, or the days or seconds until then. Their values decide."""
     for name, each in measures.items():
         words, is_counter = set(each.words), name.endswith(("_total", "_count"))
@@ -178,4 +188,4 @@ def _expiries(measures: Mapping[str, Measure]) -> Iterator[Resource]:
         is_other = each.tags & {"setting", "last", "info", "many", "backlog", "period"} or words & {"ttl", "before"}
         if (counts_days or "expiry" in each.tags) and not is_other and not is_counter:
             unit = "days" if "days" in words else "seconds" if "time" in each.tags else ""
-            yield Resource(name, "expiry", unit, f"{name}{{$match}}")
+            yield CapacityResource(name, "expiry", unit, f"{name}{{$match}}")

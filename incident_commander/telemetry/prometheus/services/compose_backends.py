@@ -5,18 +5,20 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
-from incident_commander.core.discovery.joining import Basis, Evidence
+from incident_commander.core.discovery.draft import TopologyDraft
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
 from incident_commander.core.telemetry import FormerName
 
-from .proxy_backends import Backend
-from .survey import COMPOSE_LABELS, Sample
+from .proxy_backends import ProxyBackend
+from .survey import COMPOSE_LABELS, SurveyedSeries
 
 _PUNCTUATION = re.compile(r"[^A-Za-z0-9]+")
 """Matches what Traefik replaces with a hyphen in a name."""
 
 
-def join_compose_backends(draft: Draft, backends: Iterable[Backend], containers: Sequence[Sample]) -> list[FormerName]:
+def join_compose_backends(
+    draft: TopologyDraft, backends: Iterable[ProxyBackend], containers: Sequence[SurveyedSeries]
+) -> list[FormerName]:
     """Make each such backend an alias of its Compose service, and return the services that this replaces."""
     unknown = {each.name: each for each in backends if not draft.named(each.plain_name)}
     replaced = []
@@ -24,12 +26,12 @@ def join_compose_backends(draft: Draft, backends: Iterable[Backend], containers:
         backend = unknown.get(written)
         if backend and (service := draft.add_service(name, reason)):
             aliases = (backend.plain_name, backend.name)
-            draft.join(Evidence(Basis.BACKEND, alias, service, reason) for alias in aliases)
+            draft.join(AliasEvidence(Basis.BACKEND, alias, service, reason) for alias in aliases)
             replaced.append(FormerName(name=ServiceName(backend.plain_name), service=service, aliases=aliases))
     return replaced
 
 
-def _default_backends(draft: Draft, containers: Sequence[Sample]) -> Iterator[tuple[str, str, str]]:
+def _default_backends(draft: TopologyDraft, containers: Sequence[SurveyedSeries]) -> Iterator[tuple[str, str, str]]:
     """Yield the backend of each Compose service, its name here and the reason. Ambiguous names are left out."""
     of_service, of_project = COMPOSE_LABELS
     pairs = sorted({(each.labels.get(of_service, ""), each.labels.get(of_project, "")) for each in containers})

@@ -7,16 +7,16 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import Address
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.programs import program_in_name, words_in
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.programs import find_program_by_suffix, split_lower_case_words
 from incident_commander.core.telemetry import Topology
 
 from ..naming import Naming
-from .components import Components, job_name
-from .proxy_backends import Backend
-from .survey import PROCESSES, Sample, Survey
+from .components import SurveyedComponents, derive_name_from_job
+from .proxy_backends import ProxyBackend
+from .survey import PROCESSES, SeriesSurvey, SurveyedSeries
 
 _FILLER = ("backend", "backends", "be", "bk", "pool", "upstream", "servers", "service", "svc", "main", "boot")
 """Words that people add to a service's name when they configure a proxy."""
@@ -24,10 +24,12 @@ _OF_LOGS = re.compile(r"[-_](?:logs?|mtail|access[-_]?log)$")
 _REASON = "Version 0.4 found it."
 
 
-def former_draft(components: Components, survey: Survey, backends: Sequence[Backend]) -> Draft:
+def build_former_draft(
+    components: SurveyedComponents, survey: SeriesSurvey, backends: Sequence[ProxyBackend]
+) -> TopologyDraft:
     """Return the services that version 0.4 made of the targets, the process groups and the proxies' backends."""
     present = components.draft
-    draft = Draft(Topology(machines=tuple(present.machines.values())))
+    draft = TopologyDraft(Topology(machines=tuple(present.machines.values())))
     _add_targets(draft, components, [each for each in survey.targets if each.target in components.services])
     for each in survey.roles:
         if each.name == PROCESSES:
@@ -38,33 +40,35 @@ def former_draft(components: Components, survey: Survey, backends: Sequence[Back
     return draft
 
 
-def aliases_of(target: Sample, naming: Naming) -> Iterator[str]:
+def list_target_aliases(target: SurveyedSeries, naming: Naming) -> Iterator[str]:
     """Yield the addresses and the job by which a target's service may also be known."""
     job, instance = target.target
-    return filter(None, (instance, Address.of(instance).socket, job, job_name(target, naming)))
+    return filter(None, (instance, Address.of(instance).socket, job, derive_name_from_job(target, naming)))
 
 
-def _add_aliases(draft: Draft, service: str, aliases: Iterable[str]) -> None:
-    draft.join(Evidence(Basis.NAME, alias, service, _REASON) for alias in aliases)
+def _add_aliases(draft: TopologyDraft, service: str, aliases: Iterable[str]) -> None:
+    draft.join(AliasEvidence(Basis.NAME, alias, service, _REASON) for alias in aliases)
 
 
-def _add_targets(draft: Draft, components: Components, targets: Sequence[Sample]) -> None:
-    present, evidence = components.draft, list[Evidence]()
+def _add_targets(draft: TopologyDraft, components: SurveyedComponents, targets: Sequence[SurveyedSeries]) -> None:
+    present, evidence = components.draft, list[AliasEvidence]()
     for each in targets:
         name, now = components.naming.unsplit_name(each.labels)[0], components.services[each.target]
         counts_logs = _OF_LOGS.sub("", name) == now
         if service := draft.add_service(now if counts_logs else name, _REASON):
             draft.set_program(service, present.services[now].program, _REASON)
             draft.place(service, draft.machine_of(Address.of(each.target[1])), _REASON)
-            aliases = (alias for alias in (name, *aliases_of(each, components.naming)) if present.named(alias) == now)
-            evidence += (Evidence(Basis.NAME, alias, service, _REASON) for alias in aliases)
+            aliases = (
+                alias for alias in (name, *list_target_aliases(each, components.naming)) if present.named(alias) == now
+            )
+            evidence += (AliasEvidence(Basis.NAME, alias, service, _REASON) for alias in aliases)
     draft.join(evidence)
 
 
-def _add_process(draft: Draft, sample: Sample, present: Draft) -> None:
+def _add_process(draft: TopologyDraft, sample: SurveyedSeries, present: TopologyDraft) -> None:
     """Add a process group. One that has a program's name in its own was the only server of that program."""
     group, machine = sample.labels.get("groupname", ""), draft.machine_of(Address.of(sample.target[1]))
-    key = program_in_name(group)
+    key = find_program_by_suffix(group)
     service = draft.named(group) or _only(draft.running([key], machine) if key else [])
     if not service and present.named(group):
         service = draft.add_service(group, _REASON)
@@ -74,8 +78,8 @@ def _add_process(draft: Draft, sample: Sample, present: Draft) -> None:
         _add_aliases(draft, service, [group])
 
 
-def _add_backends(draft: Draft, backends: Sequence[Backend], called: set[ServiceName]) -> None:
-    def connect(backend: Backend, service: ServiceName | None) -> None:
+def _add_backends(draft: TopologyDraft, backends: Sequence[ProxyBackend], called: set[ServiceName]) -> None:
+    def connect(backend: ProxyBackend, service: ServiceName | None) -> None:
         if service:
             called.add(service)
             sockets = (Address.of(text).socket for text in (backend.name, *backend.addresses))
@@ -95,7 +99,7 @@ def _add_backends(draft: Draft, backends: Sequence[Backend], called: set[Service
         connect(each, alone[0] if is_only_web_server else _unknown_service(draft, each, called))
 
 
-def _service_at(draft: Draft, text: str) -> ServiceName | None:
+def _service_at(draft: TopologyDraft, text: str) -> ServiceName | None:
     address = Address.of(text)
     if known := draft.named(text) or draft.named(address.socket) or draft.named_like_host(address):
         return known
@@ -110,18 +114,22 @@ def _service_at(draft: Draft, text: str) -> ServiceName | None:
     return server
 
 
-def _similar(draft: Draft, backend: Backend) -> ServiceName | None:
+def _similar(draft: TopologyDraft, backend: ProxyBackend) -> ServiceName | None:
     """Return the only service whose name has the words of a backend's name, as `shop` has those of `shop_web1`."""
-    stems = {word: word.rstrip("0123456789") for word in words_in(backend.plain_name)}
+    stems = {word: word.rstrip("0123456789") for word in split_lower_case_words(backend.plain_name)}
     words = {stem if draft.named(stem) else word for word, stem in stems.items() if stem}
     words = {word for word in words if word not in _FILLER and word not in draft.machines}
     longest = max(words, key=len, default="")
-    others = {each: set(words_in(each)) for each in draft.services if longest in each.lower() and each != backend.proxy}
+    others = {
+        each: set(split_lower_case_words(each))
+        for each in draft.services
+        if longest in each.lower() and each != backend.proxy
+    }
     same = [each for each, own in others.items() if own == words]
     return _only(same or [each for each, own in others.items() if words and words < own])
 
 
-def _unknown_service(draft: Draft, backend: Backend, called: set[ServiceName]) -> ServiceName | None:
+def _unknown_service(draft: TopologyDraft, backend: ProxyBackend, called: set[ServiceName]) -> ServiceName | None:
     """Return the only application on a backend's machine that nothing calls, or add the backend as a service."""
     address = Address.of(backend.plain_name)
     machine = draft.machine_of(address)

@@ -9,20 +9,20 @@ from dataclasses import dataclass, replace
 from incident_commander.core.telemetry import FormerName, Gap, Topology
 from incident_commander.telemetry.json_api import ApiError
 
-from ..client import PrometheusClient, partial_gaps
-from ..derived_readings import derived_readings
+from ..client import PrometheusClient, convert_warnings_to_gaps
+from ..derived_readings import derive_metric_definitions
 from ..naming import Naming, Split
 from ..queries import Queries
-from ..readings import MetricDefinition
-from .components import Components
+from ..readings import PrometheusMetricDefinition
+from .components import SurveyedComponents
 from .dependencies import add_dependencies
-from .former_draft import former_draft
+from .former_draft import build_former_draft
 from .joined_names import JoinedNames
 from .probed_services import add_probed_services
-from .reported_programs import ReportedPrograms, without_reporters
+from .reported_programs import ReportedPrograms, remove_reporters
 from .senders import add_senders
-from .splits import separation_of
-from .survey import Survey, take_survey
+from .splits import find_program_separation
+from .survey import SeriesSurvey, take_survey
 
 FRESH_SECONDS = 300.0
 """How old the inventory may be before a read takes a new survey."""
@@ -40,7 +40,7 @@ _log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
-class Inventory:
+class ServiceInventory:
     """The services that a survey found, and the definitions of their metrics.
 
     Attributes:
@@ -51,7 +51,7 @@ class Inventory:
 
     topology: Topology
     jobs: tuple[str, ...] = ()
-    readings: tuple[MetricDefinition, ...] = ()
+    readings: tuple[PrometheusMetricDefinition, ...] = ()
     probes: frozenset[tuple[str, str]] = frozenset()
     splits: tuple[Split, ...] = ()
 
@@ -60,14 +60,14 @@ class Inventory:
         return naming.with_jobs(self.jobs).with_splits(self.splits)
 
 
-def inventory_of(survey: Survey, naming: Naming, source: str) -> Inventory:
+def inventory_of(survey: SeriesSurvey, naming: Naming, source: str) -> ServiceInventory:
     """Work out the services, their calls and their metrics from a survey."""
-    survey, reporters = without_reporters(survey, naming)
-    separation = separation_of(survey, naming)
+    survey, reporters = remove_reporters(survey, naming)
+    separation = find_program_separation(survey, naming)
     naming = naming.with_splits(separation.splits)
     not_services = {*separation.platforms, *reporters}
     targets = [each for each in survey.targets if naming.service_of(each.labels) not in not_services]
-    components = Components(replace(survey, targets=targets), naming)
+    components = SurveyedComponents(replace(survey, targets=targets), naming)
     for name in separation.platforms:
         components.draft.add_tool(name, f"The job {name} scrapes several services, whose own series name them.")
     add_senders(components.draft, survey, components.naming, frozenset(separation.platforms))
@@ -75,16 +75,16 @@ def inventory_of(survey: Survey, naming: Naming, source: str) -> Inventory:
     for name, reason in reporters.items():
         components.draft.add_tool(name, reason)
     backends, of_compose = add_dependencies(components, survey, separation.parts)
-    joined = JoinedNames(components, separation.parts, former_draft(components, survey, backends))
+    joined = JoinedNames(components, separation.parts, build_former_draft(components, survey, backends))
     add_probed_services(components)
-    readings = (*derived_readings(components, survey), *reported.readings)
-    gaps = (*partial_gaps("topology", survey.warnings), *separation.gaps)
+    readings = (*derive_metric_definitions(components, survey), *reported.readings)
+    gaps = (*convert_warnings_to_gaps("topology", survey.warnings), *separation.gaps)
     in_use = {components.naming.service_of(each.labels) for each in targets}
     topology = _with_parts(components.draft.topology(), separation.parts, in_use)
     former_names = (*joined.former_names(), *of_compose, *topology.former_names, *reported.former_names)
     topology = topology.updated({"gaps": gaps, "source": source, "former_names": former_names})
     probes = frozenset(each.target for each in components.probes)
-    return Inventory(topology, components.jobs, readings, probes, separation.splits)
+    return ServiceInventory(topology, components.jobs, readings, probes, separation.splits)
 
 
 def _with_parts(topology: Topology, parts: Sequence[FormerName], in_use: Set[str]) -> Topology:
@@ -109,19 +109,19 @@ class Surveyor:
 
     def __init__(self, client: PrometheusClient, queries: Queries, match: str) -> None:
         self._client, self._queries, self._match = client, queries, match
-        self._inventory = Inventory(Topology())
+        self._inventory = ServiceInventory(Topology())
         self._running: asyncio.Task[None] | None = None
         self._timer: asyncio.TimerHandle | None = None
         self._due_at = self._started_at = -float("inf")
 
-    def known(self) -> Inventory:
+    def known(self) -> ServiceInventory:
         """Return the latest inventory at once, and start a survey if it is out of date."""
         # CloudWatch's PromQL cannot list its metrics.
         if not self._client.cloudwatch and self._running is None and time.monotonic() >= self._due_at:
             self._running, self._started_at = asyncio.create_task(self._survey()), time.monotonic()
         return self._inventory
 
-    async def current(self) -> Inventory:
+    async def current(self) -> ServiceInventory:
         """Return the latest inventory. Wait for a survey only if no services are known yet."""
         self.known()
         if self._running is not None:
@@ -129,7 +129,7 @@ class Surveyor:
             await asyncio.wait([self._running], timeout=0 if self._inventory.topology.services else left)
         return self._inventory
 
-    async def latest(self) -> Inventory:
+    async def latest(self) -> ServiceInventory:
         """Return the latest inventory, however old it is. Start a survey only if no services are known yet."""
         return self._inventory if self._inventory.topology.services else await self.current()
 

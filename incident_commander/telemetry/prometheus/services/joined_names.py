@@ -7,20 +7,20 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
-from incident_commander.core.discovery.programs import program, programs_at
+from incident_commander.core.discovery.programs import find_programs_by_port, get_program
 from incident_commander.core.telemetry import FormerName
 
-from .components import Components, job_name
-from .former_draft import aliases_of
-from .survey import Sample
+from .components import SurveyedComponents, derive_name_from_job
+from .former_draft import list_target_aliases
+from .survey import SurveyedSeries
 
 
 class JoinedNames:
     """The former services of a survey's targets. Create it before the probed services are added to the draft."""
 
-    def __init__(self, components: Components, parts: Sequence[FormerName], before: Draft) -> None:
+    def __init__(self, components: SurveyedComponents, parts: Sequence[FormerName], before: TopologyDraft) -> None:
         self._components, self._draft = components, components.draft
         self._split_from: dict[str, str] = {each.service: each.name for each in parts}
         self._scraped = dict(self._changed_names(before)) | dict(self._scraped_names())
@@ -48,11 +48,11 @@ class JoinedNames:
             if name in self._split_from:
                 continue  # its former name is that of the split service
             yield name.lower(), name
-            for alias in (alias for each in targets for alias in aliases_of(each, self._components.naming)):
+            for alias in (alias for each in targets for alias in list_target_aliases(each, self._components.naming)):
                 if alias not in self._draft.services and self._draft.named(alias) == self._draft.named(name):
                     yield alias.lower(), name
 
-    def _changed_names(self, before: Draft) -> Iterator[tuple[str, str]]:
+    def _changed_names(self, before: TopologyDraft) -> Iterator[tuple[str, str]]:
         """Yield each name that meant another service before, whichever rule has joined or separated it since."""
         split = {*self._split_from, *self._split_from.values()}
         for service in self._draft.services.values():
@@ -76,10 +76,10 @@ class JoinedNames:
             names |= _site_names(self._draft, texts, is_only_address=len(sites) == 1)
         return {text.lower(): name for text, name in names.items()}
 
-    def _program_behind(self, probe: Sample) -> str:
+    def _program_behind(self, probe: SurveyedSeries) -> str:
         naming, text = self._components.naming, probe.target[1]
         address, labelled = Address.of(text), naming.service_of(probe.labels)
-        if labelled != job_name(probe, naming):
+        if labelled != derive_name_from_job(probe, naming):
             return self._former(labelled) or labelled
         folder = address.path.strip("/").partition("/")[0]
         by_path = self._draft.named(folder)
@@ -92,7 +92,7 @@ class JoinedNames:
         return self._scraped.get(alias.lower()) or self._draft.named(alias) or ""
 
 
-def _server_on_port(draft: Draft, address: Address) -> str:
+def _server_on_port(draft: TopologyDraft, address: Address) -> str:
     """Return the only server whose software uses a port by default, or else the name of that software or protocol."""
     keys, machine = draft.programs_for(address), draft.machine_of(address)
     running = draft.running(keys, machine)
@@ -101,11 +101,11 @@ def _server_on_port(draft: Draft, address: Address) -> str:
         return nearby[0] if len(nearby) == 1 else ""
     if len(keys) == 1:
         return "" if draft.named(keys[0]) else keys[0]
-    shared = programs_at(address.port)
-    return next(iter(program(shared[0]).offers), "") if shared and not running else ""
+    shared = find_programs_by_port(address.port)
+    return next(iter(get_program(shared[0]).offers), "") if shared and not running else ""
 
 
-def _site_names(draft: Draft, texts: Sequence[str], *, is_only_address: bool) -> Mapping[str, str]:
+def _site_names(draft: TopologyDraft, texts: Sequence[str], *, is_only_address: bool) -> Mapping[str, str]:
     """Name the sites on one IP address. The only site behind the only proxy was that proxy."""
     addresses = {text: Address.of(text) for text in texts}
     machine = draft.machine_of(addresses[texts[0]])

@@ -6,11 +6,11 @@ from functools import cache
 from pathlib import Path
 
 from incident_commander.core.base import Value
-from incident_commander.core.discovery.programs import words_in
+from incident_commander.core.discovery.programs import split_lower_case_words
 from incident_commander.core.files.toml import load_toml
 
-from ..naming import Label, Pattern, PlainPattern
-from ..selectors import underscored
+from ..naming import Pattern, PlainPattern, ServiceLabel
+from ..selectors import underscore_name
 
 _USABLE_NAME = re.compile(r"[a-zA-Z][a-zA-Z0-9_./-]{0,127}")
 
@@ -21,11 +21,11 @@ class LabelPattern(Value):
     label: PlainPattern
     take: Pattern = "/?([^/:]+?)(?:[-_](?:blue|green|canary))?"
 
-    def among(self, names: Iterable[str]) -> Iterator[Label]:
+    def among(self, names: Iterable[str]) -> Iterator[ServiceLabel]:
         """Yield the labels whose names match, the shortest name first."""
         for name in sorted(filter(_USABLE_NAME.fullmatch, names), key=lambda name: (len(name), name)):
-            if re.fullmatch(f"(?:.*_)?(?:{self.label})", underscored(name).lower()):
-                yield Label(label=name, take=self.take)
+            if re.fullmatch(f"(?:.*_)?(?:{self.label})", underscore_name(name).lower()):
+                yield ServiceLabel(label=name, take=self.take)
 
 
 class LabelRoles(Value):
@@ -54,17 +54,17 @@ class LabelRoles(Value):
 
     def is_platform(self, job: str) -> bool:
         """Return whether a job's name says that it scrapes a whole platform, as `ecs` and `file_sd` do."""
-        words = set(words_in(job))
+        words = set(split_lower_case_words(job))
         return bool(words & self.platform_words) and words <= self.platform_words | self.fillers
 
     def may_name_program(self, label: str) -> bool:
         """Return whether a label that the table does not list could hold the name of a program."""
-        words = words_in(re.sub(r"(?<=[a-z])(?=[A-Z])", "_", label))
+        words = split_lower_case_words(re.sub(r"(?<=[a-z])(?=[A-Z])", "_", label))
         subject = [word for word in words if word != "name"]
         return bool(_USABLE_NAME.fullmatch(label) and subject) and subject[-1] not in self.other_than
 
 
 @cache
-def label_roles() -> LabelRoles:
+def load_label_roles() -> LabelRoles:
     """Return the table."""
     return load_toml(Path(__file__).with_name("label_roles.toml"), LabelRoles)

@@ -5,12 +5,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import Address
 from incident_commander.core.telemetry import FormerName
 
-from .label_roles import label_roles
-from .survey import CLIENT_METRIC, RPC_LABELS, RPC_SERVER_METRIC, Labels, Sample, Survey
+from .label_roles import load_label_roles
+from .survey import CLIENT_METRIC, RPC_LABELS, RPC_SERVER_METRIC, Labels, SeriesSurvey, SurveyedSeries
 
 _GRPC_RESOLVER = re.compile(r"^(?:dns|xds|passthrough|kubernetes):///")
 _PUBLIC_DOMAIN = re.compile(r".+\.(?:com|net|org|io|info|biz|cloud|[a-z]{2})")
@@ -23,10 +23,10 @@ _HEADLESS = re.compile(r"-(?:headless|hl)$")
 class PeerNames:
     """Resolves the host names that clients use: those of Kubernetes, Cloud Map, Consul and Docker Swarm."""
 
-    def __init__(self, draft: Draft, survey: Survey, parts: tuple[FormerName, ...]) -> None:
+    def __init__(self, draft: TopologyDraft, survey: SeriesSurvey, parts: tuple[FormerName, ...]) -> None:
         self._draft = draft
         self._own_domains = {Address.of(each.target[1]).host.partition(".")[2] for each in survey.targets}
-        self._own_domains |= {namespace_of(each.labels) for each in (*survey.targets, *survey.senders)}
+        self._own_domains |= {find_series_namespace(each.labels) for each in (*survey.targets, *survey.senders)}
         self._parts: dict[str, set[ServiceName]] = defaultdict(set)
         for each in parts:
             self._parts[each.name].add(each.service)
@@ -59,7 +59,9 @@ class PeerNames:
         return None if is_namesake else found
 
 
-def rpc_calls(reports: Iterable[tuple[ServiceName, Sample]]) -> Iterator[tuple[ServiceName, ServiceName, str]]:
+def find_rpc_calls(
+    reports: Iterable[tuple[ServiceName, SurveyedSeries]],
+) -> Iterator[tuple[ServiceName, ServiceName, str]]:
     """Yield the caller, the callee and the interface of each RPC whose interface only one service offers."""
     servers: dict[str, set[ServiceName]] = defaultdict(set)
     clients: dict[tuple[ServiceName, str], None] = {}
@@ -76,10 +78,10 @@ def rpc_calls(reports: Iterable[tuple[ServiceName, Sample]]) -> Iterator[tuple[S
             yield client, min(servers[interface]), interface
 
 
-def namespace_of(labels: Labels) -> str:
+def find_series_namespace(labels: Labels) -> str:
     """Return the namespace of a series. OpenTelemetry puts it in front of the job."""
     job = labels.get("exported_job") or labels.get("job", "")
-    return next(filter(None, map(labels.get, label_roles().namespaces)), job.rpartition("/")[0])
+    return next(filter(None, map(labels.get, load_label_roles().namespaces)), job.rpartition("/")[0])
 
 
 def _domain(host: str) -> str:

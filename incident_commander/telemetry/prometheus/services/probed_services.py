@@ -4,23 +4,23 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.listeners import listener_at, only_instance_at
-from incident_commander.core.discovery.programs import program, programs_at
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.listeners import find_listening_service, find_only_instance
+from incident_commander.core.discovery.programs import find_programs_by_port, get_program
 
-from .components import Components, job_name
-from .survey import Sample
+from .components import SurveyedComponents, derive_name_from_job
+from .survey import SurveyedSeries
 
 _COMMON_NAMES = frozenset(("api", "app", "auth", "admin", "login", "status", "web", "www"))
 """Names that any site may use for a host or a folder, so they do not identify one of the system's own services."""
 
 
-def add_probed_services(components: Components) -> None:
+def add_probed_services(components: SurveyedComponents) -> None:
     """Make each probed address an alias of its service. A server that is only known from a probe is added."""
     draft, probes = components.draft, _Probes(components)
-    evidence: list[Evidence] = []
+    evidence: list[AliasEvidence] = []
     sites: dict[int | None, list[str]] = defaultdict(list)
     for probe in components.probes:
         text, address = probe.target[1], Address.of(probe.target[1])
@@ -40,7 +40,7 @@ def add_probed_services(components: Components) -> None:
 class _Probes:
     """Finds the service of a probe. The other probes show whether a port or a host name can mean only one service."""
 
-    def __init__(self, components: Components) -> None:
+    def __init__(self, components: SurveyedComponents) -> None:
         self._draft, self._naming = components.draft, components.naming
         addresses = [Address.of(each.target[1]) for each in components.probes]
         self._servers_on_port: dict[int, set[str | int]] = defaultdict(set)
@@ -51,15 +51,23 @@ class _Probes:
         self._hosts_in_domain = Counter(map(_domain, hosts.values()))
         self._hosts_named = Counter(each.name for each in hosts.values())
 
-    def service_of(self, probe: Sample) -> ServiceName | None:
+    def service_of(self, probe: SurveyedSeries) -> ServiceName | None:
         """Return the service that a probe's labels, its address or its port show, and add it if it is new."""
         draft, text = self._draft, probe.target[1]
         address, labelled = Address.of(text), self._naming.service_of(probe.labels)
-        if labelled != job_name(probe, self._naming) and (service := draft.add_service(labelled, _reason(text))):
+        if labelled != derive_name_from_job(probe, self._naming) and (
+            service := draft.add_service(labelled, _reason(text))
+        ):
             return service
         by_host = self._by_host_name(address)
         by_path = self._by_path(address, has_named_host=by_host is not None)
-        return by_path or draft.named(text) or listener_at(draft, address) or by_host or self._by_port(address, text)
+        return (
+            by_path
+            or draft.named(text)
+            or find_listening_service(draft, address)
+            or by_host
+            or self._by_port(address, text)
+        )
 
     def _by_path(self, address: Address, *, has_named_host: bool) -> ServiceName | None:
         """Return the application that a URL's first folder names, as in `https://example.com/wiki/`."""
@@ -87,11 +95,11 @@ class _Probes:
         if not keys or (address.port and len(self._servers_on_port[address.port]) > 1):
             return None
         if draft.running(keys):
-            return only_instance_at(draft, address)
+            return find_only_instance(draft, address)
         if not (key := _software(keys)):
             return None
         reason = _reason(text)
-        if programs_at(address.port) == [key]:
+        if find_programs_by_port(address.port) == [key]:
             reason += f" Port {address.port} is the default port of {key}."
         if service := draft.add_service(key, reason) or draft.add_service(f"{key}-server", reason):
             draft.set_program(service, key, reason)
@@ -99,7 +107,7 @@ class _Probes:
         return service
 
 
-def _add_sites(draft: Draft, texts: Sequence[str], *, is_only_address: bool) -> Iterator[Evidence]:
+def _add_sites(draft: TopologyDraft, texts: Sequence[str], *, is_only_address: bool) -> Iterator[AliasEvidence]:
     """Attribute the sites on one IP address to the outermost proxy, if they can only be there.
 
     Several sites behind one proxy stay separate services, because they can fail for unrelated reasons.
@@ -119,13 +127,13 @@ def _add_sites(draft: Draft, texts: Sequence[str], *, is_only_address: bool) -> 
             draft.add_call(site, front, only_proxy, assumed=True)
 
 
-def _outermost_proxies(draft: Draft) -> list[ServiceName]:
+def _outermost_proxies(draft: TopologyDraft) -> list[ServiceName]:
     called = {callee for _, callee in draft.calls}
     return [name for name, each in draft.services.items() if each.kind == "edge" and name not in called]
 
 
 def _front_of(
-    draft: Draft, address: Address, proxies: Sequence[ServiceName], *, is_only_address: bool
+    draft: TopologyDraft, address: Address, proxies: Sequence[ServiceName], *, is_only_address: bool
 ) -> ServiceName | None:
     """Return the only proxy that can answer at an address, or None."""
     if address.scheme not in ("http", "https") and address.port not in WEB_PORTS:
@@ -133,13 +141,13 @@ def _front_of(
     machine = draft.machine_of(address)
     fronts = [name for name in proxies if machine in draft.services[name].runs_on or (is_only_address and not machine)]
     if len(fronts) > 1:  # a cache with a port of its own, such as Varnish, is behind the other one
-        fronts = [name for name in fronts if not program(draft.services[name].program).ports]
+        fronts = [name for name in fronts if not get_program(draft.services[name].program).ports]
     return fronts[0] if len(fronts) == 1 else None
 
 
-def _add_site(draft: Draft, address: Address, reason: str) -> ServiceName | None:
+def _add_site(draft: TopologyDraft, address: Address, reason: str) -> ServiceName | None:
     """Add the service of an address at which no known program listens."""
-    machine, software = draft.machine_of(address), _software(programs_at(address.port))
+    machine, software = draft.machine_of(address), _software(find_programs_by_port(address.port))
     if address.name and not draft.hosts.is_machine(address):
         name = address.host
     else:
@@ -154,15 +162,15 @@ def _add_site(draft: Draft, address: Address, reason: str) -> ServiceName | None
 def _software(keys: Sequence[str]) -> str:
     """Return the program on a port, or its protocol if several programs use that port."""
     if len(keys) > 1:
-        return next(iter(program(keys[0]).offers), "")
+        return next(iter(get_program(keys[0]).offers), "")
     return keys[0] if keys else ""
 
 
-def _addresses(service: ServiceName, text: str, reason: str, *, with_host: bool = False) -> list[Evidence]:
+def _addresses(service: ServiceName, text: str, reason: str, *, with_host: bool = False) -> list[AliasEvidence]:
     """Return the evidence for a probed address. `with_host` makes its host name an alias too."""
     address = Address.of(text)
     aliases = (text, address.socket, address.host if with_host and address.name else "")
-    return [Evidence(Basis.PROBE, alias, service, reason) for alias in aliases]
+    return [AliasEvidence(Basis.PROBE, alias, service, reason) for alias in aliases]
 
 
 def _reason(text: str) -> str:

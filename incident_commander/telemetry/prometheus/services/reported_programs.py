@@ -7,19 +7,19 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
-from incident_commander.core.discovery.draft import Draft
+from incident_commander.core.discovery.draft import TopologyDraft
 from incident_commander.core.discovery.hosts import Address
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.programs import program_in_name, program_named
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.programs import find_program_by_name, find_program_by_suffix
 from incident_commander.core.telemetry import FormerName
 
-from ..naming import Label, Naming
-from ..readings import MetricDefinition
-from ..selectors import one_of
-from .components import MOST_PROCESS_GROUPS
-from .label_roles import label_roles
-from .reports import HOST, Report, reports
-from .survey import Sample, Survey, prefix_of
+from ..naming import Naming, ServiceLabel
+from ..readings import PrometheusMetricDefinition
+from ..selectors import format_one_of_matcher
+from .components import MAX_PROCESS_GROUPS
+from .label_roles import load_label_roles
+from .reports import HOST, ProgramReport, load_report_table
+from .survey import SeriesSurvey, SurveyedSeries, get_metric_prefix
 
 MAX_SERVERS = 30
 """The maximum number of servers of one software that get readings of their own. Each makes a few queries longer."""
@@ -28,7 +28,7 @@ _SERVER = "ic_server"
 _HOST_IN_DSN = re.compile(r"\bhost=(\S+)")
 
 
-def without_reporters(survey: Survey, naming: Naming) -> tuple[Survey, dict[str, str]]:
+def remove_reporters(survey: SeriesSurvey, naming: Naming) -> tuple[SeriesSurvey, dict[str, str]]:
     """Remove what would make an agent or a cloud's exporter look like the programs that it reports on.
 
     Returns:
@@ -36,20 +36,20 @@ def without_reporters(survey: Survey, naming: Naming) -> tuple[Survey, dict[str,
     """
     found = [(report, each) for report, samples in _by_report(survey) for each in samples if report.role != "platform"]
     by_target = {each.target: report for report, each in found}
-    families = {(each.target, prefix_of(each.name)) for _, each in found}
+    families = {(each.target, get_metric_prefix(each.name)) for _, each in found}
     tools = {}
     for each in survey.targets:
         name, label = naming.unsplit_name(each.labels)
         if report := by_target.get(each.target):
-            is_generic = naming.scrapers.is_scraper(name) or label_roles().is_platform(name)
+            is_generic = naming.scrapers.is_scraper(name) or load_label_roles().is_platform(name)
             if is_generic or (report.role == "exporter" and label == "job"):
                 tools[name] = f"The job {each.target[0]} reports on other services."
     for each in survey.targets:
         if each.value and each.target not in by_target:  # other programs have the same name
             tools.pop(naming.unsplit_name(each.labels)[0], None)
 
-    def others(samples: Sequence[Sample]) -> list[Sample]:
-        return [each for each in samples if (each.target, prefix_of(each.name)) not in families]
+    def others(samples: Sequence[SurveyedSeries]) -> list[SurveyedSeries]:
+        return [each for each in samples if (each.target, get_metric_prefix(each.name)) not in families]
 
     rest = replace(survey, roles=others(survey.roles), own=others(survey.own), peers=others(survey.peers))
     return replace(rest, reporters=frozenset(each.target for each in survey.reported)), tools
@@ -63,9 +63,9 @@ class ReportedPrograms:
         former_names: The labels by which their alerts and their other series are recognised.
     """
 
-    def __init__(self, draft: Draft, survey: Survey, naming: Naming) -> None:
+    def __init__(self, draft: TopologyDraft, survey: SeriesSurvey, naming: Naming) -> None:
         self._draft, self._naming = draft, naming
-        self.readings: list[MetricDefinition] = []
+        self.readings: list[PrometheusMetricDefinition] = []
         self.former_names: dict[FormerName, None] = {}
         for report, samples in _by_report(survey):
             stored = {each.name for each in samples}
@@ -80,19 +80,21 @@ class ReportedPrograms:
             else:
                 self._add_named(report, samples, labels)
 
-    def _known(self, labels: Sequence[Label], samples: Sequence[Sample]) -> int:
+    def _known(self, labels: Sequence[ServiceLabel], samples: Sequence[SurveyedSeries]) -> int:
         """Count the known services that these labels name."""
         naming = Naming(labels)
         return len({self._draft.named(naming.service_of(each.labels)) for each in samples} - {None})
 
-    def _add_machines(self, samples: Sequence[Sample]) -> None:
+    def _add_machines(self, samples: Sequence[SurveyedSeries]) -> None:
         for name, instance in sorted({(HOST.name_in(each.labels), each.target[1]) for each in samples}):
             # One agent may forward the metrics of many machines, so its own address says nothing about them.
             aliases = (name, instance) if Address.of(instance).host == name.lower() else (name,)
             if name:
                 self._draft.add_machine(self._draft.machine_of(Address.of(name)) or name, *aliases)
 
-    def _add_named(self, report: Report, samples: Sequence[Sample], labels: Sequence[Label]) -> None:
+    def _add_named(
+        self, report: ProgramReport, samples: Sequence[SurveyedSeries], labels: Sequence[ServiceLabel]
+    ) -> None:
         """Add the programs that a label names."""
         naming = Naming(labels)
         named = [(name, each) for each in samples if (name := naming.service_of(each.labels))]
@@ -100,8 +102,8 @@ class ReportedPrograms:
         for name, each in named:
             names_at[HOST.name_in(each.labels)].add(name)
         for name, each in named:
-            lists_all = report.subject == "process" and len(names_at[HOST.name_in(each.labels)]) > MOST_PROCESS_GROUPS
-            is_noise = self._naming.scrapers.is_scraper(name) or (lists_all and not program_in_name(name))
+            lists_all = report.subject == "process" and len(names_at[HOST.name_in(each.labels)]) > MAX_PROCESS_GROUPS
+            is_noise = self._naming.scrapers.is_scraper(name) or (lists_all and not find_program_by_suffix(name))
             if is_noise and not self._draft.named(name):
                 self._draft.add_tool(name, "It is only the name of a process.")
             elif service := self._add(report, name, self._machine_of(each)):
@@ -111,19 +113,23 @@ class ReportedPrograms:
                 if report.role == "exporter":
                     self._join_member(service, each.labels[mark], report)
 
-    def _add_servers(self, report: Report, samples: Sequence[Sample], readings: Sequence[MetricDefinition]) -> None:
+    def _add_servers(
+        self, report: ProgramReport, samples: Sequence[SurveyedSeries], readings: Sequence[PrometheusMetricDefinition]
+    ) -> None:
         """Add the servers of one software, which an agent knows only by their addresses."""
-        series: dict[ServiceName, list[Sample]] = defaultdict(list)
+        series: dict[ServiceName, list[SurveyedSeries]] = defaultdict(list)
         for each in samples:
             if service := self._server_of(report, each):
                 series[service].append(each)
                 self._remember(service, each, (*report.address, HOST.label, *HOST.otherwise))
         for service, own in sorted(series.items())[:MAX_SERVERS]:
             labels = (*report.address, HOST.label, *HOST.otherwise)
-            where = ",".join(one_of(name, sorted({each.labels.get(name, "") for each in own})) for name in labels)
+            where = ",".join(
+                format_one_of_matcher(name, sorted({each.labels.get(name, "") for each in own})) for name in labels
+            )
             self.readings += (_of_server(each, service, where) for each in readings)
 
-    def _server_of(self, report: Report, sample: Sample) -> ServiceName | None:
+    def _server_of(self, report: ProgramReport, sample: SurveyedSeries) -> ServiceName | None:
         written = sample.labels.get(report.address[0], "")
         if not written:
             return None
@@ -135,29 +141,31 @@ class ReportedPrograms:
             return known or self._add(report, report.program, machine)
         return known or self._add(report, address.name or f"{report.program}-{address.host}", "")
 
-    def _add(self, report: Report, name: str, machine: str) -> ServiceName | None:
+    def _add(self, report: ProgramReport, name: str, machine: str) -> ServiceName | None:
         """Add a service, unless it is known under this name or as the only server of its software on the machine."""
         draft, reason = self._draft, f"{report.reporter} reports on it."
-        running = draft.running(filter(None, [program_named(name)]), machine)
+        running = draft.running(filter(None, [find_program_by_name(name)]), machine)
         here = [each for each in running if machine in draft.services[each].runs_on]
         service = here[0] if len(here) == 1 else draft.add_service(name, reason)
         if service:
-            draft.join([Evidence(Basis.ONLY_INSTANCE, name, service, reason)] if name != report.program else [])
+            draft.join([AliasEvidence(Basis.ONLY_INSTANCE, name, service, reason)] if name != report.program else [])
             draft.set_kind(service, report.kind, reason)
-            draft.set_program(service, report.program or program_in_name(name), reason)
+            draft.set_program(service, report.program or find_program_by_suffix(name), reason)
             draft.place(service, machine, reason)
         return service
 
-    def _join_member(self, service: ServiceName, member: str, report: Report) -> None:
+    def _join_member(self, service: ServiceName, member: str, report: ProgramReport) -> None:
         """Make the identifier of a cloud resource, after which its alerts are named, an alias of its service."""
         if not self._draft.named(member):
-            self._draft.join([Evidence(Basis.NAME, member, service, f"{report.reporter} reports on it as {member}.")])
+            self._draft.join(
+                [AliasEvidence(Basis.NAME, member, service, f"{report.reporter} reports on it as {member}.")]
+            )
 
-    def _machine_of(self, sample: Sample) -> str:
+    def _machine_of(self, sample: SurveyedSeries) -> str:
         host = HOST.name_in(sample.labels)
         return self._draft.machine_of(Address.of(host)) if host else ""
 
-    def _remember(self, service: ServiceName, sample: Sample, marks: Sequence[str]) -> None:
+    def _remember(self, service: ServiceName, sample: SurveyedSeries, marks: Sequence[str]) -> None:
         """Record the labels that identify a program's series, and the service that those belonged to before."""
         name = self._naming.unsplit_name(sample.labels)[0]
         if self._draft.named(name) != service:
@@ -166,14 +174,14 @@ class ReportedPrograms:
             self.former_names[FormerName(name=former, service=service, labels=labels, job=sample.target[0])] = None
 
 
-def _by_report(survey: Survey) -> Iterator[tuple[Report, list[Sample]]]:
-    for report in reports():
+def _by_report(survey: SeriesSurvey) -> Iterator[tuple[ProgramReport, list[SurveyedSeries]]]:
+    for report in load_report_table():
         if samples := [each for each in survey.reported if each.name in report.names]:
             yield report, samples
 
 
-def _of_server(reading: MetricDefinition, service: str, where: str) -> MetricDefinition:
+def _of_server(reading: PrometheusMetricDefinition, service: str, where: str) -> PrometheusMetricDefinition:
     """Restrict a sum to the series of one server, and give those its name."""
     selected = reading.sum.replace("$match", f"$match,{where}")
     named = f'label_replace({selected},"{_SERVER}",{json.dumps(service.replace("$", "$$"))},"","")'
-    return reading.model_copy(update={"sum": named, "named_by": (Label(label=_SERVER),)})
+    return reading.model_copy(update={"sum": named, "named_by": (ServiceLabel(label=_SERVER),)})

@@ -11,23 +11,23 @@ from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.telemetry import ServiceKind
 
-from ..naming import Label, Naming
-from ..readings import MetricDefinition
+from ..naming import Naming, ServiceLabel
+from ..readings import PrometheusMetricDefinition
 
-HOST = Label(label="exported_host", otherwise=("host",))
+HOST = ServiceLabel(label="exported_host", otherwise=("host",))
 """The label with which an agent names the machine that it runs on."""
 
 
-class Report(Value):
+class ProgramReport(Value):
     """The metrics about one kind of program. `reports.toml` explains the fields."""
 
     reporter: str
-    readings: tuple[MetricDefinition, ...]
+    readings: tuple[PrometheusMetricDefinition, ...]
     role: Literal["agent", "exporter", "platform"] = "agent"
     subject: Literal["program", "process", "machine"] = "program"
     kind: ServiceKind = "unknown"
-    named_by: tuple[Label, ...] = ()
-    alternatives: tuple[Label, ...] = ()
+    named_by: tuple[ServiceLabel, ...] = ()
+    alternatives: tuple[ServiceLabel, ...] = ()
     program: str = ""
     address: tuple[str, ...] = ()
 
@@ -44,21 +44,21 @@ class Report(Value):
 
 
 class _Reports(Value):
-    reports: tuple[Report, ...]
+    reports: tuple[ProgramReport, ...]
 
 
 @cache
-def reports() -> tuple[Report, ...]:
+def load_report_table() -> tuple[ProgramReport, ...]:
     """Return the table."""
     return load_toml(Path(__file__).with_name("reports.toml"), _Reports).reports
 
 
-def reported_metrics(stored: Container[str]) -> Iterator[str]:
+def select_reported_metrics(stored: Container[str]) -> Iterator[str]:
     """Yield the stored metrics that show which programs are reported on."""
-    return (name for each in reports() for name in sorted(each.names) if name in stored)
+    return (name for each in load_report_table() for name in sorted(each.names) if name in stored)
 
 
-def reported_labels() -> list[str]:
+def list_reported_labels() -> list[str]:
     """Return the labels that tell the reported programs apart."""
-    naming = Naming([HOST, *(label for each in reports() for label in (*each.named_by, *each.alternatives))])
-    return list(dict.fromkeys((*naming.label_names, *(name for each in reports() for name in each.address))))
+    naming = Naming([HOST, *(label for each in load_report_table() for label in (*each.named_by, *each.alternatives))])
+    return list(dict.fromkeys((*naming.label_names, *(name for each in load_report_table() for name in each.address))))

@@ -4,11 +4,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from incident_commander.core.discovery.hosts import WEB_PORTS, Address
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.programs import program_in_name
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.programs import find_program_by_suffix
 
 from ..naming import Naming
-from .survey import OWN_POD, Sample
+from .survey import OWN_POD, SurveyedSeries
 
 _POD_LABELS = ("pod", "kubernetes_pod_name", "k8s_pod_name", "pod_name")
 _NAMESPACE_LABELS = ("namespace", "kubernetes_namespace", "k8s_namespace_name")
@@ -18,38 +18,38 @@ _PLACE_LABELS = ("cluster", "env", "environment", "region", "datacenter", "dc", 
 _SIDECARS = frozenset(("istio-proxy", "linkerd-proxy", "envoy", "envoy-sidecar", "daprd", "cloud-sql-proxy"))
 """Containers that are added to an application's pod, and report on themselves."""
 
-TargetsByName = Mapping[str, Sequence[Sample]]
+TargetsByName = Mapping[str, Sequence[SurveyedSeries]]
 
 
-def pod_of(target: Sample) -> str:
+def get_target_pod(target: SurveyedSeries) -> str:
     """Return the name of a target's pod, or an empty string if it is not in a cluster."""
     return _first_label(target, _POD_LABELS)
 
 
-def workload_of(target: Sample, naming: Naming) -> str:
+def find_target_workload(target: SurveyedSeries, naming: Naming) -> str:
     """Return the name under which the CPU and the memory of a target's pod are stored, or an empty string."""
-    pod = pod_of(target)
+    pod = get_target_pod(target)
     return naming.service_of({"pod": pod, "namespace": _first_label(target, _NAMESPACE_LABELS)}) if pod else ""
 
 
-def with_reported_pods(targets: TargetsByName, series: Iterable[Sample]) -> TargetsByName:
+def add_reported_pods(targets: TargetsByName, series: Iterable[SurveyedSeries]) -> TargetsByName:
     """Label the targets that are scraped through a Service with the pod that their own series name."""
     pods = {each.target: each.labels[OWN_POD] for each in series if OWN_POD in each.labels}
 
-    def labelled(target: Sample) -> Sample:
-        if pod_of(target) or target.target not in pods:
+    def labelled(target: SurveyedSeries) -> SurveyedSeries:
+        if get_target_pod(target) or target.target not in pods:
             return target
-        return Sample({**target.labels, "pod": pods[target.target]}, target.value)
+        return SurveyedSeries({**target.labels, "pod": pods[target.target]}, target.value)
 
     return {name: list(map(labelled, several)) for name, several in targets.items()}
 
 
-def sharing_pods(targets: TargetsByName, naming: Naming) -> Iterator[Evidence]:
+def find_shared_pods(targets: TargetsByName, naming: Naming) -> Iterator[AliasEvidence]:
     """Yield the evidence that a name, such as that of a Kubernetes Service, belongs to the workload behind it."""
-    by_workload: dict[str, dict[str, list[Sample]]] = defaultdict(lambda: defaultdict(list))
+    by_workload: dict[str, dict[str, list[SurveyedSeries]]] = defaultdict(lambda: defaultdict(list))
     for name, several in targets.items():
         for each in several:
-            by_workload[workload_of(each, naming)][name].append(each)
+            by_workload[find_target_workload(each, naming)][name].append(each)
     for workload, own in by_workload.items():
         # A name that also covers other targets, such as that of a sidecar, is not this workload's.
         exclusive = {name for name, several in own.items() if len(several) == len(targets[name])}
@@ -58,11 +58,11 @@ def sharing_pods(targets: TargetsByName, naming: Naming) -> Iterator[Evidence]:
             continue
         for name in _of_main_container(workload, own):
             if name in exclusive:
-                reason = f"The targets of {name} are pods of {workload}, such as {pod_of(own[name][0])}."
-                yield Evidence(Basis.POD, name, workload, reason)
+                reason = f"The targets of {name} are pods of {workload}, such as {get_target_pod(own[name][0])}."
+                yield AliasEvidence(Basis.POD, name, workload, reason)
 
 
-def sharing_addresses(targets: TargetsByName) -> Iterator[Evidence]:
+def find_shared_addresses(targets: TargetsByName) -> Iterator[AliasEvidence]:
     """Yield the evidence that several jobs scrape exactly the same addresses, each under another name."""
     by_sockets: dict[frozenset[tuple[str, ...]], list[str]] = defaultdict(list)
     for name, several in targets.items():
@@ -71,13 +71,13 @@ def sharing_addresses(targets: TargetsByName) -> Iterator[Evidence]:
     for names in by_sockets.values():
         jobs = [job for name in names for job in {each.target[0] for each in targets[name]}]
         serves_many = len(set(jobs)) < len(jobs)
-        are_different_programs = len({program_in_name(name) for name in names} - {""}) > 1
+        are_different_programs = len({find_program_by_suffix(name) for name in names} - {""}) > 1
         if serves_many or are_different_programs:
             continue
         main, *others = sorted(names, key=lambda name: (_is_only_job(name, targets[name]), len(name), name))
         for name in others:
             reason = f"Prometheus scrapes both {main} and {name} at {targets[name][0].target[1]}."
-            yield Evidence(Basis.ADDRESS, name, main, reason)
+            yield AliasEvidence(Basis.ADDRESS, name, main, reason)
 
 
 def _is_one_program(own: TargetsByName, naming: Naming) -> bool:
@@ -88,10 +88,10 @@ def _is_one_program(own: TargetsByName, naming: Naming) -> bool:
     for name, several in own.items():
         for each in several:
             names_by_namespace[_first_label(each, _NAMESPACE_LABELS)].add(name)
-            seen_by_scrape[each.target[0], pod_of(each)].add((name, Address.of(each.target[1]).host))
+            seen_by_scrape[each.target[0], get_target_pod(each)].add((name, Address.of(each.target[1]).host))
     are_namesakes = len({frozenset(names) for names in names_by_namespace.values()}) > 1
     serves_many = any(len(seen) > 1 for seen in seen_by_scrape.values())
-    return not (are_namesakes or serves_many or naming.scrapers.is_scraper(pod_of(targets[0])))
+    return not (are_namesakes or serves_many or naming.scrapers.is_scraper(get_target_pod(targets[0])))
 
 
 def _of_main_container(workload: str, own: TargetsByName) -> list[str]:
@@ -107,21 +107,21 @@ def _of_main_container(workload: str, own: TargetsByName) -> list[str]:
     return list(names[containers[0]]) if len(containers) == 1 else []
 
 
-def _has_own_socket(target: Sample) -> bool:
+def _has_own_socket(target: SurveyedSeries) -> bool:
     """Return whether a target's address identifies it. A gateway serves the metrics of many programs on a web port."""
     address = Address.of(target.target[1])
-    return address.port not in WEB_PORTS and address.host != "localhost" and not pod_of(target)
+    return address.port not in WEB_PORTS and address.host != "localhost" and not get_target_pod(target)
 
 
-def _socket(target: Sample) -> tuple[str, ...]:
+def _socket(target: SurveyedSeries) -> tuple[str, ...]:
     places = (target.labels.get(name, "") for name in (*_PLACE_LABELS, "metrics_path"))
     return Address.of(target.target[1]).socket, *places
 
 
-def _is_only_job(name: str, targets: Sequence[Sample]) -> bool:
+def _is_only_job(name: str, targets: Sequence[SurveyedSeries]) -> bool:
     """Return whether a name comes from the scrape job. People know a service better by the label that they gave it."""
     return all(each.target[0] == name for each in targets)
 
 
-def _first_label(target: Sample, names: Sequence[str]) -> str:
+def _first_label(target: SurveyedSeries, names: Sequence[str]) -> str:
     return next((target.labels[name] for name in names if target.labels.get(name)), "")

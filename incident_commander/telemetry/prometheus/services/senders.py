@@ -4,18 +4,20 @@ from collections import defaultdict
 from collections.abc import Iterator, Set
 
 from incident_commander.core.alert import PRACTICE_RUN_LABEL
-from incident_commander.core.discovery.draft import Draft
-from incident_commander.core.discovery.joining import Basis, Evidence
-from incident_commander.core.discovery.programs import program_in_name
+from incident_commander.core.discovery.draft import TopologyDraft
+from incident_commander.core.discovery.joining import AliasEvidence, Basis
+from incident_commander.core.discovery.programs import find_program_by_suffix
 
 from ..naming import Naming
-from .survey import OF_SENDERS, Sample, Survey, is_about_backends
+from .survey import OF_SENDERS, SeriesSurvey, SurveyedSeries, is_about_backends
 
 MAX_SENDER_ADDRESSES = 20
 """The maximum number of a service's addresses that are kept as its aliases."""
 
 
-def senders_in(survey: Survey, naming: Naming, platforms: Set[str] = frozenset()) -> Iterator[Sample]:
+def find_pushed_series(
+    survey: SeriesSurvey, naming: Naming, platforms: Set[str] = frozenset()
+) -> Iterator[SurveyedSeries]:
     """Yield series that were pushed, or that a collector or a gateway forwards.
 
     Args:
@@ -31,29 +33,29 @@ def senders_in(survey: Survey, naming: Naming, platforms: Set[str] = frozenset()
             yield each
 
 
-def add_senders(draft: Draft, survey: Survey, naming: Naming, platforms: Set[str]) -> None:
+def add_senders(draft: TopologyDraft, survey: SeriesSurvey, naming: Naming, platforms: Set[str]) -> None:
     """Add a service for each program that pushes its metrics, or that only its own series name."""
     of_platform = {each.target for each in survey.targets if naming.service_of(each.labels) in platforms}
     names_at: dict[str, set[str]] = defaultdict(set)
-    for each in senders_in(survey, naming, platforms):
+    for each in find_pushed_series(survey, naming, platforms):
         name = naming.service_of(each.labels)
         if not name or naming.scrapers.is_scraper(name):
             continue
         if service := draft.add_service(name, f"It reports the metric {each.stored_name}."):
-            draft.set_program(service, program_in_name(name), "Its name is that of well-known software.")
+            draft.set_program(service, find_program_by_suffix(name), "Its name is that of well-known software.")
             if each.target in of_platform:
                 names_at[each.target[1]].add(service)
     for address, (name, *others) in names_at.items():
         service = draft.named(name)
         if service and not others and len(draft.services[service].aliases) < MAX_SENDER_ADDRESSES:
-            draft.join([Evidence(Basis.ADDRESS, address, service, f"Prometheus scrapes it at {address}.")])
+            draft.join([AliasEvidence(Basis.ADDRESS, address, service, f"Prometheus scrapes it at {address}.")])
 
 
-def _forwards(target: Sample, naming: Naming, platforms: Set[str]) -> bool:
+def _forwards(target: SurveyedSeries, naming: Naming, platforms: Set[str]) -> bool:
     name = naming.unsplit_name(target.labels)[0]
     return name in platforms or naming.scrapers.is_forwarder(name)
 
 
-def _has_resource(sample: Sample) -> bool:
+def _has_resource(sample: SurveyedSeries) -> bool:
     """Return whether a series has the labels that servers make of OpenTelemetry's description of a sender."""
     return "service_name" in sample.labels or all(sample.target)

@@ -11,15 +11,15 @@ from itertools import chain, combinations
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.discovery.hosts import Address
-from incident_commander.core.discovery.programs import program_named, words_in
+from incident_commander.core.discovery.programs import find_program_by_name, split_lower_case_words
 from incident_commander.core.telemetry import FormerName, Gap
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 
-from ..naming import JOB, WITHOUT_NUMBER, Label, Naming, Split
-from ..selectors import escaped, spellings, underscored
-from .label_roles import LabelPattern, label_roles
-from .senders import senders_in
-from .survey import OF_MACHINES, PROBE, PROCESSES, Labels, Sample, Survey, prefix_of
+from ..naming import JOB, WITHOUT_NUMBER, Naming, ServiceLabel, Split
+from ..selectors import escape_regex, list_name_spellings, underscore_name
+from .label_roles import LabelPattern, load_label_roles
+from .senders import find_pushed_series
+from .survey import OF_MACHINES, PROBE, PROCESSES, Labels, SeriesSurvey, SurveyedSeries, get_metric_prefix
 
 MAX_RULE_CHARACTERS = 3_000
 """The maximum length of all rules that tell programs apart. A query has them twice, and must stay below 16 KiB."""
@@ -29,9 +29,9 @@ MAX_COMPARED_PROGRAMS = 50
 _NAMED = 3
 _OF_SCRAPE = ("job", "exported_job", "container")
 """The labels that give a name when no label states the service."""
-_HOST = Label(label="instance", take=r"([a-z][a-z0-9_-]{0,62}?)(?:[-_]?[0-9]+)?(?:\.[a-z][^:/]*)?:[0-9]+")
-_HOST_IN_URL = Label(label="instance", take=r"[a-z]+://(?:[^@/]*@)?([a-z][^:/.]*)(?:[:/.].*)?")
-_NAMESPACE_OF_JOB = Label(label="exported_job", otherwise=("job",), take="([^/]+)/[^/]+")
+_HOST = ServiceLabel(label="instance", take=r"([a-z][a-z0-9_-]{0,62}?)(?:[-_]?[0-9]+)?(?:\.[a-z][^:/]*)?:[0-9]+")
+_HOST_IN_URL = ServiceLabel(label="instance", take=r"[a-z]+://(?:[^@/]*@)?([a-z][^:/.]*)(?:[:/.].*)?")
+_NAMESPACE_OF_JOB = ServiceLabel(label="exported_job", otherwise=("job",), take="([^/]+)/[^/]+")
 _NUMBERED_CONTAINER = re.compile(r"/?[A-Za-z][\w.-]{0,62}[-_.][0-9]+(?:\.[a-z0-9]+)?")
 _PROGRAM_NAME = re.compile(r"(?![0-9a-f-]{12,}$)[A-Za-z][\w.-]{1,62}")
 _POD_LABELS = ("pod", "kubernetes_pod_name", "k8s_pod_name")
@@ -87,7 +87,7 @@ class _Findings:
     mixed: list[str] = field(default_factory=list)
 
 
-def separation_of(survey: Survey, naming: Naming) -> Separation:
+def find_program_separation(survey: SeriesSurvey, naming: Naming) -> Separation:
     """Find the rules that give each program in a survey its own name."""
     if naming.is_literal:
         return Separation()
@@ -99,7 +99,7 @@ def separation_of(survey: Survey, naming: Naming) -> Separation:
     for rule, among in ((_by_release, members), (_by_namespace, members + workloads), (_by_scrape, members)):
         named = _by_name(among, found.splits)
         own = {name: same for name, same in named.items() if not naming.scrapers.is_scraper(name)}
-        found.splits += _combined(split for name, same in own.items() for split in rule(name, same))
+        found.splits += _combine_splits(split for name, same in own.items() for split in rule(name, same))
     splits, too_many = _within_limit(found.splits)
     gaps = (
         *_gap("the programs that the job {} scrapes cannot be told apart", found.mixed, _REMEDY),
@@ -109,28 +109,28 @@ def separation_of(survey: Survey, naming: Naming) -> Separation:
     return Separation(splits, tuple(parts), tuple(found.platforms), gaps)
 
 
-def _members(survey: Survey, naming: Naming) -> Iterator[_Member]:
+def _members(survey: SeriesSurvey, naming: Naming) -> Iterator[_Member]:
     """Yield the targets and senders, except for probes, agents and the exporters of machines."""
     tools = {each.target for each in survey.roles if each.name in (PROBE, PROCESSES, *OF_MACHINES)} | survey.reporters
     jobs_of_tools = {job for job, _ in tools}
-    series: dict[tuple[str, str], list[Sample]] = defaultdict(list)
+    series: dict[tuple[str, str], list[SurveyedSeries]] = defaultdict(list)
     for each in (*survey.roles, *survey.own):
         series[each.target].append(each)
     for each in survey.targets:
         if each.target in tools or (not each.value and each.target[0] in jobs_of_tools):
             continue
         name, source = naming.unsplit_name(each.labels)
-        prefixes = frozenset(prefix_of(one.name) for one in series[each.target])
+        prefixes = frozenset(get_metric_prefix(one.name) for one in series[each.target])
         own_names = frozenset(naming.unsplit_name(one.labels)[0] for one in series[each.target])
         yield _Member(each.labels, name, source, True, prefixes, own_names)
-    for each in senders_in(survey, naming):
+    for each in find_pushed_series(survey, naming):
         yield _Member(each.labels, *naming.unsplit_name(each.labels), is_scraped=False)
 
 
 def _workloads(members: Iterable[_Member], naming: Naming) -> Iterator[_Member]:
     """Yield the pods of each service that has several namespaces, under the name that their CPU and memory have."""
     groups = _by_name(members, ()).values()
-    for each in chain.from_iterable(same for same in groups if len(_values(Label(label="namespace"), same)) > 1):
+    for each in chain.from_iterable(same for same in groups if len(_values(ServiceLabel(label="namespace"), same)) > 1):
         labels = {name: each.labels[name] for name in (*_POD_LABELS, "namespace") if name in each.labels}
         name, source = naming.unsplit_name(labels)
         if name not in ("", each.name):
@@ -154,8 +154,8 @@ def _is_unnamed(member: _Member, naming: Naming) -> bool:
 def _numbered_containers(members: Iterable[_Member]) -> Iterator[Split]:
     """Yield a rule that joins containers such as `shop-web-1` and `shop-web-2`, which are replicas of one program."""
     numbered = [each for each in members if each.source == "container" and _NUMBERED_CONTAINER.fullmatch(each.name)]
-    stated = _labels_of(numbered, label_roles().platforms)
-    by = next(stated, Label(label="container", take=WITHOUT_NUMBER))
+    stated = _labels_of(numbered, load_label_roles().platforms)
+    by = next(stated, ServiceLabel(label="container", take=WITHOUT_NUMBER))
     if numbered:
         yield Split(tuple(sorted({each.name for each in numbered})), by)
 
@@ -164,7 +164,7 @@ def _separate_programs(name: str, members: Sequence[_Member], found: _Findings, 
     """Add the rule that separates the programs with one name, or note that there is none."""
     scraped = [each for each in members if each.is_scraped]
     is_own_software = any(name in each.prefixes for each in scraped)  # such as Consul's own servers
-    is_platform = label_roles().is_platform(name) and not is_own_software
+    is_platform = load_label_roles().is_platform(name) and not is_own_software
     is_mixed = is_platform or _has_different_programs(scraped)
     by = _separating_label(members, is_platform=is_platform, is_mixed=is_mixed)
     own_names = {own for each in scraped for own in each.own_names}
@@ -179,9 +179,9 @@ def _separate_programs(name: str, members: Sequence[_Member], found: _Findings, 
         found.mixed.append(name)
 
 
-def _separating_label(members: Sequence[_Member], *, is_platform: bool, is_mixed: bool) -> Label | None:
+def _separating_label(members: Sequence[_Member], *, is_platform: bool, is_mixed: bool) -> ServiceLabel | None:
     """Return the label whose values are the names of the members' programs, or None if there is none."""
-    roles, scraped = label_roles(), [each for each in members if each.is_scraped]
+    roles, scraped = load_label_roles(), [each for each in members if each.is_scraped]
     stated = [*_labels_of(members, roles.platforms), *_labels_of(scraped, roles.targets)]
     if by := next((each for each in stated if len(_values(each, members)) > 1), None):
         return by
@@ -192,25 +192,25 @@ def _separating_label(members: Sequence[_Member], *, is_platform: bool, is_mixed
         if (is_mixed or has_replicas) and _names_programs(by, scraped):
             return by
     names = sorted({name for each in scraped for name in each.labels if roles.may_name_program(name)})
-    others = (*(Label(label=name, take=WITHOUT_NUMBER) for name in names), _HOST) if is_mixed else ()
+    others = (*(ServiceLabel(label=name, take=WITHOUT_NUMBER) for name in names), _HOST) if is_mixed else ()
     return next((each for each in others if _names_programs(each, scraped)), None)
 
 
-def _labels_of(members: Sequence[_Member], patterns: Iterable[LabelPattern]) -> Iterator[Label]:
+def _labels_of(members: Sequence[_Member], patterns: Iterable[LabelPattern]) -> Iterator[ServiceLabel]:
     """Yield the labels that match the patterns and name some member, those that name the most members first."""
     names = {name for each in members for name in each.labels}
     labels = [label for pattern in patterns for label in pattern.among(names) if _values(label, members)]
     yield from sorted(labels, key=lambda label: -_values(label, members).total())
 
 
-def _values(label: Label, members: Iterable[_Member]) -> Counter[str]:
+def _values(label: ServiceLabel, members: Iterable[_Member]) -> Counter[str]:
     return Counter(value for each in members if (value := label.name_in(each.labels)))
 
 
-def _names_programs(label: Label, members: Sequence[_Member]) -> bool:
+def _names_programs(label: ServiceLabel, members: Sequence[_Member]) -> bool:
     """Return whether a label of unknown meaning gives all members the names of several different programs."""
-    values, replica_words = _values(label, members), label_roles().replica_words
-    programs = {tuple(word for word in words_in(value) if word not in replica_words) for value in values}
+    values, replica_words = _values(label, members), load_label_roles().replica_words
+    programs = {tuple(word for word in split_lower_case_words(value) if word not in replica_words) for value in values}
     is_complete = values.total() == len(members) and all(map(_PROGRAM_NAME.fullmatch, values))
     return is_complete and len(programs) > 1 and "localhost" not in values
 
@@ -223,25 +223,27 @@ def _has_different_programs(members: Iterable[_Member]) -> bool:
 
 def _by_release(name: str, members: Sequence[_Member]) -> Iterator[Split]:
     """Yield the rules that name each Helm release as Helm names its objects, such as `orders-postgresql`."""
-    for label in _spelled(label_roles().releases, members):
-        releases = _installations(Label(label=label), members)
+    for label in _list_present_spellings(load_label_roles().releases, members):
+        releases = _installations(ServiceLabel(label=label), members)
         complete = [each for each in releases if name in each]
         prefixes = [each for each in releases if name not in each]
         for values, template in ((prefixes, "{value}-{name}"), (complete, "{value}")):
             if values:
-                yield Split((name,), Label(label=label, take=_one_of(values)), template)
+                yield Split((name,), ServiceLabel(label=label, take=_one_of(values)), template)
         if releases:
             return
 
 
 def _by_namespace(name: str, members: Sequence[_Member]) -> Iterator[Split]:
     """Yield the rule that adds the namespace to a name. The only namespace for production keeps the name."""
-    labels = _spelled(label_roles().namespaces, members)
-    by = Label(label=labels[0], otherwise=tuple(labels[1:])) if labels else _NAMESPACE_OF_JOB
+    labels = _list_present_spellings(load_label_roles().namespaces, members)
+    by = ServiceLabel(label=labels[0], otherwise=tuple(labels[1:])) if labels else _NAMESPACE_OF_JOB
     if not labels and any(each.source not in _OF_SCRAPE and each.is_scraped for each in members):
         return  # what comes before the slash is then the namespace of a PodMonitor
     namespaces = _installations(by, members)
-    production = [each for each in namespaces if not label_roles().production_words.isdisjoint(words_in(each))]
+    production = [
+        each for each in namespaces if not load_label_roles().production_words.isdisjoint(split_lower_case_words(each))
+    ]
     if renamed := [each for each in namespaces if [each] != production]:
         take = _one_of(renamed) + ("" if labels else "/[^/]+")
         yield Split((name,), by.updated({"take": take}), "{name}-{value}")
@@ -249,16 +251,16 @@ def _by_namespace(name: str, members: Sequence[_Member]) -> Iterator[Split]:
 
 def _by_scrape(name: str, members: Sequence[_Member]) -> Iterator[Split]:
     """Yield the rule for servers that are all named after their software, but have their own job or address."""
-    if not program_named(name):
+    if not find_program_by_name(name):
         return
     if all(each.source in _OF_SCRAPE for each in members) and _installations(_HOST_IN_URL, members):
         yield Split((name,), _HOST_IN_URL)
     elif jobs := _installations(JOB, members):
-        is_of_platform = any(label_roles().is_platform(job) for job in jobs)
+        is_of_platform = any(load_label_roles().is_platform(job) for job in jobs)
         yield from () if is_of_platform else [Split((name,), JOB)]
 
 
-def _installations(by: Label, members: Sequence[_Member]) -> list[str]:
+def _installations(by: ServiceLabel, members: Sequence[_Member]) -> list[str]:
     """Return a label's values if they stand for separate installations, and otherwise nothing.
 
     They do not if one process has two of them, or if they only tell a canary from the rest.
@@ -269,22 +271,22 @@ def _installations(by: Label, members: Sequence[_Member]) -> list[str]:
             values_of[each.process].add(value)
     values = sorted(set[str]().union(*values_of.values()))
     is_scraped_twice = any(len(own) > 1 for process, own in values_of.items() if process not in ("", "localhost"))
-    variants = label_roles().replica_words
-    distinct = {tuple(word for word in words_in(value) if word not in variants) for value in values}
+    variants = load_label_roles().replica_words
+    distinct = {tuple(word for word in split_lower_case_words(value) if word not in variants) for value in values}
     return values if len(distinct) > 1 and not is_scraped_twice else []
 
 
-def _spelled(labels: Sequence[str], members: Iterable[_Member]) -> list[str]:
+def _list_present_spellings(labels: Sequence[str], members: Iterable[_Member]) -> list[str]:
     """Return the spellings of these labels that some member has."""
     present = {name for each in members for name in each.labels}
-    return [name for name in spellings(labels, present) if name in present]
+    return [name for name in list_name_spellings(labels, present) if name in present]
 
 
 def _one_of(values: Iterable[str]) -> str:
-    return f"({'|'.join(map(escaped, values))})"
+    return f"({'|'.join(map(escape_regex, values))})"
 
 
-def _combined(splits: Iterable[Split]) -> Iterator[Split]:
+def _combine_splits(splits: Iterable[Split]) -> Iterator[Split]:
     """Combine the rules that differ only in their names, to keep queries short."""
     names: dict[Split, list[str]] = defaultdict(list)
     for each in splits:
@@ -313,7 +315,7 @@ def _part(member: _Member, splits: Sequence[Split]) -> FormerName | None:
         if (renamed := split.renamed(name, member.labels)) == name:
             continue
         label = next(each for each in (split.by.label, *split.by.otherwise) if each in member.labels)
-        if underscored(label) in label_roles().namespaces:
+        if underscore_name(label) in load_label_roles().namespaces:
             namespace = member.labels[label]
         else:
             labels[label] = member.labels[label]
@@ -328,4 +330,4 @@ def _part(member: _Member, splits: Sequence[Split]) -> FormerName | None:
 
 def _gap(reason: str, names: Sequence[str], remedy: str) -> Iterator[Gap]:
     if names:
-        yield Gap(signal="topology", reason=reason.format(some_of(names, _NAMED)), remedy=remedy)
+        yield Gap(signal="topology", reason=reason.format(format_shortened_list(names, _NAMED)), remedy=remedy)

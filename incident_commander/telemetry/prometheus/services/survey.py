@@ -9,26 +9,31 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import chain, islice
 
-from incident_commander.core.discovery.programs import program, program_named, programs_in, protocols_in
-from incident_commander.diagnosis.meaning import Measure, measure_of, pairs_among, peer_labels
+from incident_commander.core.discovery.programs import (
+    find_mentioned_programs,
+    find_mentioned_protocols,
+    find_program_by_name,
+    get_program,
+)
+from incident_commander.diagnosis.meaning import Measure, find_metric_pairs, list_peer_labels, measure_of
 from incident_commander.telemetry.json_api import ApiError
 
-from ..client import Metadata, PrometheusClient, Warnings
-from ..selectors import label_list, one_of, spellings
-from ..spelling import Spelling, classic_name, with_classic_labels
-from .label_roles import label_roles
-from .reports import reported_labels, reported_metrics
+from ..client import MetricMetadata, PrometheusClient, Warnings
+from ..selectors import format_label_list, format_one_of_matcher, list_name_spellings
+from ..spelling import Spelling, add_classic_labels, convert_to_classic_name
+from .label_roles import load_label_roles
+from .reports import list_reported_labels, select_reported_metrics
 
-MOST_NAMES = 20_000
+MAX_METRIC_NAMES = 20_000
 """The maximum number of metric names that are interpreted."""
-MOST_SAMPLED = 240
+MAX_SAMPLED_METRICS = 240
 """The maximum number of metrics that are sampled for each of the three purposes: roles, readings and calls."""
-NAMES_AT_ONCE = 80
-MOST_SERIES = 5_000
+MAX_NAMES_PER_QUERY = 80
+MAX_SERIES = 5_000
 """The maximum number of series that a query returns for one moment. This is also the maximum number of targets."""
-MOST_PEERS = 500
+MAX_PEERS = 500
 """The maximum number of peers for each metric and target, so that a high-cardinality one leaves room for others."""
-MOST_QUERIES = 8 + 3 * MOST_SAMPLED // NAMES_AT_ONCE
+MAX_QUERIES = 8 + 3 * MAX_SAMPLED_METRICS // MAX_NAMES_PER_QUERY
 LOOK_BACK_SECONDS = 600.0
 """Each query also covers this long ago, because the metrics of a failed component may be missing now."""
 
@@ -76,7 +81,7 @@ Labels = Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Sample:
+class SurveyedSeries:
     """One series, with its most recent value. Its dotted labels are also listed under their classic names."""
 
     labels: Labels
@@ -85,7 +90,7 @@ class Sample:
     @property
     def name(self) -> str:
         """The classic name of its metric."""
-        return classic_name(self.stored_name)
+        return convert_to_classic_name(self.stored_name)
 
     @property
     def stored_name(self) -> str:
@@ -99,7 +104,7 @@ class Sample:
 
 
 @dataclass(frozen=True, slots=True)
-class Survey:
+class SeriesSurvey:
     """A sample of a server's series.
 
     Attributes:
@@ -115,20 +120,20 @@ class Survey:
         containers: Series with which cAdvisor reports on the services of Docker Compose.
     """
 
-    targets: Sequence[Sample] = ()
-    roles: Sequence[Sample] = ()
-    own: Sequence[Sample] = ()
-    peers: Sequence[Sample] = ()
+    targets: Sequence[SurveyedSeries] = ()
+    roles: Sequence[SurveyedSeries] = ()
+    own: Sequence[SurveyedSeries] = ()
+    peers: Sequence[SurveyedSeries] = ()
     measures: Mapping[str, Measure] = field(default_factory=dict)
     warnings: Warnings = ()
-    senders: Sequence[Sample] = ()
+    senders: Sequence[SurveyedSeries] = ()
     spelling: Spelling = field(default_factory=Spelling)
-    reported: Sequence[Sample] = ()
+    reported: Sequence[SurveyedSeries] = ()
     reporters: frozenset[tuple[str, str]] = frozenset()
-    containers: Sequence[Sample] = ()
+    containers: Sequence[SurveyedSeries] = ()
 
 
-async def take_survey(client: PrometheusClient, match: str, at: float, naming_labels: Sequence[str]) -> Survey:
+async def take_survey(client: PrometheusClient, match: str, at: float, naming_labels: Sequence[str]) -> SeriesSurvey:
     """Sample the server's series at a time on its clock. The queries run one after another, to spare the server.
 
     Raises:
@@ -139,48 +144,54 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
     labels = await _label_names(client, at)
     stored: dict[str, list[str]] = {}
     for name in sorted(names):
-        stored.setdefault(classic_name(name), []).append(name)
-    metadata = {classic_name(name): about for name, about in (await metadata_of(client)).items()}
-    measures = await asyncio.to_thread(measures_of, frozenset(stored), metadata)
+        stored.setdefault(convert_to_classic_name(name), []).append(name)
+    metadata = {convert_to_classic_name(name): about for name, about in (await read_metric_metadata(client)).items()}
+    measures = await asyncio.to_thread(interpret_metrics, frozenset(stored), metadata)
     of_roles, of_own, of_peers = await asyncio.to_thread(_chosen, measures)
 
-    async def sample(wanted: Sequence[str], shape: Callable[[str], str]) -> list[Sample]:
-        found: list[Sample] = []
+    async def sample(wanted: Sequence[str], shape: Callable[[str], str]) -> list[SurveyedSeries]:
+        found: list[SurveyedSeries] = []
         wanted = [name for name in wanted if name in stored]
-        for start in range(0, len(wanted), NAMES_AT_ONCE):
-            some = chain.from_iterable(stored[name] for name in wanted[start : start + NAMES_AT_ONCE])
-            query = f"topk({MOST_SERIES}, {shape(f'{{{match},{one_of(_NAME, some)}}}')})"
+        for start in range(0, len(wanted), MAX_NAMES_PER_QUERY):
+            some = chain.from_iterable(stored[name] for name in wanted[start : start + MAX_NAMES_PER_QUERY])
+            query = f"topk({MAX_SERIES}, {shape(f'{{{match},{format_one_of_matcher(_NAME, some)}}}')})"
             answer = await client.range(query, at - LOOK_BACK_SECONDS, at, LOOK_BACK_SECONDS)
             measured = (each for each in answer.series if each.values.size)
-            found += [Sample(with_classic_labels(each.labels), float(each.values[-1])) for each in measured]
+            found += [SurveyedSeries(add_classic_labels(each.labels), float(each.values[-1])) for each in measured]
             warnings.extend(answer.warnings)
         return [each for each in found if each.name in wanted]
 
-    of_sender = [name for name in spellings(_SENDER_LABELS, labels) if name in labels]
-    of_program = [_NAME, "job", *of_sender, *label_roles().of_platforms(labels)]
+    of_sender = [name for name in list_name_spellings(_SENDER_LABELS, labels) if name in labels]
+    of_program = [_NAME, "job", *of_sender, *load_label_roles().of_platforms(labels)]
 
     def per_target(selector: str, most: int = 1) -> str:
-        return f"topk by ({label_list((*of_program, 'instance', 'groupname'))}) ({most}, {selector})"
+        return f"topk by ({format_label_list((*of_program, 'instance', 'groupname'))}) ({most}, {selector})"
 
     def per_program(selector: str) -> str:
-        return f"topk by ({label_list(of_program)}) ({_TARGETS_PER_JOB}, {per_target(selector)})"
+        return f"topk by ({format_label_list(of_program)}) ({_TARGETS_PER_JOB}, {per_target(selector)})"
 
-    of_call = (*chain(*peer_labels()), *CLIENT_LABELS, *CLIENT_PEER_LABELS, *RPC_LABELS, OWN_POD)
+    of_call = (*chain(*list_peer_labels()), *CLIENT_LABELS, *CLIENT_PEER_LABELS, *RPC_LABELS, OWN_POD)
     plain = (name for name in naming_labels if name.isidentifier())
-    by = label_list(spellings((*of_program, "instance", *plain, *label_roles().of_instances, *of_call), labels))
+    by = format_label_list(
+        list_name_spellings((*of_program, "instance", *plain, *load_label_roles().of_instances, *of_call), labels)
+    )
     targets = await sample(["up"], str)
     senders = await sample(OF_SENDERS, per_program)
     roles = await sample(of_roles, per_target)
     own = await sample(of_own, per_program)
-    peers = await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", MOST_PEERS))
-    of_reported = label_list((_NAME, "job", "instance", *reported_labels()))
-    reported = await sample(list(reported_metrics(stored)), lambda selector: f"topk by ({of_reported}) (1, {selector})")
+    peers = await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", MAX_PEERS))
+    of_reported = format_label_list((_NAME, "job", "instance", *list_reported_labels()))
+    reported = await sample(
+        list(select_reported_metrics(stored)), lambda selector: f"topk by ({of_reported}) (1, {selector})"
+    )
     of_compose = _OF_CONTAINERS if labels.issuperset(COMPOSE_LABELS) else ()
-    containers = await sample(of_compose, lambda selector: f"topk by ({label_list(COMPOSE_LABELS)}) (1, {selector})")
-    if len(names) > MOST_NAMES or len(targets) >= MOST_SERIES:
-        warnings.append(f"services are discovered from at most {MOST_SERIES:,} targets and {MOST_NAMES:,} metrics")
+    containers = await sample(
+        of_compose, lambda selector: f"topk by ({format_label_list(COMPOSE_LABELS)}) (1, {selector})"
+    )
+    if len(names) > MAX_METRIC_NAMES or len(targets) >= MAX_SERIES:
+        warnings.append(f"services are discovered from at most {MAX_SERIES:,} targets and {MAX_METRIC_NAMES:,} metrics")
     spelling = Spelling.of(names, labels)
-    return Survey(
+    return SeriesSurvey(
         targets, roles, own, peers, measures, tuple(warnings), senders, spelling, reported, containers=containers
     )
 
@@ -195,7 +206,7 @@ async def _label_names(client: PrometheusClient, at: float) -> frozenset[str]:
         return frozenset()
 
 
-async def metadata_of(client: PrometheusClient) -> Mapping[str, Metadata]:
+async def read_metric_metadata(client: PrometheusClient) -> Mapping[str, MetricMetadata]:
     """Return the metadata of each metric. Some servers with this API store none.
 
     Raises:
@@ -209,7 +220,7 @@ async def metadata_of(client: PrometheusClient) -> Mapping[str, Metadata]:
         return {}
 
 
-def prefix_of(name: str) -> str:
+def get_metric_prefix(name: str) -> str:
     """Return the first word of a metric's name, which usually names the program."""
     return name.replace(".", "_").partition("_")[0].lower()
 
@@ -222,18 +233,18 @@ def is_about_requests(measure: Measure) -> bool:
 
 def is_about_backends(name: str, measure: Measure) -> bool:
     """Return whether a metric is a proxy's view of the services behind it."""
-    is_proxy = program(program_named(prefix_of(name))).kind == "edge"
+    is_proxy = get_program(find_program_by_name(get_metric_prefix(name))).kind == "edge"
     return is_proxy and (measure.is_outbound or not {"service", "ingress"}.isdisjoint(measure.words))
 
 
-def measures_of(names: frozenset[str], metadata: Mapping[str, Metadata]) -> dict[str, Measure]:
+def interpret_metrics(names: frozenset[str], metadata: Mapping[str, MetricMetadata]) -> dict[str, Measure]:
     """Interpret each metric. A histogram or a summary is listed under the name of its `_count` series."""
     measures = {}
-    for name in sorted(names)[:MOST_NAMES]:
+    for name in sorted(names)[:MAX_METRIC_NAMES]:
         family, _, end = name.rpartition("_")
         is_distribution = f"{family}_sum" in names and f"{family}_count" in names
         if ":" not in name and end not in ("bucket", "created") and not (is_distribution and end == "sum"):
-            about = metadata.get(name) or (end in ("total", "count") and metadata.get(family)) or Metadata()
+            about = metadata.get(name) or (end in ("total", "count") and metadata.get(family)) or MetricMetadata()
             type = "histogram" if is_distribution and end == "count" else about.type
             measures[name] = measure_of(name, None, type, about.help, about.unit)
     return {name: each for name, each in measures.items() if f"{name}_count" not in measures}
@@ -243,8 +254,8 @@ def _chosen(measures: Mapping[str, Measure]) -> tuple[list[str], list[str], list
     """Choose the metrics to sample for roles, for readings and for calls. Each program gets its turn."""
     by_prefix: dict[str, dict[str, Measure]] = {}
     for name in sorted(measures, key=lambda name: (len(measures[name].words), name)):
-        if prefix_of(name) not in _OF_TOOLS and "exporter" not in measures[name].words[1:]:
-            by_prefix.setdefault(prefix_of(name), {})[name] = measures[name]
+        if get_metric_prefix(name) not in _OF_TOOLS and "exporter" not in measures[name].words[1:]:
+            by_prefix.setdefault(get_metric_prefix(name), {})[name] = measures[name]
     fixed = [name for name in (PROBE, PROBED_ADDRESS, PROCESSES, WATCHED_SERVER, *OF_MACHINES) if name in measures]
     roles, own, peers = ([list(choose(of)) for of in by_prefix.values()] for choose in (_of_role, _own, _of_peers))
     of_calls = [name for name in measures if CLIENT_METRIC.fullmatch(name) or RPC_SERVER_METRIC.fullmatch(name)]
@@ -253,7 +264,7 @@ def _chosen(measures: Mapping[str, Measure]) -> tuple[list[str], list[str], list
 
 def _of_role(measures: Mapping[str, Measure]) -> Iterator[str]:
     """Yield metrics that only the program itself exposes, and not the libraries of its clients."""
-    if program_named(prefix_of(next(iter(measures)))):
+    if find_program_by_name(get_metric_prefix(next(iter(measures)))):
         states = (name for name, each in measures.items() if each.kind in ("state", "restarts"))
         yield from islice((name for name in states if _OF_CLIENTS.isdisjoint(measures[name].words)), _PER_PREFIX)
 
@@ -267,17 +278,17 @@ def _own(measures: Mapping[str, Measure]) -> Iterator[str]:
         names = [name for name in ranked if measures[name].kind == kind and is_about_requests(measures[name])]
         yield from islice((name for name in names if not is_about_backends(name, measures[name])), 2 * _PER_PREFIX)
         yield from islice((name for name in names if is_about_backends(name, measures[name])), 2 * _PER_PREFIX)
-    yield from (name for pair in pairs_among(measures) for name in (pair.first, pair.second))
+    yield from (name for pair in find_metric_pairs(measures) for name in (pair.first, pair.second))
     for kind, tag in (("backlog", "gauge"), ("usage", "connections"), ("progress", "job")):
         yield from islice((n for n in ranked if measures[n].kind == kind and tag in measures[n].tags), _PER_PREFIX)
 
 
 def _of_peers(measures: Mapping[str, Measure]) -> Iterator[str]:
     """Yield the metrics whose names or labels are likely to name a dependency or a client."""
-    serves = program(program_named(prefix_of(next(iter(measures))))).kind in ("database", "queue")
+    serves = get_program(find_program_by_name(get_metric_prefix(next(iter(measures))))).kind in ("database", "queue")
     groups: dict[tuple[object, ...], list[str]] = {}
     for name, each in measures.items():
-        mentions = {*programs_in(name), *(protocol for protocol, _ in protocols_in(name))}
+        mentions = {*find_mentioned_programs(name), *(protocol for protocol, _ in find_mentioned_protocols(name))}
         stores = not {"store", "cache"}.isdisjoint(each.words)
         if each.kind in ("requests", "duration", "state", "usage") and (
             mentions
@@ -293,4 +304,4 @@ def _of_peers(measures: Mapping[str, Measure]) -> Iterator[str]:
 
 def _in_turns(lists: Iterable[Sequence[str]]) -> list[str]:
     ranked = sorted((rank, name) for names in lists for rank, name in enumerate(names))
-    return list(dict.fromkeys(name for _, name in ranked))[:MOST_SAMPLED]
+    return list(dict.fromkeys(name for _, name in ranked))[:MAX_SAMPLED_METRICS]

@@ -7,17 +7,17 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import NotConfigured, SourceUnavailable
 from incident_commander.core.telemetry import Gap, Service, ServiceKind, Topology
 from incident_commander.telemetry.json_api import ApiError
-from incident_commander.telemetry.topology.merging import merged_topology
+from incident_commander.telemetry.topology.merging import merge_topologies
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from ..client import PrometheusClient, partial_gaps
-from ..naming import relabelled
-from ..queries import Calls, Queries
+from ..client import PrometheusClient, convert_warnings_to_gaps
+from ..naming import copy_label
+from ..queries import CallMetricDefinition, Queries
 from .inventory import Surveyor
 
 KNOWN_SECONDS = 300.0
 """How long the topology is cached. It rarely changes."""
-MOST_CALLS = 20_000
+MAX_CALLS = 20_000
 
 _CALLER, _CALLEE = "ic_caller", "ic_callee"
 _KINDS: Mapping[str, ServiceKind] = {"database": "database", "messaging_system": "queue"}
@@ -61,7 +61,7 @@ class PrometheusTopology:
             raise SourceUnavailable(*found.gaps) if found.gaps else NotConfigured(self._nothing())
         async with self._lock:
             if (reported, found) != self._last[0]:
-                self._last = (reported, found), await asyncio.to_thread(merged_topology, (reported, found))
+                self._last = (reported, found), await asyncio.to_thread(merge_topologies, (reported, found))
         return self._last[1]
 
     def close(self) -> None:
@@ -80,10 +80,10 @@ class PrometheusTopology:
                 if error.down:
                     break
                 continue
-            gaps += [gap for gap in partial_gaps("topology", warnings) if gap not in gaps]
+            gaps += [gap for gap in convert_warnings_to_gaps("topology", warnings) if gap not in gaps]
             for labels in found:
                 caller, callee = ServiceName(labels.get(_CALLER, "")), ServiceName(labels.get(_CALLEE, ""))
-                if caller and callee and caller != callee and len(calls) < MOST_CALLS:
+                if caller and callee and caller != callee and len(calls) < MAX_CALLS:
                     calls[caller, callee] = None
                     kinds.setdefault(caller, "unknown")
                     kinds[callee] = _KINDS.get(labels.get("connection_type", ""), kinds.get(callee, "unknown"))
@@ -108,6 +108,6 @@ class PrometheusTopology:
         )
 
 
-def _promql(calls: Calls) -> str:
-    renamed = relabelled(relabelled(calls.expr, _CALLER, calls.caller), _CALLEE, calls.callee)
+def _promql(calls: CallMetricDefinition) -> str:
+    renamed = copy_label(copy_label(calls.expr, _CALLER, calls.caller), _CALLEE, calls.callee)
     return f"count by ({_CALLER}, {_CALLEE}, connection_type) ({renamed})"

@@ -17,9 +17,9 @@ from starlette.requests import ClientDisconnect
 from incident_commander.alerts import MAX_BODY_BYTES, Overloaded
 from incident_commander.core.utilities.json_schema import inline_references
 
-from ..problems import Refused, TooLarge
+from ..problems import BodyTooLarge, Refused
 from .json_size import SLICE_BYTES, TooManyValues, ValueCounter
-from .json_steps import loads_in_steps
+from .json_steps import parse_json_in_steps
 
 M = TypeVar("M", bound=BaseModel)
 T = TypeVar("T")
@@ -123,7 +123,7 @@ async def read_as(model: type[M], request: Request, empty: JsonValue = None) -> 
 
 
 @cache
-def body_of(model: type[BaseModel], *, required: bool = True) -> dict[str, object]:
+def build_model_body_schema(model: type[BaseModel], *, required: bool = True) -> dict[str, object]:
     """Return the OpenAPI definition of a request body that is parsed by `read_as`."""
     schema = inline_references(model.model_json_schema())
     return {"requestBody": {"required": required, "content": {"application/json": {"schema": schema}}}}
@@ -163,7 +163,7 @@ async def _read_bytes(request: Request, most: int, memory: _Memory, *, count_val
         return bytearray(request.scope[_READ])
     declared = request.headers.get("content-length", "")
     if declared.isdecimal() and int(declared) > most and request.headers.get("expect"):
-        raise TooLarge(most)  # the sender waits for a response before it sends the body
+        raise BodyTooLarge(most)  # the sender waits for a response before it sends the body
     body, size, counted = bytearray(), 0, 0
     counter: ValueCounter | None = None
     refusal: Refused | None = None
@@ -186,7 +186,7 @@ async def _read_bytes(request: Request, most: int, memory: _Memory, *, count_val
             400, "body", f"{size} bytes", "the connection ended before the end of the body", "send it again"
         ) from error
     if size > most:
-        raise TooLarge(most)
+        raise BodyTooLarge(most)
     if refusal:
         raise refusal
     return body
@@ -242,7 +242,7 @@ def _load_large(text: str) -> JsonValue:
     counter = ValueCounter()
     for at in range(0, len(text), SLICE_BYTES):
         counter.add(text[at : at + SLICE_BYTES].encode("ascii", "replace"))
-    return loads_in_steps(text)
+    return parse_json_in_steps(text)
 
 
 def _text(raw: bytes | bytearray, request: Request) -> str:

@@ -9,7 +9,7 @@ from json import JSONDecodeError, JSONDecoder
 
 from pydantic import JsonValue
 
-_DEPTH = 3
+_MAX_DEPTH = 3
 """The maximum nesting depth at which to search for the first list, parsing one entry at a time.
 
 Three levels are enough to reach the list at `data.alerts` in a CloudEvent.
@@ -18,14 +18,14 @@ _SPACE = re.compile(r"[ \t\n\r]*")
 _read_value = JSONDecoder().raw_decode
 
 
-def loads_in_steps(text: str) -> JsonValue:
+def parse_json_in_steps(text: str) -> JsonValue:
     """Parse JSON with the same result as `json.loads`.
 
     Raises:
         JSONDecodeError: The text is not valid JSON.
         ValueError, RecursionError: A number is too long, or the nesting is too deep.
     """
-    value, end = _read(text, _skip(text, 0), _DEPTH)
+    value, end = _read(text, _skip(text, 0), _MAX_DEPTH)
     if (end := _skip(text, end)) != len(text):
         raise JSONDecodeError("Extra data", text, end)
     return value

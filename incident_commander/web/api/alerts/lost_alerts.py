@@ -8,14 +8,14 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 
 QUIET_SECONDS = 3600.0
 """The minimum time between two notifications about one endpoint. The later one reports the refusals in between."""
 RETRY_SECONDS = 30.0
 """The delay before trying again if the database failed, or if another worker has recently reported the endpoint."""
 _LOOK_SECONDS = 1.0
-_MOST_REASONS, _LONGEST_TEXT = 5, 300
+_MAX_REASONS, _MAX_TEXT_LENGTH = 5, 300
 _QUOTED = re.compile(r"""(?<!\w)(['"])(?:\\.|(?!\1).)*(?:\1|$)""")
 """Matches a quotation. The descriptions of errors contain a sender's text only in quotation marks."""
 _NOT_PLAIN = re.compile(r"[^A-Za-z0-9 _.,:;/'=\[\]-]")
@@ -52,13 +52,13 @@ class LostAlerts:
 
     def report(self, endpoint: str, sender: str, problem: str, remedy: str = "") -> None:
         """Record that alerts were refused. Whatever `problem` quotes is left out, because it may be a secret."""
-        reason = f"From {_plain(sender)}: {_plain(_QUOTED.sub('...', problem[: 4 * _LONGEST_TEXT]))}."
+        reason = f"From {_plain(sender)}: {_plain(_QUOTED.sub('...', problem[: 4 * _MAX_TEXT_LENGTH]))}."
         _log.error("endpoint=<%s> | alerts were lost. %s", endpoint, reason)
         if self._notify is None:
             return
         lost = self._lost.setdefault(endpoint, _Refusals(datetime.now(UTC)))
         lost.count, lost.last_at = lost.count + 1, datetime.now(UTC)
-        if len(lost.reasons) < _MOST_REASONS:
+        if len(lost.reasons) < _MAX_REASONS:
             lost.reasons[f"{reason} To fix this, {_plain(remedy)}." if remedy else reason] = None
         self._any.set()
 
@@ -92,7 +92,7 @@ def _message(endpoint: str, lost: _Refusals) -> tuple[str, str]:
     reasons = "\n".join(f"- {reason}" for reason in lost.reasons)
     return (
         f"Alerts were lost at {endpoint}",
-        f"Incident Commander refused alerts in {counted(lost.count, 'request')}, most recently at {lost.last_at:%H:%M} "
+        f"Incident Commander refused alerts in {format_count(lost.count, 'request')}, most recently at {lost.last_at:%H:%M} "
         f"UTC. Nobody was paged for these alerts.\n{reasons}\nCheck your monitoring tool to see which alerts are "
         "firing. The server's log has the details. You get at most one such message an hour.",
     )
@@ -100,4 +100,4 @@ def _message(endpoint: str, lost: _Refusals) -> tuple[str, str]:
 
 def _plain(text: str) -> str:
     """Remove the characters that a channel could read as markup, a link or a mention."""
-    return _NOT_PLAIN.sub("", text[:_LONGEST_TEXT]).replace("://", " ")
+    return _NOT_PLAIN.sub("", text[:_MAX_TEXT_LENGTH]).replace("://", " ")

@@ -23,9 +23,9 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.change import ReportedChange
 
 from ..guards.gate import HAS_SECRET
-from ..problems import Fault, Problem, Refused, fault_of
+from ..problems import Fault, Problem, Refused, convert_bad_alert
 from ..services import ApiServices
-from .requests import any_body, read_alerts, report_failed
+from .requests import build_alert_body_schema, read_alerts, report_unstored_alerts
 
 
 class EventTaken(BaseModel):
@@ -74,7 +74,7 @@ _KEY: JsonValue = {"type": "string", "minLength": ROUTING_KEY_CHARACTERS, "maxLe
 _DETAILS: JsonValue = {"type": ["object", "string", "null"]}
 
 
-def _listed(address: str) -> JsonValue:
+def _build_link_list_schema(address: str) -> JsonValue:
     return {
         "type": ["array", "null"],
         "maxItems": MAX_LINKS,
@@ -106,8 +106,8 @@ _EVENT: JsonValue = {
         },
         "client": _TEXT,
         "client_url": _TEXT,
-        "links": _listed("href"),
-        "images": _listed("src"),
+        "links": _build_link_list_schema("href"),
+        "images": _build_link_list_schema("src"),
     },
     "example": {
         "routing_key": _EXAMPLE_KEY,
@@ -136,7 +136,7 @@ _CHANGE: JsonValue = {
                 "custom_details": _DETAILS,
             },
         },
-        "links": _listed("href"),
+        "links": _build_link_list_schema("href"),
     },
     "example": {
         "routing_key": _EXAMPLE_KEY,
@@ -149,7 +149,7 @@ _CHANGE: JsonValue = {
 }
 
 
-def pagerduty_router(services: ApiServices) -> APIRouter:
+def build_pagerduty_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /v2/enqueue` and `POST /v2/change/enqueue`."""
     router = APIRouter(tags=["alerts"])
 
@@ -172,7 +172,7 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
         response_model=EventTaken,
         responses=_ERRORS,
         summary="An alert event in the format of PagerDuty's Events API v2",
-        openapi_extra=any_body("An alert event; unknown keys are accepted.", _EVENT),
+        openapi_extra=build_alert_body_schema("An alert event; unknown keys are accepted.", _EVENT),
     )
     async def enqueue(request: Request) -> JSONResponse:
         try:
@@ -182,7 +182,7 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
         if event.alert is None:
             await services.intake.acknowledge(event.fingerprint, "pagerduty")
         else:
-            report_failed(request, services, (await services.intake.accept((event.alert,))).failed)
+            report_unstored_alerts(request, services, (await services.intake.accept((event.alert,))).failed)
         return JSONResponse(EventTaken(dedup_key=event.dedup_key, notes=event.notes).model_dump(), status_code=202)
 
     @router.post(
@@ -191,7 +191,9 @@ def pagerduty_router(services: ApiServices) -> APIRouter:
         response_model=ChangeTaken | ChangeIgnored,
         responses=_ERRORS,
         summary="A change event in the format of PagerDuty's Events API v2, used as evidence for diagnosis",
-        openapi_extra=any_body("A change event, or a deployment webhook of GitHub, GitLab or Argo CD.", _CHANGE),
+        openapi_extra=build_alert_body_schema(
+            "A change event, or a deployment webhook of GitHub, GitLab or Argo CD.", _CHANGE
+        ),
     )
     async def enqueue_change(request: Request) -> JSONResponse:
         try:
@@ -211,7 +213,7 @@ def _refusal(error: BadAlert | Refused) -> JSONResponse:
 
     Like PagerDuty, it uses status 400 for errors that the other endpoints report as 422.
     """
-    status, fault = (error.status, error.fault) if isinstance(error, Refused) else (400, fault_of(error))
+    status, fault = (error.status, error.fault) if isinstance(error, Refused) else (400, convert_bad_alert(error))
     return JSONResponse(EventRefused(error=fault, errors=(_sentence(fault),)).model_dump(), status_code=status)
 
 

@@ -11,19 +11,19 @@ from starlette.types import Message
 
 from incident_commander.alerts import BadAlert, Parsed
 from incident_commander.alerts.deployments import Ignored, parse_deployment
-from incident_commander.alerts.heartbeats import is_trial, meant_for_alerting
-from incident_commander.alerts.naming.identity import identify
+from incident_commander.alerts.heartbeats import classify_control_alert, is_trial
+from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.alerts.opsgenie.alerts import read_alert
-from incident_commander.alerts.parsing.other_formats import recognise
+from incident_commander.alerts.parsing.other_formats import recognise_body_format
 from incident_commander.alerts.sources import ENDPOINTS, Post, any_sender, prometheus
-from incident_commander.alerts.sources.pagerduty import integration, parse_pagerduty, parse_pagerduty_change
+from incident_commander.alerts.sources.pagerduty import hash_routing_key, parse_pagerduty, parse_pagerduty_change
 from incident_commander.alerts.sources.sns import parse_sns
-from incident_commander.alerts.webhooks.conversion import missing_fields, recognise_sender
-from incident_commander.alerts.webhooks.sender_file import Sender, built_in_senders
+from incident_commander.alerts.webhooks.conversion import find_missing_sender_fields, recognise_sender
+from incident_commander.alerts.webhooks.sender_file import Sender, load_built_in_senders
 from incident_commander.core.alert import Alert, AlertStatus, Severity
 from incident_commander.core.telemetry import Change
 
-from ..problems import Fault, Refused, fault_of
+from ..problems import Fault, Refused, convert_bad_alert
 from .body import read_parsed
 
 _GENERIC = any_sender.ENDPOINT.path
@@ -65,7 +65,7 @@ class Preview(BaseModel):
     rejected: list[Fault] = []
 
 
-def preview(raw: bytes, headers: Mapping[str, str], senders: Sequence[Sender], endpoint: str = "") -> Preview:
+def preview_alerts(raw: bytes, headers: Mapping[str, str], senders: Sequence[Sender], endpoint: str = "") -> Preview:
     """Parse a request body as an alert endpoint would. Secrets and signatures are not checked.
 
     Args:
@@ -97,7 +97,7 @@ def _endpoint_for(post: Post) -> str:
         return _GENERIC
     if isinstance(post.body, dict) and {"alias", "message"} <= post.body.keys() and "name" not in post.body:
         return "/v2/alerts"
-    _, advice = recognise(post.body)
+    _, advice = recognise_body_format(post.body)
     return next((word for word in advice.split() if word in READERS), _GENERIC)
 
 
@@ -107,7 +107,7 @@ def _preview(post: Post, endpoint: str) -> Preview:
     except BadAlert as error:
         parsed = Parsed((), (error,))
     own = post.senders if endpoint == _GENERIC else ()
-    found = recognise_sender(post.body, (*own, *built_in_senders())) if endpoint == _GENERIC else None
+    found = recognise_sender(post.body, (*own, *load_built_in_senders())) if endpoint == _GENERIC else None
     sender = found.sender if found and not found.doubt else None
     return Preview(
         endpoint=endpoint,
@@ -120,12 +120,12 @@ def _preview(post: Post, endpoint: str) -> Preview:
             *filter(None, map(_special_handling, parsed.alerts)),
             *(_why_not(each, post.body) for each in own if found is None),
         ],
-        rejected=[fault_of(bad) for bad in parsed.bad],
+        rejected=[convert_bad_alert(bad) for bad in parsed.bad],
     )
 
 
 def _shown(alert: Alert) -> AlertPreview:
-    about = identify(alert.labels)
+    about = identify_from_labels(alert.labels)
     return AlertPreview(
         **alert.model_dump(include=AlertPreview.model_fields.keys() - {"environment", "namespace"})
         | {"resolves": alert.resolves, "expires_after_seconds": alert.expires_after_seconds},
@@ -141,12 +141,14 @@ def _special_handling(alert: Alert) -> str:
     if is_trial(alert):
         return "This is a test alert, which ends by itself."
     return (
-        f"{alert.name} only monitors or controls alerting and opens no incident." if meant_for_alerting(alert) else ""
+        f"{alert.name} only monitors or controls alerting and opens no incident."
+        if classify_control_alert(alert)
+        else ""
     )
 
 
 def _why_not(sender: Sender, body: JsonValue) -> str:
-    missing = ", ".join(missing_fields(sender, body))
+    missing = ", ".join(find_missing_sender_fields(sender, body))
     return (
         f"{sender.file.path} does not apply, because {f'the body has no {missing}' if missing else '`when` is false'}."
     )
@@ -173,7 +175,7 @@ def _change(post: Post) -> Parsed:
 
 def _opsgenie(post: Post) -> Parsed:
     notes: list[str] = []
-    key = integration(post.headers.get("authorization", "").rpartition(" ")[2])
+    key = hash_routing_key(post.headers.get("authorization", "").rpartition(" ")[2])
     alert = read_alert(post.body, key, post.received_at, notes)
     return Parsed((alert,), notes=tuple(notes))
 

@@ -8,11 +8,11 @@ from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
 from starlette.requests import ClientDisconnect
 
-from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAlerts, shown
+from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAlerts, format_rejected_value
 from incident_commander.alerts.truncated import record_truncated
 
 from ..guards.gate import UNPROVEN
-from ..problems import Fault, Problem, Refused, TooLarge, fault_of
+from ..problems import BodyTooLarge, Fault, Problem, Refused, convert_bad_alert
 from ..services import ApiServices
 from .body import read_parsed
 from .json_size import TooManyValues
@@ -66,7 +66,7 @@ REFUSALS: dict[int | str, dict[str, object]] = {
 """The OpenAPI definitions of the error responses that alert endpoints return."""
 
 
-def any_body(what: str, schema: JsonValue, *also: str) -> dict[str, object]:
+def build_alert_body_schema(what: str, schema: JsonValue, *also: str) -> dict[str, object]:
     """Return the OpenAPI description of a JSON body that one of the alert parsers reads.
 
     Args:
@@ -76,11 +76,11 @@ def any_body(what: str, schema: JsonValue, *also: str) -> dict[str, object]:
     return {"requestBody": {"required": True, "description": what, "content": content}}
 
 
-async def take(
+async def receive_alerts(
     request: Request, services: ApiServices, parse: Callable[[JsonValue], Parsed], *, may_block: bool = False
 ) -> Response:
     """Read a request's alerts, store them and return the response."""
-    return answer_taken(
+    return build_intake_response(
         await take_in(request, services, await read_alerts(request, services, parse, may_block=may_block))
     )
 
@@ -92,33 +92,35 @@ async def read_alerts(
     try:
         return await read_parsed(request, parse, may_block=may_block)
     except (BadAlert, Refused) as error:
-        sender = sender_of(request)
-        _log.warning("path=<%s> sender=<%s> | a request was refused: %s", shown(request.url.path), sender, error)
+        sender = get_sender_address(request)
+        _log.warning(
+            "path=<%s> sender=<%s> | a request was refused: %s", format_rejected_value(request.url.path), sender, error
+        )
         if _loses_alerts(request, error):
-            report_refusal(request, services, error.fault if isinstance(error, Refused) else fault_of(error))
+            report_refusal(request, services, error.fault if isinstance(error, Refused) else convert_bad_alert(error))
         raise
 
 
 def report_refusal(request: Request, services: ApiServices, fault: Fault) -> None:
     """Notify people that an endpoint refused alerts. The refused value is left out, because it may be a secret."""
     problem = f"{fault.field}: {fault.problem}"
-    services.lost_alerts.report(request.scope["path"], sender_of(request), problem, fault.remedy)
+    services.lost_alerts.report(request.scope["path"], get_sender_address(request), problem, fault.remedy)
 
 
-def report_failed(request: Request, services: ApiServices, failed: Sequence[AlertOutcome]) -> None:
+def report_unstored_alerts(request: Request, services: ApiServices, failed: Sequence[AlertOutcome]) -> None:
     """Notify people if valid alerts could not be stored."""
     if failed:
         report_refusal(request, services, _not_stored(failed[0].updated({"reason": "it could not be stored"})))
 
 
-def sender_of(request: Request) -> str:
+def get_sender_address(request: Request) -> str:
     """Return the address that a request came from."""
     return request.client.host if request.client else "an unknown sender"
 
 
 def _loses_alerts(request: Request, error: BadAlert | Refused) -> bool:
     """Return whether to report a refusal. A sender without credentials must not be able to page people."""
-    if isinstance(error, TooLarge | TooManyValues | TooManyAlerts):
+    if isinstance(error, BodyTooLarge | TooManyValues | TooManyAlerts):
         return True
     if request.scope["path"] == "/v2/change/enqueue" or isinstance(error.__cause__, ClientDisconnect):
         return False  # changes are not alerts, and a sender retries if its connection breaks
@@ -128,15 +130,17 @@ def _loses_alerts(request: Request, error: BadAlert | Refused) -> bool:
 
 async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> AlertsAnswer | AlertsRefused:
     """Store the parsed alerts and changes of a request."""
-    rejected = tuple(fault_of(bad) for bad in parsed.bad)
+    rejected = tuple(convert_bad_alert(bad) for bad in parsed.bad)
     if rejected:
         counts = len(rejected), len(rejected) + len(parsed.alerts)
-        _log.warning("path=<%s> | %d of %d alerts refused: %s", shown(request.url.path), *counts, parsed.bad[0])
+        _log.warning(
+            "path=<%s> | %d of %d alerts refused: %s", format_rejected_value(request.url.path), *counts, parsed.bad[0]
+        )
         report_refusal(request, services, rejected[0])
     if rejected and not parsed.alerts and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
     acceptance = await services.intake.accept(parsed.alerts)
-    report_failed(request, services, acceptance.failed)
+    report_unstored_alerts(request, services, acceptance.failed)
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
@@ -160,7 +164,7 @@ def _not_stored(outcome: AlertOutcome) -> Fault:
     return Fault(field="alert", value=outcome.fingerprint, problem=outcome.reason, remedy=remedy)
 
 
-def answer_taken(taken: AlertsAnswer | AlertsRefused) -> Response:
+def build_intake_response(taken: AlertsAnswer | AlertsRefused) -> Response:
     """Return the HTTP response with the result for each alert."""
     status = 200 if isinstance(taken, AlertsAnswer) else 422
     return Response(taken.model_dump_json(), status, media_type="application/json")

@@ -10,12 +10,12 @@ from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 
 from incident_commander.alerts import BadAlert, Parsed, TooManyAlerts
-from incident_commander.alerts.sources import ENDPOINTS, Endpoint, Post, prometheus
+from incident_commander.alerts.sources import ENDPOINTS, AlertEndpoint, Post, prometheus
 from incident_commander.core.alert import URGENT
 
-from ..problems import Fault, Refused, fault_of
+from ..problems import Fault, Refused, convert_bad_alert
 from ..services import ApiServices
-from .requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, take, take_in
+from .requests import REFUSALS, AlertsAnswer, AlertsRefused, read_alerts, receive_alerts, take_in
 
 
 class V1Answer(BaseModel):
@@ -37,7 +37,7 @@ class V1Refused(BaseModel):
     fault: Fault
 
 
-def alerts_router(services: ApiServices) -> APIRouter:
+def build_alerts_router(services: ApiServices) -> APIRouter:
     """Create a route for each alert source, and `POST /api/v1/alerts` for older versions of Prometheus."""
     router = APIRouter(tags=["alerts"])
     for endpoint in (*ENDPOINTS, *services.plugin_endpoints):
@@ -62,12 +62,14 @@ def alerts_router(services: ApiServices) -> APIRouter:
     async def prometheus_v1(request: Request) -> Response:
         try:
             taken = await take_in(
-                request, services, await read_alerts(request, services, reader(prometheus.ENDPOINT, request, services))
+                request,
+                services,
+                await read_alerts(request, services, create_alert_parser(prometheus.ENDPOINT, request, services)),
             )
         except Refused as error:
             return _refuse_v1(error.status, error.fault)
         except BadAlert as error:
-            return _refuse_v1(413 if isinstance(error, TooManyAlerts) else 422, fault_of(error))
+            return _refuse_v1(413 if isinstance(error, TooManyAlerts) else 422, convert_bad_alert(error))
         if isinstance(taken, AlertsRefused):
             return _refuse_v1(422, taken.error)
         return Response(V1Answer(data=taken).model_dump_json(), media_type="application/json")
@@ -75,14 +77,18 @@ def alerts_router(services: ApiServices) -> APIRouter:
     return router
 
 
-def _route(endpoint: Endpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:
+def _route(endpoint: AlertEndpoint, services: ApiServices) -> Callable[[Request], Awaitable[Response]]:
     async def post_alerts(request: Request) -> Response:
-        return await take(request, services, reader(endpoint, request, services), may_block=endpoint.may_block)
+        return await receive_alerts(
+            request, services, create_alert_parser(endpoint, request, services), may_block=endpoint.may_block
+        )
 
     return post_alerts
 
 
-def reader(endpoint: Endpoint, request: Request, services: ApiServices) -> Callable[[JsonValue], Parsed]:
+def create_alert_parser(
+    endpoint: AlertEndpoint, request: Request, services: ApiServices
+) -> Callable[[JsonValue], Parsed]:
     """Return the endpoint's parser for the body of a request."""
 
     def read(body: JsonValue) -> Parsed:
@@ -111,7 +117,7 @@ def _may_lose_page(parsed: Parsed) -> bool:
     return not pages and bool(parsed.bad or parsed.notes)
 
 
-def _body(endpoint: Endpoint) -> dict[str, object]:
+def _body(endpoint: AlertEndpoint) -> dict[str, object]:
     """Return the OpenAPI definition of the endpoint's request body."""
     content = {kind: {"schema": schema} for kind, schema in endpoint.bodies.items()}
     return {"requestBody": {"required": True, "description": endpoint.about, "content": content}}

@@ -12,8 +12,8 @@ from incident_commander.alerts.sources import ENDPOINTS
 from ..guards.gate import RequestGate
 from ..guards.headers import SecurityHeaders
 from ..services import ApiServices
-from .requests import take
-from .routes import reader
+from .requests import receive_alerts
+from .routes import create_alert_parser
 
 _ENDPOINTS = {endpoint.path: endpoint for endpoint in ENDPOINTS}
 
@@ -45,7 +45,9 @@ class AlertShortcut:
         request = Request(scope, receive)
         try:
             await self.gate(request)
-            response = await take(request, self.services, reader(_ENDPOINTS[scope["path"]], request, self.services))
+            response = await receive_alerts(
+                request, self.services, create_alert_parser(_ENDPOINTS[scope["path"]], request, self.services)
+            )
         except Exception as error:
             kind = next(kind for kind in type(error).__mro__ if kind in self.api.exception_handlers)
             refusal = await cast(Awaitable[Response], self.api.exception_handlers[kind](request, error))
@@ -56,7 +58,7 @@ class AlertShortcut:
             await response(scope, receive, send)
 
 
-def shortcut_of(api: FastAPI) -> AlertShortcut:
+def create_alert_shortcut(api: FastAPI) -> AlertShortcut:
     """Return the `AlertShortcut` middleware for an application created by `build_api`."""
     shortcut: AlertShortcut = api.state.alert_shortcut
     return shortcut

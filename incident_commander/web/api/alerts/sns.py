@@ -10,9 +10,17 @@ from pydantic import JsonValue
 
 from incident_commander.alerts import BadAlert, Parsed, read_envelope, read_notification
 
-from ..problems import Problem, fault_of
+from ..problems import Problem, convert_bad_alert
 from ..services import ApiServices
-from .requests import REFUSALS, AlertsAnswer, answer_taken, any_body, read_alerts, report_refusal, take_in
+from .requests import (
+    REFUSALS,
+    AlertsAnswer,
+    build_alert_body_schema,
+    build_intake_response,
+    read_alerts,
+    report_refusal,
+    take_in,
+)
 
 _ENVELOPE: JsonValue = {
     "type": "object",
@@ -36,7 +44,7 @@ _ENVELOPE: JsonValue = {
 _ABOUT = "SNS sends `text/plain`; the content type is ignored. Raw message delivery must be off."
 
 
-def sns_router(services: ApiServices) -> APIRouter:
+def build_sns_router(services: ApiServices) -> APIRouter:
     """Create the route `POST /api/alerts/sns`."""
     router = APIRouter(tags=["alerts"])
 
@@ -45,7 +53,7 @@ def sns_router(services: ApiServices) -> APIRouter:
         response_model=AlertsAnswer,
         responses={**REFUSALS, 403: {"model": Problem, "description": "The envelope could not be verified."}},
         summary="A message from Amazon SNS, with a verified signature",
-        openapi_extra=any_body(_ABOUT, _ENVELOPE, "text/plain"),
+        openapi_extra=build_alert_body_schema(_ABOUT, _ENVELOPE, "text/plain"),
     )
     async def sns(request: Request) -> Response:
         envelope = await read_alerts(request, services, read_envelope)
@@ -55,7 +63,7 @@ def sns_router(services: ApiServices) -> APIRouter:
             try:
                 parsed = read_notification(envelope, now)
             except BadAlert as error:
-                report_refusal(request, services, fault_of(error))
+                report_refusal(request, services, convert_bad_alert(error))
                 raise
         elif envelope.type == "UnsubscribeConfirmation":
             # Do not open its SubscribeURL: that would renew the subscription that was just ended.
@@ -63,6 +71,6 @@ def sns_router(services: ApiServices) -> APIRouter:
         else:
             await services.sns.confirm(envelope)
             parsed = Parsed((), notes=(f"the subscription to {envelope.topic_arn} is confirmed",))
-        return answer_taken(await take_in(request, services, parsed))
+        return build_intake_response(await take_in(request, services, parsed))
 
     return router

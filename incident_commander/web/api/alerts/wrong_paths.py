@@ -5,15 +5,15 @@ from collections.abc import Mapping
 from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from incident_commander.alerts import Overloaded, shown, sources
-from incident_commander.alerts.parsing.other_formats import recognise
+from incident_commander.alerts import Overloaded, format_rejected_value, sources
+from incident_commander.alerts.parsing.other_formats import recognise_body_format
 
 from ..guards.gate import RequestGate
 from ..opsgenie.protocol import BEGAN
-from ..problems import Fault, Refused, answer
+from ..problems import Fault, Refused, build_error_response
 from ..services import ApiServices
 from .body import read_parsed
-from .requests import sender_of
+from .requests import get_sender_address
 
 ENDPOINTS = {endpoint.path: endpoint.takes for endpoint in sources.ENDPOINTS} | {
     "/api/alerts/sns": "CloudWatch alarms by SNS",
@@ -51,7 +51,9 @@ class NearMisses:
                 request = Request(scope, receive)
                 fault = await _refuse(path, self._endpoints, scope, receive, send)
                 if fault and scope["method"] == "POST" and await self._gate.has_sender_secret(request):
-                    self._lost_alerts.report("an unknown path", sender_of(request), fault.problem, fault.remedy)
+                    self._lost_alerts.report(
+                        "an unknown path", get_sender_address(request), fault.problem, fault.remedy
+                    )
                 return
         await self._app(scope, receive, send)
 
@@ -59,19 +61,19 @@ class NearMisses:
 async def _refuse(path: str, endpoints: Mapping[str, str], scope: Scope, receive: Receive, send: Send) -> Fault | None:
     """Reject a request. Return the error if the body has the format of one of the endpoints."""
     request = Request(scope, receive)
-    asked = shown(f"{request.method} {request.url.path}")
+    asked = format_rejected_value(f"{request.method} {request.url.path}")
     if path in endpoints:
         remedy = f"send {endpoints[path]} by POST; GET /api/incidents lists the resulting incidents"
         fault = Fault(field="request", value=asked, problem="Method Not Allowed", remedy=remedy)
-        await answer(405, fault, {"Allow": "POST"})(scope, receive, send)
+        await build_error_response(405, fault, {"Allow": "POST"})(scope, receive, send)
         return None
     try:
-        what, remedy = await read_parsed(request, recognise)
+        what, remedy = await read_parsed(request, recognise_body_format)
     except (Refused, Overloaded):
         what, remedy = "", ""
     problem = f"there is no such endpoint{f', and the body is {what}' if remedy else ''}"
     every = "; ".join(f"{takes} to {endpoint}" for endpoint, takes in endpoints.items())
     every += "; Opsgenie alerts to /v2/alerts"
     fault = Fault(field="request", value=asked, problem=problem, remedy=remedy or f"send {every}")
-    await answer(404, fault)(scope, receive, send)
+    await build_error_response(404, fault)(scope, receive, send)
     return fault if remedy else None

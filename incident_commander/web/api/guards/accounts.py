@@ -3,14 +3,21 @@
 from fastapi import APIRouter, Request
 from pydantic import Field
 
-from incident_commander.core.access.accounts import LONGEST_TOKEN_DAYS
-from incident_commander.core.access.identity import Identity, client_of
-from incident_commander.core.access.overview import OwnCredential, Person, account_url, own_credentials, people, person
+from incident_commander.core.access.accounts import MAX_TOKEN_DAYS
+from incident_commander.core.access.identity import Identity, find_client_address
+from incident_commander.core.access.overview import (
+    OwnCredential,
+    Person,
+    build_account_url,
+    describe_account,
+    describe_accounts,
+    list_own_credentials,
+)
 from incident_commander.core.access.rights import Right
 from incident_commander.core.base import Value
-from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..services import ApiServices
 
@@ -66,7 +73,7 @@ class TokenAsked(Value):
 
     label: str
     scopes: list[Right]
-    days: int = Field(default=90, ge=1, le=LONGEST_TOKEN_DAYS)
+    days: int = Field(default=90, ge=1, le=MAX_TOKEN_DAYS)
 
 
 class NewToken(Value):
@@ -75,57 +82,66 @@ class NewToken(Value):
     token: str
 
 
-def accounts_router(services: ApiServices, identity: Identity) -> APIRouter:
+def build_accounts_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the routes under `/api/people` and `/api/account`."""
     router, accounts = APIRouter(tags=["people"], responses=GUARDED), identity.accounts
 
     async def loss(name: str, change: AccountChange) -> ChannelLoss:
-        return await channel_loss(accounts.database, services.routing.file, name, change)
+        return await predict_channel_loss(accounts.database, services.routing.file, name, change)
 
     @router.get("/api/people", summary="All accounts")
     async def everybody(_: Acting) -> list[Person]:
-        return await people(accounts)
+        return await describe_accounts(accounts)
 
     @router.get("/api/people/{name}/warnings", summary="What a new invitation or a revocation would do to paging")
     async def warnings(name: str, _: Acting) -> AccountWarnings:
         invited, revoked = await loss(name, "invite"), await loss(name, "revoke")
         return AccountWarnings(invite=_if_any(invited.before), revoke=_if_any(revoked.before))
 
-    @router.post("/api/people", summary="Invite a person", openapi_extra=body_of(InvitationAsked))
+    @router.post("/api/people", summary="Invite a person", openapi_extra=build_model_body_schema(InvitationAsked))
     async def invite(request: Request, operator: Acting) -> Invitation:
         asked = await read_as(InvitationAsked, request)
         lost = await loss(asked.name, "invite")
         secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name)
-        return Invitation(url=account_url(identity.settings, secret), warnings=_if_any(lost.after))
+        return Invitation(url=build_account_url(identity.settings, secret), warnings=_if_any(lost.after))
 
-    @router.put("/api/people/{name}/roles", summary="Replace a person's roles", openapi_extra=body_of(RolesAsked))
+    @router.put(
+        "/api/people/{name}/roles",
+        summary="Replace a person's roles",
+        openapi_extra=build_model_body_schema(RolesAsked),
+    )
     async def set_roles(name: str, request: Request, operator: Acting) -> Person:
         asked = await read_as(RolesAsked, request)
-        return person(accounts, await accounts.set_roles(name, ",".join(asked.roles), operator.name))
+        return describe_account(accounts, await accounts.set_roles(name, ",".join(asked.roles), operator.name))
 
     @router.delete("/api/people/{name}", summary="Revoke a person's access, sessions and tokens")
     async def revoke(name: str, operator: Acting) -> RevokedPerson:
         """Calendar addresses that the person copied still work until `POST /api/on-call/subscriptions/reset`."""
         lost = await loss(name, "revoke")
-        revoked = person(accounts, await accounts.revoke(name, operator.name))
+        revoked = describe_account(accounts, await accounts.revoke(name, operator.name))
         return RevokedPerson(**revoked.model_dump(), warnings=_if_any(lost.after))
 
     @router.put(
-        "/api/account/password", status_code=204, summary="Change your password", openapi_extra=body_of(PasswordAsked)
+        "/api/account/password",
+        status_code=204,
+        summary="Change your password",
+        openapi_extra=build_model_body_schema(PasswordAsked),
     )
     async def change_password(request: Request, operator: Acting) -> None:
         asked = await read_as(PasswordAsked, request)
-        await identity.by_password(operator.name, asked.old, client_of(request))
+        await identity.by_password(operator.name, asked.old, find_client_address(request))
         await accounts.set_password(operator, asked.new)
 
-    @router.post("/api/account/tokens", summary="Create a personal API token", openapi_extra=body_of(TokenAsked))
+    @router.post(
+        "/api/account/tokens", summary="Create a personal API token", openapi_extra=build_model_body_schema(TokenAsked)
+    )
     async def create_token(request: Request, operator: Acting) -> NewToken:
         asked = await read_as(TokenAsked, request)
         return NewToken(token=await accounts.create_token(operator.name, asked.label, asked.scopes, asked.days))
 
     @router.get("/api/account/credentials", summary="Your sessions and tokens")
     async def credentials(operator: Acting) -> list[OwnCredential]:
-        return await own_credentials(accounts, operator)
+        return await list_own_credentials(accounts, operator)
 
     @router.delete(
         "/api/account/credentials/{credential_id}", status_code=204, summary="Revoke one of your sessions or tokens"

@@ -3,23 +3,23 @@
 from fastapi import APIRouter, Request
 from pydantic import Field
 
-from incident_commander.core.access.authenticator import LONGEST_NAME
+from incident_commander.core.access.authenticator import MAX_NAME_LENGTH
 from incident_commander.core.access.identity import Identity
 from incident_commander.core.base import Value
 from incident_commander.oncall.channels.web_push import Subscription
 from incident_commander.oncall.personal.device_check import DeviceState, KnownDevice, check_device
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED
 from ..services import ApiServices
 
-LONGEST_ENDPOINT = 4096
+MAX_ENDPOINT_LENGTH = 4096
 
 
 class BrowserSubscription(Value):
     """A browser's push subscription."""
 
-    endpoint: str = Field(max_length=LONGEST_ENDPOINT, repr=False)
+    endpoint: str = Field(max_length=MAX_ENDPOINT_LENGTH, repr=False)
     p256dh: str = Field(max_length=256, repr=False)
     auth: str = Field(max_length=256, repr=False)
 
@@ -30,9 +30,9 @@ class DeviceReport(Value):
     The account defaults to the caller's. The subscription is null if the browser has none.
     """
 
-    account: str = Field(default="", max_length=LONGEST_NAME)
-    name: str = Field(default="", max_length=LONGEST_NAME)
-    endpoint: str = Field(max_length=LONGEST_ENDPOINT, repr=False)
+    account: str = Field(default="", max_length=MAX_NAME_LENGTH)
+    name: str = Field(default="", max_length=MAX_NAME_LENGTH)
+    endpoint: str = Field(max_length=MAX_ENDPOINT_LENGTH, repr=False)
     subscription: BrowserSubscription | None
 
 
@@ -45,12 +45,14 @@ class DeviceStatus(Value):
     push_key: str = Field(description="The key for a new subscription. It is empty unless the owner is signed in.")
 
 
-def devices_router(services: ApiServices, identity: Identity) -> APIRouter:
+def build_devices_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the route `POST /api/account/devices/check`."""
     router = APIRouter(tags=["people"], responses=GUARDED)
 
     @router.post(
-        "/api/account/devices/check", summary="Check a browser's push subscription", openapi_extra=body_of(DeviceReport)
+        "/api/account/devices/check",
+        summary="Check a browser's push subscription",
+        openapi_extra=build_model_body_schema(DeviceReport),
     )
     async def check(request: Request) -> DeviceStatus:
         """A device without a subscription stops counting as a channel. A repair needs the session of its owner."""

@@ -7,17 +7,17 @@ import httpx
 from fastapi import Request
 from starlette.types import ASGIApp
 
-from incident_commander.alerts.sources import ENDPOINTS, Endpoint
+from incident_commander.alerts.sources import ENDPOINTS, AlertEndpoint
 from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
 from incident_commander.core.access import Operator
-from incident_commander.core.access.identity import client_of, cookie_name
-from incident_commander.core.access.origins import Origins, how_to_admit
+from incident_commander.core.access.identity import find_client_address, get_session_cookie_name
+from incident_commander.core.access.origins import Origins, explain_how_to_allow_host
 from incident_commander.core.access.rights import Forbidden
-from incident_commander.core.access.rules import Rule, rules
-from incident_commander.core.access.senders import Senders, UnknownSender, api_key
+from incident_commander.core.access.rules import AccessRule, load_access_rules
+from incident_commander.core.access.senders import SenderAuthenticator, UnknownSender, read_opsgenie_api_key
 from incident_commander.core.base import Digest
 from incident_commander.core.privacy.log_access import limit_logs_to
-from incident_commander.incidents.fixing.approvers import approvers_for
+from incident_commander.incidents.fixing.approvers import list_option_approvers
 from incident_commander.incidents.people.permission import Fields, Permission
 
 from ..alerts.body import read_bytes, read_json
@@ -59,18 +59,18 @@ _SET_ADDRESS = "set IC_PUBLIC_URL to the address of the pages, or add it to IC_A
 class RequestGate:
     """The FastAPI dependency that authorises every request. It stores the caller in the ASGI scope as `user`."""
 
-    def __init__(self, permission: Permission, plugins: Sequence[Endpoint] = ()) -> None:
+    def __init__(self, permission: Permission, plugins: Sequence[AlertEndpoint] = ()) -> None:
         self._sources = _SOURCES | {endpoint.path for endpoint in plugins}
         self._permission, self._identity = permission, permission.identity
         settings = self._identity.settings
-        self._origins, self._senders = Origins(settings), Senders(settings.alert_secrets)
+        self._origins, self._senders = Origins(settings), SenderAuthenticator(settings.alert_secrets)
         self._checks_its_senders = {
             "/api/alerts/sns": bool(settings.sns_topics),
             **dict.fromkeys(("/v2/enqueue", "/v2/change/enqueue"), bool(settings.pagerduty_routing_keys)),
         }
         keys = (key for key in settings.pagerduty_routing_keys if len(key.get_secret_value()) == ROUTING_KEY_CHARACTERS)
         secrets = {f"sender {at}": key for at, key in enumerate((*keys, *settings.alert_secrets.values()))}
-        self._deployers = Senders(secrets) if secrets else None
+        self._deployers = SenderAuthenticator(secrets) if secrets else None
 
     async def __call__(self, request: Request) -> None:
         """Authorise the request, or raise an exception that `problems` converts to an error response."""
@@ -99,10 +99,10 @@ class RequestGate:
         """Return whether a request's headers or URL have the secret that alerts need, if they need one."""
         return "origin" not in request.headers and await self._senders.admit(request, _no_body)
 
-    def _check_site(self, request: Request, rule: Rule) -> None:
+    def _check_site(self, request: Request, rule: AccessRule) -> None:
         headers = request.headers
         host, origin = headers.get("host", ""), headers.get("origin")
-        from_browser = origin is not None or cookie_name(request) in request.cookies
+        from_browser = origin is not None or get_session_cookie_name(request) in request.cookies
         # Programs with a proof of their own reach a server by any name, such as that of a cluster's service.
         by_any_name = not from_browser and (rule.needs in ("sender", "signature") or "authorization" in headers)
         if origin is not None and not self._origins.is_our_page(origin, host):
@@ -118,7 +118,7 @@ class RequestGate:
         # A ping changes something although it is a GET, which any page can cause with an image.
         if (site := request.headers.get("sec-fetch-site", "none")) not in ("none", "same-origin"):
             raise Refused(403, "Sec-Fetch-Site", site, "other pages may not use this route", "call it from a program")
-        if not api_key(request) and not self._origins.admits_read(request):
+        if not read_opsgenie_api_key(request) and not self._origins.admits_read(request):
             raise _unknown_host(request.headers["host"])
 
     async def _check_read_by_other_name(self, request: Request, route: str) -> None:
@@ -138,25 +138,25 @@ class RequestGate:
                 request.scope[HAS_SECRET] = await self._deployers.admit(request, body)
             return
         if await self._senders.admit(request, body):
-            request.scope[KEY_NAME] = self._senders.name_of(api_key(request))
+            request.scope[KEY_NAME] = self._senders.name_of(read_opsgenie_api_key(request))
             return
         remedy = "send one of IC_ALERT_SECRETS as a bearer token, an API key or a password, or sign the body with it"
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
 
-    async def _check_caller(self, request: Request, rule: Rule, route: str) -> None:
+    async def _check_caller(self, request: Request, rule: AccessRule, route: str) -> None:
         who = request.scope["user"] = await self._caller(request, rule)
         try:
-            await self._permission.require(who, rule, partial(_fields, request), client_of(request))
+            await self._permission.require(who, rule, partial(_fields, request), find_client_address(request))
         except Forbidden as refusal:
             if route != _APPROVAL:
                 raise
-            found = await approvers_for(self._identity.accounts, who, request.path_params["incident_id"])
+            found = await list_option_approvers(self._identity.accounts, who, request.path_params["incident_id"])
             refused = next((each for each in found if not each.may_answer), None)
             if refused is None:
                 raise
             raise Forbidden(f"{refusal}. {refused.advice}") from refusal
 
-    async def _caller(self, request: Request, rule: Rule) -> Operator:
+    async def _caller(self, request: Request, rule: AccessRule) -> Operator:
         if (rule.needs, None) not in self._identity.nobody.rights.held:
             return await self._identity.of(request)
         # What is open to everybody is also open to a program with an outdated token.
@@ -175,15 +175,15 @@ async def limit_to_reader(request: Request) -> AsyncIterator[None]:
         yield
 
 
-def in_process(api: ASGIApp) -> httpx.ASGITransport:
+def create_in_process_transport(api: ASGIApp) -> httpx.ASGITransport:
     """Return the transport through which this process calls its own API. Such requests need no credentials."""
     return httpx.ASGITransport(lambda scope, receive, send: api({**scope, _IN_PROCESS: True}, receive, send))
 
 
-def rule_of(method: str, path: str) -> Rule | None:
+def rule_of(method: str, path: str) -> AccessRule | None:
     """Return the access rule of a route, given the route's declared path."""
     path = _ANY_SOURCE if path in _SOURCES else path
-    return rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
+    return load_access_rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
 
 
 async def _no_body() -> bytes:
@@ -191,7 +191,7 @@ async def _no_body() -> bytes:
 
 
 def _unknown_host(host: str) -> Refused:
-    return Refused(403, "Host", host, "this is not a name of this server", how_to_admit(host))
+    return Refused(403, "Host", host, "this is not a name of this server", explain_how_to_allow_host(host))
 
 
 async def _fields(request: Request) -> Fields:

@@ -2,11 +2,11 @@
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from incident_commander.core.access.content_policy import content_policy
+from incident_commander.core.access.content_policy import build_content_policy
 
 _ALL = {b"x-content-type-options": b"nosniff", b"x-frame-options": b"DENY", b"referrer-policy": b"same-origin"}
-_DATA = _ALL | {b"content-security-policy": content_policy().encode(), b"cache-control": b"no-store"}
-_REFERENCE = _ALL | {b"content-security-policy": content_policy("'unsafe-inline'").encode()}
+_DATA = _ALL | {b"content-security-policy": build_content_policy().encode(), b"cache-control": b"no-store"}
+_REFERENCE = _ALL | {b"content-security-policy": build_content_policy("'unsafe-inline'").encode()}
 """The security headers for the API reference page.
 
 They allow the inline script that Swagger UI needs. This is safe because the page shows no text from external sources.

@@ -8,18 +8,23 @@ from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
 from incident_commander.core.access import Operator
-from incident_commander.core.access.identity import SHORT_SESSION, Identity, client_of, cookie_name
-from incident_commander.core.access.phone_codes import use_code
+from incident_commander.core.access.identity import (
+    SHORT_SESSION,
+    Identity,
+    find_client_address,
+    get_session_cookie_name,
+)
+from incident_commander.core.access.phone_codes import redeem_phone_code
 from incident_commander.core.access.rights import RIGHTS, Forbidden, Right
 from incident_commander.core.base import Value
 from incident_commander.core.store.repositories.accounts import Account
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
 if TYPE_CHECKING:
-    from incident_commander.core.access.oidc import Provider
+    from incident_commander.core.access.oidc import OidcProvider
 
 AT_THE_PROVIDER = timedelta(minutes=10)
 
@@ -83,20 +88,20 @@ class Caller(Value):
     rights: dict[Right, tuple[str, ...] | None]
 
 
-def sessions_router(identity: Identity) -> APIRouter:
+def build_sessions_router(identity: Identity) -> APIRouter:
     """Create the routes under `/api/session`."""
     router, provider = APIRouter(tags=["people"], responses={**GUARDED, 409: {"model": Problem}}), None
     if identity.settings.oidc_issuer:
-        from incident_commander.core.access.oidc import Provider  # authlib loads slowly
+        from incident_commander.core.access.oidc import OidcProvider  # authlib loads slowly
 
-        provider = Provider(identity.settings)
+        provider = OidcProvider(identity.settings)
 
     longest = timedelta(hours=identity.settings.session_hours)
 
     async def begun(request: Request, who: Account | Operator, remember: bool = False) -> Response:
         life = longest if remember else min(longest, SHORT_SESSION)
         await identity.end_session(request)
-        secret = await identity.begin_session(who, life, client_of(request))
+        secret = await identity.begin_session(who, life, find_client_address(request))
         return _with_session(request, secret, life if remember else None)
 
     @router.get("/api/session", summary="Who you are, and your rights")
@@ -105,9 +110,9 @@ def sessions_router(identity: Identity) -> APIRouter:
         held = filter(who.rights.has_somewhere, RIGHTS)
         return Caller(name=who.name, rights={right: who.rights.within(right) for right in held})
 
-    @router.post("/api/session", status_code=204, summary="Sign in", openapi_extra=body_of(SignIn))
+    @router.post("/api/session", status_code=204, summary="Sign in", openapi_extra=build_model_body_schema(SignIn))
     async def sign_in(request: Request) -> Response:
-        asked, client = await read_as(SignIn, request), client_of(request)
+        asked, client = await read_as(SignIn, request), find_client_address(request)
         if asked.token:
             operator = identity.operator_token.authenticate(asked.token.strip(), asked.name, client)
             return await begun(request, operator, asked.remember)
@@ -117,53 +122,63 @@ def sessions_router(identity: Identity) -> APIRouter:
     async def remember(request: Request, operator: Acting) -> Response:
         """The session then lasts for `IC_SESSION_HOURS`, counted from the sign-in."""
         left = await identity.prolong_session(operator)
-        return _with_session(request, request.cookies[cookie_name(request)], left)
+        return _with_session(request, request.cookies[get_session_cookie_name(request)], left)
 
     @router.delete("/api/session", status_code=204, summary="Sign out")
     async def sign_out(request: Request, response: Response) -> None:
         await identity.end_session(request)
-        _set_cookie(request, response, cookie_name(request), "", timedelta())
+        _set_cookie(request, response, get_session_cookie_name(request), "", timedelta())
 
     @router.post(
-        "/api/session/invitation/check", summary="Check an invitation", openapi_extra=body_of(InvitationSecret)
+        "/api/session/invitation/check",
+        summary="Check an invitation",
+        openapi_extra=build_model_body_schema(InvitationSecret),
     )
     async def check_invitation(request: Request) -> Invited:
         asked = await read_as(InvitationSecret, request)
         return Invited(name=(await identity.accounts.invited(asked.invitation)).name)
 
     @router.post(
-        "/api/session/invitation", status_code=204, summary="Accept an invitation", openapi_extra=body_of(Acceptance)
+        "/api/session/invitation",
+        status_code=204,
+        summary="Accept an invitation",
+        openapi_extra=build_model_body_schema(Acceptance),
     )
     async def accept(request: Request) -> Response:
         asked = await read_as(Acceptance, request)
         return await begun(request, await identity.accounts.accept(asked.invitation, asked.password))
 
     @router.post(
-        "/api/session/phone", status_code=204, summary="Sign in with a QR code", openapi_extra=body_of(PhoneCode)
+        "/api/session/phone",
+        status_code=204,
+        summary="Sign in with a QR code",
+        openapi_extra=build_model_body_schema(PhoneCode),
     )
     async def by_code(request: Request) -> Response:
         asked = await read_as(PhoneCode, request)
-        account, origin = await use_code(identity.accounts.database, asked.name, asked.code, client_of(request))
+        account, origin = await redeem_phone_code(
+            identity.accounts.database, asked.name, asked.code, find_client_address(request)
+        )
         since, life = origin.created_at, min(longest, origin.expires_at - origin.created_at)
         await identity.end_session(request)
-        secret = await identity.begin_session(account, life, client_of(request), since)
+        secret = await identity.begin_session(account, life, find_client_address(request), since)
         return _with_session(request, secret, since + life - datetime.now(UTC))
 
     @router.post("/api/session/oidc", summary="Begin a single sign-on")
     async def to_provider(request: Request, response: Response) -> AtProvider:
-        url, secrets = await _configured(provider).begin()
-        _set_cookie(request, response, f"{cookie_name(request)}_oidc", secrets, AT_THE_PROVIDER)
+        url, secrets = await _require_provider(provider).begin()
+        _set_cookie(request, response, f"{get_session_cookie_name(request)}_oidc", secrets, AT_THE_PROVIDER)
         return AtProvider(url=url)
 
     @router.post(
         "/api/session/oidc/answer",
         status_code=204,
         summary="Finish a single sign-on",
-        openapi_extra=body_of(ProviderAnswer),
+        openapi_extra=build_model_body_schema(ProviderAnswer),
     )
     async def from_provider(request: Request) -> Response:
-        asked, cookie = await read_as(ProviderAnswer, request), f"{cookie_name(request)}_oidc"
-        person = await _configured(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
+        asked, cookie = await read_as(ProviderAnswer, request), f"{get_session_cookie_name(request)}_oidc"
+        person = await _require_provider(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
         try:
             account = await identity.accounts.admit(
                 person.account, verified=person.verified, groups_known=person.groups_known
@@ -177,7 +192,7 @@ def sessions_router(identity: Identity) -> APIRouter:
     return router
 
 
-def _configured(provider: "Provider | None") -> "Provider":
+def _require_provider(provider: "OidcProvider | None") -> "OidcProvider":
     if provider is None:
         raise Refused(409, "request", "", "single sign-on is not set up", "set IC_OIDC_ISSUER, or use a password")
     return provider
@@ -185,7 +200,7 @@ def _configured(provider: "Provider | None") -> "Provider":
 
 def _with_session(request: Request, secret: str, life: timedelta | None) -> Response:
     response = Response(status_code=204)
-    _set_cookie(request, response, cookie_name(request), secret, life)
+    _set_cookie(request, response, get_session_cookie_name(request), secret, life)
     return response
 
 

@@ -6,7 +6,7 @@ from fastapi import APIRouter, Path
 from pydantic import BaseModel
 
 from incident_commander.core.base import IncidentId
-from incident_commander.incidents.people.action_items import ActionItem, action_items
+from incident_commander.incidents.people.action_items import ActionItem, list_action_items
 from incident_commander.incidents.stage_context import load_record
 
 from ..operators import GUARDED, NO_INCIDENT, Acting
@@ -22,7 +22,7 @@ class ActionItemList(BaseModel):
     action_items: tuple[ActionItem, ...]
 
 
-def action_items_router(services: ApiServices) -> APIRouter:
+def build_action_items_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/incidents/{id}/action-items`."""
     router = APIRouter(
         prefix="/api/incidents/{incident_id}/action-items",
@@ -33,7 +33,7 @@ def action_items_router(services: ApiServices) -> APIRouter:
     @router.get("", summary="The open action items of the postmortem")
     async def listed(incident_id: IncidentKey) -> ActionItemList:
         record = await load_record(services.database, IncidentId(incident_id))
-        return ActionItemList(tracker=services.operations.action_items.tracker, action_items=action_items(record))
+        return ActionItemList(tracker=services.operations.action_items.tracker, action_items=list_action_items(record))
 
     @router.post(
         "/{item_id}/issue",

@@ -5,19 +5,19 @@ from typing import Literal, Self
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.plan import Argument
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 from incident_commander.oncall.decisions.teams import Responder
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, NO_INCIDENT, Acting
 from ..problems import Problem
 from ..services import ApiServices
 from .routes import IncidentKey
 
-MOST_ARGUMENTS = 20
+MAX_ARGUMENTS = 20
 """The maximum number of arguments in an answer. No action in the catalogue has this many."""
 
 
@@ -48,13 +48,13 @@ class ApprovalBody(BaseModel):
     answer: Literal["approved", "denied"]
     reason: str = ""
     scope: Literal["plan", "class"] = "plan"
-    arguments: dict[str, Argument] = Field(default={}, max_length=MOST_ARGUMENTS)
+    arguments: dict[str, Argument] = Field(default={}, max_length=MAX_ARGUMENTS)
     shown: str | None = Field(default=None, max_length=2000)
 
     @model_validator(mode="after")
     def _whole(self) -> Self:
         denied = self.answer == "denied"
-        self.reason = reason_of(self.reason, required=denied)
+        self.reason = validate_reason(self.reason, required=denied)
         if denied and (self.arguments or self.scope != "plan"):
             raise ValueError("a denial cannot have arguments or a scope; leave them out")
         return self
@@ -70,7 +70,7 @@ class Answered(BaseModel):
     timeline_url: str
 
 
-def approvals_router(services: ApiServices) -> APIRouter:
+def build_approvals_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /api/approvals` and `POST /api/incidents/{incident_id}/approval`."""
     router = APIRouter(tags=["approvals"])
 
@@ -88,7 +88,7 @@ def approvals_router(services: ApiServices) -> APIRouter:
             409: {"model": Problem, "description": "There is no open approval request for this plan."},
         },
         summary="Answer an approval request",
-        openapi_extra=body_of(ApprovalBody),
+        openapi_extra=build_model_body_schema(ApprovalBody),
     )
     async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> Answered:
         given = await read_as(ApprovalBody, request)

@@ -6,20 +6,20 @@ from typing import Annotated
 from fastapi import APIRouter, Request
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from incident_commander.core.access import Operator, reason_of
-from incident_commander.core.access.form_fields import filled
+from incident_commander.core.access import Operator, validate_reason
+from incident_commander.core.access.form_fields import require_non_empty
 from incident_commander.core.base import IncidentId
 from incident_commander.incidents.people.assignees import UnknownPerson
-from incident_commander.incidents.people.assignment import assign, hand_over, release
-from incident_commander.oncall.decisions.teams import Responder, Share, share_of
+from incident_commander.incidents.people.assignment import assign_incident, record_handover, withdraw_assignment
+from incident_commander.oncall.decisions.teams import Responder, Share, load_responder_share
 
-from ..alerts.body import body_of, read_as
-from ..operators import GUARDED, NO_INCIDENT, Acting, entitlement_of, incident_refusals
+from ..alerts.body import build_model_body_schema, read_as
+from ..operators import GUARDED, NO_INCIDENT, Acting, build_entitlement, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
 from .routes import IncidentKey
 
-LONGEST_NAME = 64
+MAX_NAME_LENGTH = 64
 _CHOOSE_ANOTHER = "choose a person in the routes who has a channel"
 
 
@@ -31,7 +31,7 @@ def _name(written: str) -> str:
 
 
 def _reason(written: str) -> str:
-    return reason_of(written, required=False)
+    return validate_reason(written, required=False)
 
 
 class ReleaseAsked(BaseModel):
@@ -56,8 +56,8 @@ class _ShareAsked(ReleaseAsked):
 class HandOverAsked(_ShareAsked):
     """A request to hand an incident over to another person."""
 
-    to: Annotated[str, AfterValidator(_name), AfterValidator(filled)] = Field(
-        max_length=LONGEST_NAME, description="The person who is paged."
+    to: Annotated[str, AfterValidator(_name), AfterValidator(require_non_empty)] = Field(
+        max_length=MAX_NAME_LENGTH, description="The person who is paged."
     )
 
 
@@ -66,7 +66,7 @@ class TakeAsked(_ShareAsked):
 
     by: Annotated[str, AfterValidator(_name)] = Field(
         default="",
-        max_length=LONGEST_NAME,
+        max_length=MAX_NAME_LENGTH,
         description="The person to assign the incident to. They are notified. If empty, it is assigned to you.",
     )
 
@@ -84,7 +84,7 @@ class Taken(BaseModel):
     answered: bool = Field(default=False, exclude_if=lambda answered: not answered)
 
 
-def taking_router(services: ApiServices) -> APIRouter:
+def build_assignment_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/take`, `/hand-over` and `/release`."""
     router = APIRouter(tags=["incidents"])
 
@@ -101,20 +101,20 @@ def taking_router(services: ApiServices) -> APIRouter:
     ) -> Share:
         within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
         channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
-        found = await share_of(database, routing, incident_id, Responder(name, channels, within))
-        entitlement = entitlement_of(services, operator)
+        found = await load_responder_share(database, routing, incident_id, Responder(name, channels, within))
+        entitlement = build_entitlement(services, operator)
         if all_teams:
             await entitlement.to_take(incident_id, found)
         elif name != operator.name:
-            theirs = await share_of(database, routing, incident_id, Responder.person(routing, name, within))
+            theirs = await load_responder_share(database, routing, incident_id, Responder.person(routing, name, within))
             await entitlement.to_take(incident_id, theirs)
         return found
 
     @router.post(
         "/api/incidents/{incident_id}/take",
-        responses=incident_refusals("The incident has ended."),
+        responses=build_incident_error_docs("The incident has ended."),
         summary="Assign an incident to yourself or somebody else; escalation stops",
-        openapi_extra=body_of(TakeAsked),
+        openapi_extra=build_model_body_schema(TakeAsked),
     )
     async def take_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
@@ -122,23 +122,23 @@ def taking_router(services: ApiServices) -> APIRouter:
         own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
         own = await _with_answers(services, key, own, operator, takes_over=bool(asked.all_teams) or by != operator.name)
         try:
-            await assign(database, routing, key, by, operator.name, asked.reason, share=own)
+            await assign_incident(database, routing, key, by, operator.name, asked.reason, share=own)
         except UnknownPerson as error:
             raise Refused(422, "by", by, str(error), _CHOOSE_ANOTHER) from error
         return await _taken(services, key, by, own)
 
     @router.post(
         "/api/incidents/{incident_id}/hand-over",
-        responses=incident_refusals("The incident has ended."),
+        responses=build_incident_error_docs("The incident has ended."),
         summary="Page somebody else; escalation continues until somebody acknowledges",
-        openapi_extra=body_of(HandOverAsked),
+        openapi_extra=build_model_body_schema(HandOverAsked),
     )
     async def hand_over_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked, key = await read_as(HandOverAsked, request), IncidentId(incident_id)
         to = await person("to", asked.to, key, operator)
         own = await share(key, operator.name, operator, asked.all_teams, is_person=True)
         try:
-            await hand_over(database, routing, key, to, operator.name, asked.reason, share=own)
+            await record_handover(database, routing, key, to, operator.name, asked.reason, share=own)
         except UnknownPerson as error:
             raise Refused(422, "to", to, str(error), _CHOOSE_ANOTHER) from error
         return Taken(incident_id=incident_id, taken_by="")
@@ -147,11 +147,11 @@ def taking_router(services: ApiServices) -> APIRouter:
         "/api/incidents/{incident_id}/release",
         responses={**GUARDED, **NO_INCIDENT},
         summary="Release an incident; escalation continues",
-        openapi_extra=body_of(ReleaseAsked),
+        openapi_extra=build_model_body_schema(ReleaseAsked),
     )
     async def release_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Taken:
         asked = await read_as(ReleaseAsked, request)
-        await release(database, IncidentId(incident_id), operator.name, asked.reason)
+        await withdraw_assignment(database, IncidentId(incident_id), operator.name, asked.reason)
         return Taken(incident_id=incident_id, taken_by="")
 
     return router
@@ -162,7 +162,9 @@ async def _with_answers(
 ) -> Share:
     """Add the requests that an operator answers as a responder. A token's name is enough to recognise them."""
     routing = services.routing
-    personal = await share_of(services.database, routing, incident_id, Responder.person(routing, operator.name))
+    personal = await load_responder_share(
+        services.database, routing, incident_id, Responder.person(routing, operator.name)
+    )
     return replace(share, answers=personal.answers, only_answers=personal.only_answers and not takes_over)
 
 

@@ -4,17 +4,17 @@ from fastapi import APIRouter, Request
 
 from incident_commander.core.base import IncidentId
 from incident_commander.incidents.people.assignees import UnknownPerson
-from incident_commander.incidents.people.declaring import Declaration, Declared, declare
+from incident_commander.incidents.people.declaring import Declaration, Declared, record_declaration
 from incident_commander.incidents.people.responders import ResponderAdded, ResponderAsked, add_responder
 
-from ..alerts.body import body_of, read_as
-from ..operators import GUARDED, Acting, incident_refusals
+from ..alerts.body import build_model_body_schema, read_as
+from ..operators import GUARDED, Acting, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
 from .routes import IncidentKey
 
 
-def declaring_router(services: ApiServices) -> APIRouter:
+def build_declaring_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/incidents` and `POST /api/incidents/{incident_id}/responders`."""
     router = APIRouter(tags=["incidents"])
 
@@ -22,20 +22,20 @@ def declaring_router(services: ApiServices) -> APIRouter:
         "/api/incidents",
         responses=GUARDED,
         summary="Declare an incident; sending the same request again does not open another one",
-        openapi_extra=body_of(Declaration),
+        openapi_extra=build_model_body_schema(Declaration),
     )
     async def declare_incident(request: Request, operator: Acting) -> Declared:
         asked = await read_as(Declaration, request)
         is_limited = not operator.rights.has("respond")
-        return await declare(
+        return await record_declaration(
             services.database, services.intake, services.routing, operator.name, asked, is_limited=is_limited
         )
 
     @router.post(
         "/api/incidents/{incident_id}/responders",
-        responses=incident_refusals("The incident has ended."),
+        responses=build_incident_error_docs("The incident has ended."),
         summary="Page a person or a schedule without handing the incident over",
-        openapi_extra=body_of(ResponderAsked),
+        openapi_extra=build_model_body_schema(ResponderAsked),
     )
     async def add_incident_responder(incident_id: IncidentKey, request: Request, operator: Acting) -> ResponderAdded:
         asked, key = await read_as(ResponderAsked, request), IncidentId(incident_id)

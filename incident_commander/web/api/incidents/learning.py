@@ -12,9 +12,9 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.labels import CauseLabel, LocalWeights
 from incident_commander.core.diagnosis.memory import Cause
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..controls import Reason
-from ..operators import GUARDED, Acting, incident_refusals
+from ..operators import GUARDED, Acting, build_incident_error_docs
 from ..problems import Problem
 from ..services import ApiServices
 from .manual import ReasonGiven
@@ -62,11 +62,11 @@ class CauseAsked(CorrectionAsked):
         return Cause(service=ServiceName(self.second_service), fault=self.second_fault) if self.second_service else None
 
 
-def learning_router(services: ApiServices) -> APIRouter:
+def build_learning_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/learning`."""
     router = APIRouter(tags=["learning"])
     learning = services.operations.learning
-    refusals = incident_refusals("It is a practice incident, or has nothing to confirm or withdraw.")
+    refusals = build_incident_error_docs("It is a practice incident, or has nothing to confirm or withdraw.")
 
     @router.get(
         "/api/learning",
@@ -80,7 +80,7 @@ def learning_router(services: ApiServices) -> APIRouter:
         "/api/learning/{incident_id}/confirm",
         responses=refusals,
         summary="Confirm the diagnosed cause of an incident, or a model's conclusion",
-        openapi_extra=body_of(ConfirmationAsked),
+        openapi_extra=build_model_body_schema(ConfirmationAsked),
     )
     async def confirm(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
         asked = await read_as(ConfirmationAsked, request)
@@ -92,7 +92,7 @@ def learning_router(services: ApiServices) -> APIRouter:
         "/api/learning/{incident_id}/correct",
         responses=refusals,
         summary="State the cause of an incident",
-        openapi_extra=body_of(CauseAsked),
+        openapi_extra=build_model_body_schema(CauseAsked),
     )
     async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
         asked = await read_as(CauseAsked, request)
@@ -105,7 +105,7 @@ def learning_router(services: ApiServices) -> APIRouter:
         "/api/learning/{incident_id}/withdraw",
         responses=refusals,
         summary="Withdraw the label of an incident",
-        openapi_extra=body_of(ReasonGiven),
+        openapi_extra=build_model_body_schema(ReasonGiven),
     )
     async def withdraw(incident_id: IncidentKey, request: Request, operator: Acting) -> LocalWeights:
         await learning.withdraw(incident_id, operator.name, (await read_as(ReasonGiven, request)).reason)
@@ -115,7 +115,7 @@ def learning_router(services: ApiServices) -> APIRouter:
         "/api/learning/reset",
         responses=GUARDED,
         summary="Restore the default weights",
-        openapi_extra=body_of(ReasonGiven),
+        openapi_extra=build_model_body_schema(ReasonGiven),
     )
     async def reset(request: Request, operator: Acting) -> LocalWeights:
         await learning.reset(operator.name, (await read_as(ReasonGiven, request)).reason)

@@ -10,9 +10,9 @@ from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.incident import Incident
 from incident_commander.incidents.people.manual import ManualControl
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..controls import Reason
-from ..operators import Acting, entitlement_of, incident_refusals
+from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..services import ApiServices
 from .routes import IncidentKey
 
@@ -47,17 +47,17 @@ class Requested(BaseModel):
     timeline_url: str
 
 
-def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
+def build_manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
     router = APIRouter(tags=["incidents"])
-    refusals = incident_refusals("The incident's status does not allow this, or it belongs to a practice run.")
+    refusals = build_incident_error_docs("The incident's status does not allow this, or it belongs to a practice run.")
 
     @router.post(
         "/api/incidents/{incident_id}/investigate",
         status_code=202,
         responses=refusals,
         summary="Investigate an incident again now",
-        openapi_extra=body_of(ReasonGiven),
+        openapi_extra=build_model_body_schema(ReasonGiven),
     )
     async def investigate(incident_id: IncidentKey, request: Request, operator: Acting) -> Requested:
         why = await read_as(ReasonGiven, request)
@@ -68,11 +68,11 @@ def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
         "/api/incidents/{incident_id}/close",
         responses=refusals,
         summary="Close an incident, and silence its firing alerts for a limited time",
-        openapi_extra=body_of(CloseAsked),
+        openapi_extra=build_model_body_schema(CloseAsked),
     )
     async def close(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(CloseAsked, request)
-        await entitlement_of(services, operator).to_close(IncidentId(incident_id))
+        await build_entitlement(services, operator).to_close(IncidentId(incident_id))
         silence = timedelta(minutes=why.silence_minutes) if why.silence_minutes else None
         return await manual.close(
             IncidentId(incident_id),
@@ -87,7 +87,7 @@ def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
         "/api/incidents/{incident_id}/reopen",
         responses=refusals,
         summary="Open an ended incident again",
-        openapi_extra=body_of(ReasonGiven),
+        openapi_extra=build_model_body_schema(ReasonGiven),
     )
     async def reopen(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(ReasonGiven, request)

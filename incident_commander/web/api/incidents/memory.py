@@ -12,7 +12,7 @@ from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.incidents.learning.memory import Learned
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..controls import Reason
 from ..operators import GUARDED, Acting
 from ..problems import Problem
@@ -66,7 +66,7 @@ class Memories(BaseModel):
     learned: tuple[Learned, ...]
 
 
-def memory_router(services: ApiServices) -> APIRouter:
+def build_memory_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/memory`."""
     router = APIRouter(tags=["memory"])
     memories = services.operations.memory
@@ -87,7 +87,7 @@ def memory_router(services: ApiServices) -> APIRouter:
         "/api/memory/{incident_id}/correct",
         responses=missing,
         summary="Correct the cause of an incident, overriding the diagnosis",
-        openapi_extra=body_of(CorrectionAsked),
+        openapi_extra=build_model_body_schema(CorrectionAsked),
     )
     async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> Memory:
         asked = await read_as(CorrectionAsked, request)
@@ -99,7 +99,7 @@ def memory_router(services: ApiServices) -> APIRouter:
         "/api/memory/{incident_id}/forget",
         responses=missing,
         summary="Remove an incident from memory; the ledger records by whom and why",
-        openapi_extra=body_of(ForgettingAsked),
+        openapi_extra=build_model_body_schema(ForgettingAsked),
     )
     async def forget(incident_id: IncidentKey, request: Request, operator: Acting) -> Memories:
         asked = await read_as(ForgettingAsked, request)

@@ -13,29 +13,29 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.people import edits, requests
-from incident_commander.incidents.people.hints import hint
+from incident_commander.incidents.people.hints import record_hint
 from incident_commander.incidents.stage_context import load_record
-from incident_commander.oncall.silenced import silence_warning
+from incident_commander.oncall.silenced import check_legacy_silence
 from incident_commander.oncall.silences import (
     BadPattern,
     IncidentSilenceAsked,
     SilenceAsked,
     end_silence,
+    list_silences,
     set_silence,
     silence_incident,
-    silences,
 )
-from incident_commander.web.views.reports.peaks import stored_postmortem
+from incident_commander.web.views.reports.peaks import read_stored_postmortem
 from incident_commander.web.views.reports.postmortems import load_with_figure
 
-from ..alerts.body import M, body_of, read_as
-from ..operators import Acting, entitlement_of, incident_refusals
+from ..alerts.body import M, build_model_body_schema, read_as
+from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
 from .routes import IncidentKey
 
 _INCIDENT = "/api/incidents/{incident_id}"
-REFUSALS = incident_refusals("The current state does not allow this. See the error for details.")
+REFUSALS = build_incident_error_docs("The current state does not allow this. See the error for details.")
 
 
 class Silences(BaseModel):
@@ -52,35 +52,37 @@ class Postmortem(BaseModel):
     revision: int
 
 
-def people_router(services: ApiServices) -> APIRouter:
+def build_people_router(services: ApiServices) -> APIRouter:
     """Create the routes for manual actions on an incident, and the routes under `/api/silences`."""
     router, database = APIRouter(tags=["incidents"], responses=REFUSALS), services.database
 
     def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
-        @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=body_of(model))
+        @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=build_model_body_schema(model))
         async def changed(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
             asked = await read_as(model, request)
-            await edits.check(entitlement_of(services, operator), IncidentId(incident_id), asked)
+            await edits.check_edit_permission(build_entitlement(services, operator), IncidentId(incident_id), asked)
             await change(database, IncidentId(incident_id), operator.name, asked)
             async with database.read() as unit:
                 return await unit.incidents.get(IncidentId(incident_id))
 
-    add("notes", requests.NoteAsked, edits.note)
-    add("edit", requests.EditAsked, edits.edit)
-    add("snooze", requests.SnoozeAsked, edits.snooze)
-    add("hints", requests.HintAsked, hint)
+    add("notes", requests.NoteAsked, edits.add_incident_note)
+    add("edit", requests.EditAsked, edits.edit_incident)
+    add("snooze", requests.SnoozeAsked, edits.snooze_incident)
+    add("hints", requests.HintAsked, record_hint)
     add("postmortem", requests.PostmortemAsked, edits.edit_postmortem)
 
     @router.get(f"{_INCIDENT}/postmortem", summary="The postmortem in Markdown")
     async def postmortem(incident_id: IncidentKey) -> Postmortem:
         record, figure = await load_with_figure(database, IncidentId(incident_id))
-        return Postmortem(markdown=stored_postmortem(record, figure), revision=len(record.of_kind("postmortem.edited")))
+        return Postmortem(
+            markdown=read_stored_postmortem(record, figure), revision=len(record.of_kind("postmortem.edited"))
+        )
 
     @router.post(
         f"{_INCIDENT}/orders",
         status_code=202,
         summary="Run an action without a vote; policy, checks, kill switch and rollback apply",
-        openapi_extra=body_of(requests.OrderAsked),
+        openapi_extra=build_model_body_schema(requests.OrderAsked),
     )
     async def order(incident_id: IncidentKey, request: Request, operator: Acting) -> Order:
         asked = await read_as(requests.OrderAsked, request)
@@ -98,7 +100,7 @@ def people_router(services: ApiServices) -> APIRouter:
     @router.get("/api/silences", summary="List the active and scheduled silences for your services")
     async def listed(request: Request) -> Silences:
         async with database.read() as unit:
-            found = await silences(unit, datetime.now(UTC))
+            found = await list_silences(unit, datetime.now(UTC))
         rights = request.user.rights
         # A script that manages silences finds its own by their conditions, which may hold an email address.
         shown = [
@@ -106,9 +108,15 @@ def people_router(services: ApiServices) -> APIRouter:
             for silence in found
             if rights.has("read", silence.services)
         ]
-        return Silences(silences=shown, warnings={each.id: text for each in shown if (text := silence_warning(each))})
+        return Silences(
+            silences=shown, warnings={each.id: text for each in shown if (text := check_legacy_silence(each))}
+        )
 
-    @router.post("/api/silences", summary="Silence alerts until a given time", openapi_extra=body_of(SilenceAsked))
+    @router.post(
+        "/api/silences",
+        summary="Silence alerts until a given time",
+        openapi_extra=build_model_body_schema(SilenceAsked),
+    )
     async def silence(request: Request, operator: Acting) -> Silence:
         asked = await read_as(SilenceAsked, request)
         try:
@@ -120,7 +128,7 @@ def people_router(services: ApiServices) -> APIRouter:
     @router.post(
         f"{_INCIDENT}/silence",
         summary="Silence all alerts of an incident until a given time",
-        openapi_extra=body_of(IncidentSilenceAsked),
+        openapi_extra=build_model_body_schema(IncidentSilenceAsked),
     )
     async def silence_all(incident_id: IncidentKey, request: Request, operator: Acting) -> Silence:
         asked = await read_as(IncidentSilenceAsked, request)

@@ -5,17 +5,17 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Request
 from pydantic import BaseModel, ConfigDict, Field
 
-from incident_commander.alerts import merge, move, split
+from incident_commander.alerts import merge_into_incident, move_to_incident, split_off_incident
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.incident import Incident
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..controls import Reason
-from ..operators import Acting, entitlement_of, incident_refusals
+from ..operators import Acting, build_entitlement, build_incident_error_docs
 from ..services import ApiServices
 from .routes import ID_PATTERN, IncidentKey
 
-MOST_ALERTS = 200
+MAX_ALERTS_PER_SPLIT = 200
 """The maximum number of alerts that one split can move. An incident's page lists at most this many alerts."""
 
 _Id = Annotated[str, Field(pattern=ID_PATTERN)]
@@ -39,7 +39,7 @@ class MergeAsked(_Asked):
 class SplitAsked(_Asked):
     """A request to split an incident, with the fingerprints of the alerts to move to the new incident."""
 
-    alerts: list[_Id] = Field(min_length=1, max_length=MOST_ALERTS)
+    alerts: list[_Id] = Field(min_length=1, max_length=MAX_ALERTS_PER_SPLIT)
 
 
 class MoveAsked(_Asked):
@@ -48,41 +48,45 @@ class MoveAsked(_Asked):
     to: _Id
 
 
-def regrouping_router(services: ApiServices) -> APIRouter:
+def build_regrouping_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/merge`, `/split` and `/alerts/{fingerprint}/move`."""
     router = APIRouter(tags=["incidents"])
-    refusals = incident_refusals("The alerts cannot be grouped like that.")
+    refusals = build_incident_error_docs("The alerts cannot be grouped like that.")
 
     @router.post(
         "/api/incidents/{incident_id}/merge",
         responses=refusals,
         summary="Merge another incident into this one",
-        openapi_extra=body_of(MergeAsked),
+        openapi_extra=build_model_body_schema(MergeAsked),
     )
     async def merge_incidents(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         asked = await read_as(MergeAsked, request)
         context, other = await services.intake.live_context(), IncidentId(asked.incident_id)
         into = IncidentId(incident_id)
-        await entitlement_of(services, operator).to_merge(other)
-        return await merge(services.database, context, into, other, operator.name, asked.reason, learn=True)
+        await build_entitlement(services, operator).to_merge(other)
+        return await merge_into_incident(
+            services.database, context, into, other, operator.name, asked.reason, learn=True
+        )
 
     @router.post(
         "/api/incidents/{incident_id}/split",
         responses=refusals,
         summary="Open a new incident with some alerts of this one",
-        openapi_extra=body_of(SplitAsked),
+        openapi_extra=build_model_body_schema(SplitAsked),
     )
     async def split_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         asked = await read_as(SplitAsked, request)
         context, alerts = await services.intake.live_context(), [Fingerprint(alert) for alert in asked.alerts]
-        await entitlement_of(services, operator).to_move(IncidentId(incident_id), *alerts)
-        return await split(services.database, context, IncidentId(incident_id), alerts, operator.name, asked.reason)
+        await build_entitlement(services, operator).to_move(IncidentId(incident_id), *alerts)
+        return await split_off_incident(
+            services.database, context, IncidentId(incident_id), alerts, operator.name, asked.reason
+        )
 
     @router.post(
         "/api/incidents/{incident_id}/alerts/{fingerprint}/move",
         responses=refusals,
         summary="Move an alert to another incident",
-        openapi_extra=body_of(MoveAsked),
+        openapi_extra=build_model_body_schema(MoveAsked),
     )
     async def move_alert(
         incident_id: IncidentKey, fingerprint: _FingerprintKey, request: Request, operator: Acting
@@ -90,7 +94,7 @@ def regrouping_router(services: ApiServices) -> APIRouter:
         asked = await read_as(MoveAsked, request)
         context, alert = await services.intake.live_context(), Fingerprint(fingerprint)
         source, to = IncidentId(incident_id), IncidentId(asked.to)
-        await entitlement_of(services, operator).to_move(source, alert)
-        return await move(services.database, context, source, alert, to, operator.name, asked.reason)
+        await build_entitlement(services, operator).to_move(source, alert)
+        return await move_to_incident(services.database, context, source, alert, to, operator.name, asked.reason)
 
     return router

@@ -7,7 +7,7 @@ from fastapi import APIRouter, Depends, Path, Query, Request
 from pydantic import BaseModel
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.base import IncidentId, RunId, utc_now
+from incident_commander.core.base import IncidentId, RunId, get_utc_now
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.diagnosis.labels import CauseLabel
 from incident_commander.core.event import Event
@@ -15,19 +15,23 @@ from incident_commander.core.incident import Incident, IncidentStatus
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.oncall.responders import ResponderRequest
-from incident_commander.core.privacy.concealment import conceal
-from incident_commander.core.record import IncidentRecord, grouping_reasons
+from incident_commander.core.privacy.concealment import conceal_quotations
+from incident_commander.core.record import IncidentRecord, collect_grouping_reasons
 from incident_commander.core.store import EndpointReport, Unit
-from incident_commander.core.store.repositories.model_opinions import readable_opinions
-from incident_commander.core.store.responders import requests_of
-from incident_commander.core.store.search.finding import LONGEST_SEARCH
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import disagreement_text, headline_text, opinion_text
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.store.repositories.model_opinions import load_readable_opinions
+from incident_commander.core.store.responders import load_responder_requests
+from incident_commander.core.store.search.finding import MAX_SEARCH_LENGTH
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import (
+    describe_model_disagreement,
+    format_model_headline,
+    format_opinion_with_warning,
+)
+from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.fixes.consensus.certificate_file import CertificateFile
-from incident_commander.web.views.limited import diagnosis_within, events_within, record_within
+from incident_commander.web.views.limited import record_within, redact_diagnosis, redact_events
 from incident_commander.web.views.model.opinion import OpinionView
-from incident_commander.web.views.model.progress import investigations_at
+from incident_commander.web.views.model.progress import list_model_investigations
 
 from ..operators import NO_INCIDENT
 from ..problems import Problem, Refused
@@ -67,7 +71,9 @@ class IncidentPage(BaseModel):
 
     def with_opinions(self, opinions: Mapping[IncidentId, ModelOpinion]) -> Self:
         """Return the page with the model's conclusions about its incidents."""
-        differing = {key: opinion_text(each) for key, each in opinions.items() if each.disagrees or not each.found}
+        differing = {
+            key: format_opinion_with_warning(each) for key, each in opinions.items() if each.disagrees or not each.found
+        }
         views = {key: OpinionView.of(each) for key, each in opinions.items()}
         return self.model_copy(update={"model_conclusions": differing, "model_opinions": views})
 
@@ -139,7 +145,7 @@ class Timeline(BaseModel):
     next_after: int | None = None
 
 
-def incidents_router(services: ApiServices) -> APIRouter:
+def build_incidents_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET /api/incidents`, `/api/incidents/{incident_id}`, and its `/timeline` and
     `/certificate`.
     """
@@ -166,7 +172,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
         practice_run: Annotated[
             str | None, Query(pattern=ID_PATTERN, description="Return only the incidents of this practice run")
         ] = None,
-        q: Annotated[str, Query(max_length=LONGEST_SEARCH, description=SEARCH)] = "",
+        q: Annotated[str, Query(max_length=MAX_SEARCH_LENGTH, description=SEARCH)] = "",
     ) -> IncidentPage:
         within = request.user.rights.within("read")
         run = RunId(practice_run) if practice_run else None
@@ -183,7 +189,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             total = await unit.incidents.count(
                 statuses=status, practice=practice, practice_run=run, within=within, search=q
             )
-            opinions = await readable_opinions(
+            opinions = await load_readable_opinions(
                 unit, page, may_read_model=within is None, is_signed_in=request.user.is_signed_in
             )
         return IncidentPage(incidents=page, total=total, limit=limit, offset=offset).with_opinions(opinions)
@@ -196,9 +202,9 @@ def incidents_router(services: ApiServices) -> APIRouter:
             alerts = await unit.alerts.stored_of_incident(key)
             counts = (await unit.alerts.counts([key]))[key]
             certificates = await _read_certificates(unit, found)
-            requests = await requests_of(unit, key)
+            requests = await load_responder_requests(unit, key)
             events = await unit.ledger.of_incident(key)
-        reasons, record = grouping_reasons(events), IncidentRecord(found, tuple(events))
+        reasons, record = collect_grouping_reasons(events), IncidentRecord(found, tuple(events))
         within = request.user.rights.within("read")
         visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
         opinion = visible.model_opinion
@@ -216,14 +222,16 @@ def incidents_router(services: ApiServices) -> APIRouter:
             responders=tuple(requests.values()),
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
-            diagnosis=record.diagnosis and diagnosis_within(record.diagnosis, within),
-            diagnosis_title=diagnosis_title(record.diagnosis) if record.diagnosis else "",
-            missing_data=missing_data(record.diagnosis),
+            diagnosis=record.diagnosis and redact_diagnosis(record.diagnosis, within),
+            diagnosis_title=format_diagnosis_title(record.diagnosis) if record.diagnosis else "",
+            missing_data=describe_missing_data(record.diagnosis),
             diagnosis_digest=record.diagnosis.content_digest() if record.diagnosis else "",
             label=record.label,
-            model_investigations=tuple(_conceal_if_real(one, found) for one in investigations_at(visible, utc_now())),
-            model_headline=headline_text(opinion),
-            model_disagreement=disagreement_text(opinion),
+            model_investigations=tuple(
+                _conceal_if_real(one, found) for one in list_model_investigations(visible, get_utc_now())
+            ),
+            model_headline=format_model_headline(opinion),
+            model_disagreement=describe_model_disagreement(opinion),
             model_opinion=OpinionView.of(opinion) if opinion else None,
         )
 
@@ -242,7 +250,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
         async with services.database.read() as unit:
             await unit.incidents.get(key)
             events = await unit.ledger.page_of_incident(key, after, limit)
-        events = events_within(events, request.user.rights.within("read"), is_signed_in=request.user.is_signed_in)
+        events = redact_events(events, request.user.rights.within("read"), is_signed_in=request.user.is_signed_in)
         return Timeline(
             incident_id=key, events=events, next_after=events[-1].sequence if len(events) == limit else None
         )
@@ -276,4 +284,4 @@ async def _read_certificates(unit: Unit, incident: Incident) -> tuple[Certificat
 
 def _conceal_if_real(value: M, incident: Incident) -> M:
     """Hide what a value's plan and ballots quote. The store keeps plans whole, because ballots cite their digests."""
-    return conceal(value) if incident.traits.own_monitoring else value
+    return conceal_quotations(value) if incident.traits.own_monitoring else value

@@ -7,14 +7,14 @@ from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import changed_text, place_text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import disagreement_text, headline_text
-from incident_commander.core.texts.titles import diagnosis_quotations, diagnosis_title
+from incident_commander.core.texts.diagnosis_texts import describe_changed_metric, describe_failing_service
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import describe_model_disagreement, format_model_headline
+from incident_commander.core.texts.titles import format_diagnosis_title, list_diagnosis_quotations
 from incident_commander.fixes.agents.plan_reason import plan_reason
 from incident_commander.web.views.model.opinion import OpinionView
-from incident_commander.web.views.reports.figure import Figure
-from incident_commander.web.views.reports.peaks import stored_postmortem
+from incident_commander.web.views.reports.figure import PostmortemFigure
+from incident_commander.web.views.reports.peaks import read_stored_postmortem
 
 _NOTES = 20
 
@@ -72,7 +72,7 @@ class Explanation(Value):
     model_opinion: OpinionView | None = None
 
 
-def explanation_of(record: IncidentRecord, figure: Figure | None = None) -> Explanation:
+def build_incident_explanation(record: IncidentRecord, figure: PostmortemFigure | None = None) -> Explanation:
     """Explain an incident based on what is known so far. `figure` is the figure of its postmortem."""
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
     leading = diagnosis.hypotheses[:1]
@@ -83,28 +83,30 @@ def explanation_of(record: IncidentRecord, figure: Figure | None = None) -> Expl
         simulated=record.incident.traits.simulated,
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
-        title=diagnosis_title(diagnosis) if record.diagnosis else "",
-        quotations=diagnosis_quotations(diagnosis),
-        missing_data=missing_data(diagnosis),
+        title=format_diagnosis_title(diagnosis) if record.diagnosis else "",
+        quotations=list_diagnosis_quotations(diagnosis),
+        missing_data=describe_missing_data(diagnosis),
         cause=_cause(diagnosis),
         observed=diagnosis.headline,
         defect=diagnosis.defect,
-        failing=place_text(diagnosis.place, ended=record.incident.ended_at is not None) if diagnosis.place else "",
+        failing=describe_failing_service(diagnosis.place, ended=record.incident.ended_at is not None)
+        if diagnosis.place
+        else "",
         suspect="".join(each.service for each in leading),
         evidence=[evidence.what for each in leading for evidence in each.evidence],
         against=[evidence.what for each in leading for evidence in each.against],
-        also_changed=[changed_text(each) for each in diagnosis.also_changed],
+        also_changed=[describe_changed_metric(each) for each in diagnosis.also_changed],
         side_notes=diagnosis.side_notes,
         gaps=diagnosis.shown_gaps,
         look_next_at=diagnosis.next_question,
         plans=[f"{text.plan_text(plan)}: {plan_reason(plan, record.diagnosis)}" for plan in record.plans],
         chosen_plan=text.plan_text(record.chosen) if record.chosen else "",
-        actions_taken=[text.action_text(action) for action in record.actions_taken],
+        actions_taken=[text.describe_action(action) for action in record.actions_taken],
         notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],
-        postmortem=stored_postmortem(record, figure),
+        postmortem=read_stored_postmortem(record, figure),
         suggested_by_the_model=standing.suggestions if standing else (),
-        model_headline=headline_text(opinion),
-        model_disagreement=disagreement_text(opinion),
+        model_headline=format_model_headline(opinion),
+        model_disagreement=describe_model_disagreement(opinion),
         model_conclusion=standing.conclusion if standing else None,
         model_opinion=OpinionView.of(opinion) if opinion else None,
     )
@@ -114,4 +116,4 @@ def _cause(diagnosis: Diagnosis) -> str:
     """Return the service and the kind of fault. The title stands in if no kind of fault fits the cause."""
     if (cause := diagnosis.cause) is None:
         return ""
-    return f"{cause.service}: {diagnosis_title(diagnosis) if cause.fault == 'unknown' else text.words(cause.fault)}"
+    return f"{cause.service}: {format_diagnosis_title(diagnosis) if cause.fault == 'unknown' else text.format_identifier(cause.fault)}"

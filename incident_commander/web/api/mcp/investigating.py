@@ -12,23 +12,23 @@ from mcp.server.mcpserver import Context
 from mcp.server.mcpserver.exceptions import ToolError
 from pydantic import BaseModel, JsonValue
 
-from incident_commander.core.access.rules import Rule
+from incident_commander.core.access.rules import AccessRule
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.llm.requests import Asked
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.agents.case import Case
-from incident_commander.incidents.model.aws_lookups import keep_lookup
-from incident_commander.incidents.model.tools import case_overview, tools_for
+from incident_commander.incidents.model.aws_lookups import store_aws_lookup
+from incident_commander.incidents.model.tools import build_case_overview, build_incident_tools
 from incident_commander.incidents.people.assistance import Assistance
 from incident_commander.llm.investigation import tools as own
 from incident_commander.llm.investigation.briefing.overview import Overview
 from incident_commander.llm.investigation.citations import Section, Shown
 from incident_commander.llm.investigation.conversation import TOOL_SECONDS
 from incident_commander.llm.investigation.query_tool import Query
-from incident_commander.llm.investigation.runbooks.search import Search
-from incident_commander.llm.investigation.sizing import MOST_OPENING_BYTES, MOST_RESULT_BYTES
+from incident_commander.llm.investigation.runbooks.search import RunbookQuery
+from incident_commander.llm.investigation.sizing import MAX_OPENING_BYTES, MAX_TOOL_RESULT_BYTES
 from incident_commander.llm.investigation.source_queries import QueryBudget
-from incident_commander.llm.investigation.team_knowledge import Knowledge, TeamKnowledge
+from incident_commander.llm.investigation.team_knowledge import IncidentKnowledge, TeamKnowledge
 from incident_commander.llm.investigation.telemetry_tools import READERS
 from incident_commander.llm.masking import Masks
 from incident_commander.platforms.aws.tools.lookups import LookupLog
@@ -38,8 +38,8 @@ from .tools import Id, Tools
 
 FRESH_SECONDS = 120
 """How long the tools use one reading of the telemetry, so that their results fit together."""
-_MOST_READINGS = 3
-_RULE = Rule(needs="respond")
+_MAX_CACHED_READINGS = 3
+_RULE = AccessRule(needs="respond")
 """The telemetry of an incident covers all services, so a right for some of them is not enough.
 
 Only a caller who is signed in can have this right, so the tools may show the diffs of files on hosts.
@@ -49,7 +49,7 @@ _FORMS: dict[str, type[BaseModel]] = {
     "query_metrics": Query,
     AwsCall.name: AwsCall,
     CloudWatchQuery.name: CloudWatchQuery,
-    "search_runbooks": Search,
+    "search_runbooks": RunbookQuery,
 }
 
 
@@ -81,7 +81,7 @@ class Investigating:
             reading = await self._reading(incident_id)
             known = await self._knowledge(reading)
             problems = Section("runbooks that could not be read", known.problems)
-            return reading.shown((*reading.overview.sections, *known.runbooks, problems), MOST_OPENING_BYTES)
+            return reading.shown((*reading.overview.sections, *known.runbooks, problems), MAX_OPENING_BYTES)
 
     def readers(self) -> Iterator[Callable[..., Awaitable[str]]]:
         """Yield a function for each tool, with the tool's name, description and arguments."""
@@ -111,7 +111,7 @@ class Investigating:
     async def _run(self, reading: _Reading, name: str, arguments: JsonObject) -> str:
         runbooks = (await self._knowledge(reading)).tools if name == "search_runbooks" else ()
         async with self._assistance.live() as live:
-            tools = tools_for(
+            tools = build_incident_tools(
                 reading.case, live, reading.overview.onset, budget=reading.budget, lookups=reading.lookups
             )
             offered = {each.name: each for each in (*tools, *runbooks)}
@@ -121,11 +121,11 @@ class Investigating:
                 arguments = {key: reading.masks.unmask(str(value)) for key, value in arguments.items()}
             try:
                 async with asyncio.timeout(TOOL_SECONDS):
-                    return reading.shown([await tool.run(arguments)], 2 * MOST_RESULT_BYTES)
+                    return reading.shown([await tool.run(arguments)], 2 * MAX_TOOL_RESULT_BYTES)
             except (own.ToolError, TimeoutError) as error:
                 raise ToolError(reading.masks.hide(str(error)) or "The tool did not answer in time.") from error
 
-    async def _knowledge(self, reading: _Reading) -> Knowledge:
+    async def _knowledge(self, reading: _Reading) -> IncidentKnowledge:
         asked = Asked("diagnosis", reading.case.incident.id)
         async with TeamKnowledge.of(self._settings).about(asked, reading.case.alerts) as known:
             return known
@@ -133,9 +133,9 @@ class Investigating:
     async def _reading(self, incident_id: IncidentId) -> _Reading:
         async with self._lock:
             fresh = [each for each in self._readings.items() if time.monotonic() - each[1].at < FRESH_SECONDS]
-            self._readings = dict(fresh[-_MOST_READINGS:])
+            self._readings = dict(fresh[-_MAX_CACHED_READINGS:])
             if incident_id not in self._readings:
-                case, overview = await self._assistance.examine(incident_id, case_overview)
-                lookups = LookupLog(partial(keep_lookup, self._assistance.database, incident_id))
+                case, overview = await self._assistance.examine(incident_id, build_case_overview)
+                lookups = LookupLog(partial(store_aws_lookup, self._assistance.database, incident_id))
                 self._readings[incident_id] = _Reading(case, overview, lookups)
             return self._readings[incident_id]

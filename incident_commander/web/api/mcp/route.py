@@ -24,15 +24,15 @@ _INVALID_REQUEST = -32600
 _HOW_TO_SIGN_IN = "create an API token on /ops/account, and set the header `Authorization: Bearer TOKEN` in the client"
 
 
-def mcp_router(assistance: Assistance, permission: Permission) -> APIRouter:
+def build_mcp_router(assistance: Assistance, permission: Permission) -> APIRouter:
     """Create the route `POST /api/mcp`."""
     router, loading = APIRouter(tags=["mcp"], route_class=JsonRpcRoute), asyncio.Lock()
 
     @cache
     def load() -> ASGIApp:
-        from .server import mcp_app
+        from .server import build_mcp_app
 
-        return mcp_app(assistance, permission)
+        return build_mcp_app(assistance, permission)
 
     @router.post(PATH, summary="Model Context Protocol over streamable HTTP")
     async def mcp(request: Request) -> Response:

@@ -16,7 +16,7 @@ from .investigating import Investigating
 from .tools import Tools
 
 
-def mcp_app(assistance: Assistance, permission: Permission) -> ASGIApp:
+def build_mcp_app(assistance: Assistance, permission: Permission) -> ASGIApp:
     """Build the ASGI application for MCP. It expects authorised requests, with the caller in the scope as `user`."""
     logging.getLogger("mcp").setLevel(logging.WARNING)
     server = MCPServer("incident-commander", version=RELEASE.version, log_level="WARNING")

@@ -6,7 +6,7 @@ from typing import Annotated
 from fastapi import APIRouter, Path, Query, Request
 
 from incident_commander.core.access import Operator, Unauthenticated
-from incident_commander.oncall.duty.absences.decisions import Decision
+from incident_commander.oncall.duty.absences.decisions import AbsenceDecision
 from incident_commander.oncall.duty.absences.requests import (
     AbsenceAsked,
     Actor,
@@ -19,12 +19,12 @@ from incident_commander.web.views.on_call.absences import (
     MAX_LISTED,
     AbsenceList,
     AbsenceOverview,
-    absence_list,
-    decided_overview,
+    build_absence_list,
+    build_decided_absence_overview,
 )
 from incident_commander.web.views.operations import Operations
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
@@ -40,7 +40,7 @@ _UNKNOWN: dict[int | str, dict[str, object]] = {
 }
 
 
-def absences_router(operations: Operations) -> APIRouter:
+def build_absences_router(operations: Operations) -> APIRouter:
     """Create the routes below `/api/on-call/absences`. They need no confirmation, and return any `warnings`."""
     router = APIRouter(tags=["on call"], responses=GUARDED)
 
@@ -52,16 +52,22 @@ def absences_router(operations: Operations) -> APIRouter:
     @router.get(PATH, summary="List the current and future absences, with their shifts")
     async def list_absences(operator: Acting, offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> AbsenceList:
         reader, part = Actor.of(operator, operations.notifications.routing), slice(offset, offset + limit)
-        return await operations.absences.read(lambda situation: absence_list(situation, reader, part))
+        return await operations.absences.read(lambda situation: build_absence_list(situation, reader, part))
 
     @router.post(
-        f"{PATH}/preview", summary="Show the shifts of an absence; changes nothing", openapi_extra=body_of(AbsenceAsked)
+        f"{PATH}/preview",
+        summary="Show the shifts of an absence; changes nothing",
+        openapi_extra=build_model_body_schema(AbsenceAsked),
     )
     async def preview_absence(request: Request, operator: Acting) -> AbsenceOverview:
         actor = actor_of(operator)
         return await _answer(operations.absences.preview(actor, await read_as(AbsenceAsked, request)), actor)
 
-    @router.post(PATH, summary="Create an absence, and assign or request cover", openapi_extra=body_of(AbsenceAsked))
+    @router.post(
+        PATH,
+        summary="Create an absence, and assign or request cover",
+        openapi_extra=build_model_body_schema(AbsenceAsked),
+    )
     async def add_absence(request: Request, operator: Acting) -> AbsenceOverview:
         actor = actor_of(operator)
         return await _answer(operations.absences.add(actor, await read_as(AbsenceAsked, request)), actor)
@@ -69,7 +75,7 @@ def absences_router(operations: Operations) -> APIRouter:
     @router.post(
         f"{PATH}/{{absence_id}}/cover",
         summary="Take the uncovered shifts of an absence",
-        openapi_extra=body_of(CoverAsked, required=False),
+        openapi_extra=build_model_body_schema(CoverAsked, required=False),
         responses={**_UNKNOWN, 409: {"model": Problem, "description": "The shifts are already covered."}},
     )
     async def cover_absence(absence_id: AbsenceId, request: Request, operator: Acting) -> AbsenceOverview:
@@ -91,9 +97,9 @@ def absences_router(operations: Operations) -> APIRouter:
     return router
 
 
-async def _answer(change: Awaitable[Decision], actor: Actor, absence_id: str = "") -> AbsenceOverview:
+async def _answer(change: Awaitable[AbsenceDecision], actor: Actor, absence_id: str = "") -> AbsenceOverview:
     try:
-        return decided_overview(await change, actor)
+        return build_decided_absence_overview(await change, actor)
     except BadOverride as error:
         raise Refused(422, error.field, error.value, error.problem, error.remedy) from error
     except UnknownAbsence as error:

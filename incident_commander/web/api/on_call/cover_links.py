@@ -11,12 +11,12 @@ from incident_commander.oncall.duty.absences.requests import Actor, AlreadyCover
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.overrides import BadOverride
 from incident_commander.oncall.links import COVER_PATH, BadLink
-from incident_commander.web.views.card.cover import confirmation_page, cover_page, key_of
-from incident_commander.web.views.card.html import refusal_page
-from incident_commander.web.views.on_call.absences import absence_overview
+from incident_commander.web.views.card.cover import compute_warnings_key, render_cover_confirmation, render_cover_page
+from incident_commander.web.views.card.html import render_refusal_page
+from incident_commander.web.views.on_call.absences import build_absence_overview
 from incident_commander.web.views.operations import Operations
 
-from ..cards import card_response
+from ..cards import build_card_response
 from .absences import AbsenceId
 
 ROUTE = f"{COVER_PATH}/{{absence_id}}/{{token}}"
@@ -25,7 +25,7 @@ _Decline = Annotated[bool, Query(description="Decline the request, or give all s
 _Confirm = Annotated[str, Query(max_length=64, description="Identifies the warnings that the colleague has seen.")]
 
 
-def cover_links_router(operations: Operations) -> APIRouter:
+def build_cover_links_router(operations: Operations) -> APIRouter:
     """Create the routes for the links in requests for cover.
 
     `GET` only shows the shifts, because mail scanners and chat previews open links. `POST` takes or declines them.
@@ -60,16 +60,18 @@ async def _answer(operations: Operations, absence_id: str, token: str, button: _
     try:
         colleague = notifications.links.colleague(absence_id, token, people, operations.database.now())
         refusal, status = await _apply_button(operations, absence_id, colleague, button) if button else ("", 200)
-        absence = await operations.absences.read(lambda each: absence_overview(each, each.find(absence_id), Actor("")))
-        page = cover_page(absence, colleague, refusal)
+        absence = await operations.absences.read(
+            lambda each: build_absence_overview(each, each.find(absence_id), Actor(""))
+        )
+        page = render_cover_page(absence, colleague, refusal)
     except BadLink as error:
-        page, status = refusal_page("This link cannot be used", str(error)), 403
+        page, status = render_refusal_page("This link cannot be used", str(error)), 403
     except UnknownAbsence:
-        page, status = refusal_page("No cover is needed", "This absence was cancelled, or has ended."), 404
+        page, status = render_refusal_page("No cover is needed", "This absence was cancelled, or has ended."), 404
     except Unconfirmed as error:
         schedule, declines = (button.schedule, button.declines) if button else ("", False)
-        page, status = confirmation_page(error.reasons, schedule, gives_back=declines), 200
-    return await card_response(operations.database, page, status)
+        page, status = render_cover_confirmation(error.reasons, schedule, gives_back=declines), 200
+    return await build_card_response(operations.database, page, status)
 
 
 async def _apply_button(operations: Operations, absence_id: str, colleague: str, button: _Button) -> tuple[str, int]:
@@ -87,7 +89,7 @@ async def _apply_button(operations: Operations, absence_id: str, colleague: str,
         try:
             await change(())
         except Unconfirmed as error:
-            if key_of(error.reasons) != button.confirm:
+            if compute_warnings_key(error.reasons) != button.confirm:
                 raise
             await change(error.reasons)
     except AlreadyCovered as error:

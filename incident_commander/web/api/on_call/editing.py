@@ -8,23 +8,23 @@ from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
 from incident_commander.core.base import JsonObject, Value
-from incident_commander.oncall.duty.threads import computed
-from incident_commander.oncall.routes.documents import without_urls
+from incident_commander.oncall.duty.threads import compute_in_thread
+from incident_commander.oncall.routes.documents import redact_urls
 from incident_commander.oncall.routes.editor import (
     Outdated,
-    Preview,
     ReadOnly,
     Routes,
     RoutesEditor,
+    RoutesPreview,
     Unconfirmed,
-    imported,
+    parse_routes_toml,
 )
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from ..alerts.body import M, body_of, read_as
+from ..alerts.body import M, build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
-from .answers import answer
+from .answers import build_json_response
 
 PATH = "/api/on-call/routes"
 _CONFLICT = "The revision is outdated, the change needs a confirmation, or a routes file takes precedence."
@@ -57,58 +57,65 @@ class PreviewAsked(Value):
     labels: dict[str, str] | None = None
 
 
-def editing_router(editor: RoutesEditor) -> APIRouter:
+def build_editing_router(editor: RoutesEditor) -> APIRouter:
     """Create the routes under `/api/on-call/routes`."""
     router = APIRouter(tags=["on call"], responses=GUARDED | {409: {"model": Problem, "description": _CONFLICT}})
 
     @router.get(PATH, summary="The people, schedules and routes, with placeholders for URLs", response_model=Routes)
     async def current(_: Acting) -> Response:
-        return await answer(await editor.current())
+        return await build_json_response(await editor.current())
 
     @router.put(
         PATH,
         summary="Replace the people, schedules and routes",
         response_model=Routes,
-        openapi_extra=body_of(RoutesAsked),
+        openapi_extra=build_model_body_schema(RoutesAsked),
     )
     async def replace(request: Request, operator: Acting) -> Response:
         asked = await _read(RoutesAsked, request)
         with _refusals():
-            return await answer(
+            return await build_json_response(
                 await editor.replace(operator.name, asked.revision, asked.routes, confirm=asked.confirm)
             )
 
     @router.post(
         f"{PATH}/preview",
         summary="Show who would be paged",
-        response_model=Preview,
-        openapi_extra=body_of(PreviewAsked),
+        response_model=RoutesPreview,
+        openapi_extra=build_model_body_schema(PreviewAsked),
     )
     async def preview(request: Request, _: Acting) -> Response:
         asked = await _read(PreviewAsked, request)
         with _refusals():
-            document = asked.routes if asked.toml is None else await computed(partial(imported, asked.toml))
-            return await answer((await editor.review(document, asked.labels)).preview())
+            document = (
+                asked.routes if asked.toml is None else await compute_in_thread(partial(parse_routes_toml, asked.toml))
+            )
+            return await build_json_response((await editor.review(document, asked.labels)).preview())
 
     @router.post(
         f"{PATH}/undo",
         summary="Undo the last change to the routes",
         response_model=Routes,
-        openapi_extra=body_of(ChangeAsked),
+        openapi_extra=build_model_body_schema(ChangeAsked),
     )
     async def undo(request: Request, operator: Acting) -> Response:
         asked = await _read(ChangeAsked, request)
         with _refusals():
-            return await answer(await editor.undo(operator.name, asked.revision, confirm=asked.confirm))
+            return await build_json_response(await editor.undo(operator.name, asked.revision, confirm=asked.confirm))
 
     @router.post(
-        f"{PATH}/import", summary="Import a routes file", response_model=Routes, openapi_extra=body_of(ImportAsked)
+        f"{PATH}/import",
+        summary="Import a routes file",
+        response_model=Routes,
+        openapi_extra=build_model_body_schema(ImportAsked),
     )
     async def import_file(request: Request, operator: Acting) -> Response:
         asked = await _read(ImportAsked, request)
         with _refusals():
-            document = await computed(partial(imported, asked.toml))
-            return await answer(await editor.replace(operator.name, asked.revision, document, confirm=asked.confirm))
+            document = await compute_in_thread(partial(parse_routes_toml, asked.toml))
+            return await build_json_response(
+                await editor.replace(operator.name, asked.revision, document, confirm=asked.confirm)
+            )
 
     @router.get(f"{PATH}/export", summary="Export a routes file, with placeholders for URLs", response_class=Response)
     async def export(_: Acting) -> Response:
@@ -125,7 +132,7 @@ async def _read(model: type[M], request: Request) -> M:
         return await read_as(model, request)
     except Refused as error:
         fault = error.fault
-        raise Refused(error.status, without_urls(fault.field), "", without_urls(fault.problem), fault.remedy) from None
+        raise Refused(error.status, redact_urls(fault.field), "", redact_urls(fault.problem), fault.remedy) from None
 
 
 @contextmanager

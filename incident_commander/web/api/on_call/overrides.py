@@ -12,17 +12,19 @@ from incident_commander.oncall.duty.overrides import (
     UnknownOverride,
 )
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
 
-def overrides_router(overrides: Overrides) -> APIRouter:
+def build_overrides_router(overrides: Overrides) -> APIRouter:
     """Create the routes `POST /api/on-call/overrides` and `DELETE /api/on-call/overrides/{override_id}`."""
     router = APIRouter(tags=["on call"], responses=GUARDED)
 
     @router.post(
-        "/api/on-call/overrides", summary="Put a person on call for some time", openapi_extra=body_of(OverrideAsked)
+        "/api/on-call/overrides",
+        summary="Put a person on call for some time",
+        openapi_extra=build_model_body_schema(OverrideAsked),
     )
     async def add_override(request: Request, operator: Acting) -> OverrideChanged:
         try:

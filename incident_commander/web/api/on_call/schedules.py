@@ -5,17 +5,22 @@ from typing import Annotated
 
 from fastapi import APIRouter, Query, Response
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.store import Database
-from incident_commander.oncall.duty.subscriptions import opens, reset_subscriptions
-from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.duty.subscriptions import grants_calendar_access, reset_subscriptions
+from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.service import Notifications
-from incident_commander.web.views.on_call.export import calendar_of
-from incident_commander.web.views.on_call.overview import MAX_LISTED, SUBSCRIPTION_PATH, OnCallOverview, overview
+from incident_commander.web.views.on_call.export import export_shift_calendar
+from incident_commander.web.views.on_call.overview import (
+    MAX_LISTED,
+    SUBSCRIPTION_PATH,
+    OnCallOverview,
+    build_on_call_overview,
+)
 
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
-from .answers import answer
+from .answers import build_json_response
 
 _Schedule = Annotated[str, Query(max_length=300, description="Only the shifts of this schedule")]
 _Person = Annotated[str, Query(max_length=300, description="Only the shifts of this person")]
@@ -27,7 +32,7 @@ _CALENDAR: dict[int | str, dict[str, object]] = {
 }
 
 
-def schedules_router(database: Database, notifications: Notifications, server: str) -> APIRouter:
+def build_schedules_router(database: Database, notifications: Notifications, server: str) -> APIRouter:
     """Create the routes `GET /api/on-call` and its calendars.
 
     `server` is the URL at which calendar apps reach the API.
@@ -38,8 +43,10 @@ def schedules_router(database: Database, notifications: Notifications, server: s
         "/api/on-call", summary="Who is on call now, next and in the coming week", response_model=OnCallOverview
     )
     async def on_call(offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> Response:
-        found = await overview(database, notifications, server, utc_now(), slice(offset, offset + limit))
-        return await answer(found, for_viewer=True)
+        found = await build_on_call_overview(
+            database, notifications, server, get_utc_now(), slice(offset, offset + limit)
+        )
+        return await build_json_response(found, for_viewer=True)
 
     @router.get(
         "/api/on-call/calendar.ics", summary="Shifts as iCalendar", response_class=Response, responses=_CALENDAR
@@ -52,7 +59,9 @@ def schedules_router(database: Database, notifications: Notifications, server: s
             if name and name not in names:
                 raise Refused(404, field, name, f"there is no such {field}", "GET /api/on-call lists them")
         headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="on-call.ics"'}
-        written = await computed(partial(calendar_of, known.snapshot(), schedule, person, utc_now()), for_viewer=True)
+        written = await compute_in_thread(
+            partial(export_shift_calendar, known.snapshot(), schedule, person, get_utc_now()), for_viewer=True
+        )
         return Response(written, headers=headers, media_type="text/calendar")
 
     @router.get(
@@ -64,7 +73,7 @@ def schedules_router(database: Database, notifications: Notifications, server: s
     async def subscription(
         key: Annotated[str, Query(max_length=64)] = "", schedule: _Schedule = "", person: _Person = ""
     ) -> Response:
-        if not await opens(database, key, schedule, person):
+        if not await grants_calendar_access(database, key, schedule, person):
             raise Refused(403, "key", "", "the key is wrong or was reset", "copy the address from /ops/on-call again")
         return await calendar(schedule, person)
 

@@ -10,18 +10,26 @@ from fastapi.responses import JSONResponse
 from pydantic import JsonValue
 
 from incident_commander.alerts import BadAlert
-from incident_commander.alerts.opsgenie.actions import IdentifierType, OwnAlerts, id_of
-from incident_commander.alerts.opsgenie.alerts import ALIAS, fields_of, read_alert, tiny_id
-from incident_commander.alerts.parsing.fields import as_text, read_object
+from incident_commander.alerts.opsgenie.actions import IdentifierType, OwnAlerts, build_opsgenie_id
+from incident_commander.alerts.opsgenie.alerts import ALIAS, build_opsgenie_fields, compute_tiny_id, read_alert
+from incident_commander.alerts.parsing.fields import convert_json_to_text, read_object
 from incident_commander.core.alert import Alert, Severity
 from incident_commander.core.base import Fingerprint, JsonObject
 from incident_commander.core.store import StoredAlert
 
 from ..alerts.body import read_json
-from ..alerts.requests import any_body, read_alerts, report_failed
+from ..alerts.requests import build_alert_body_schema, read_alerts, report_unstored_alerts
 from ..problems import Refused
 from ..services import ApiServices
-from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, key_team_of, not_served, unescaped
+from .protocol import (
+    RESPONSES,
+    OpsgenieAnswer,
+    build_opsgenie_response,
+    build_unsupported_error,
+    decode_path_parameter,
+    find_key_team,
+    hash_caller_key,
+)
 from .request_ids import ACTIONS, NO_ALERT, RESULTS, RequestId
 
 _POSTED = ("close", "acknowledge", "notes", "tags", "details")
@@ -48,33 +56,37 @@ _ALERT: JsonValue = {
     },
     "example": {"message": "One checkout in ten fails", "alias": "checkout/errors", "entity": "checkout"},
 }
-_ACTION = any_body("The field that the action needs, and a `note`.", {"type": "object", "properties": _FIELDS})
+_ACTION = build_alert_body_schema(
+    "The field that the action needs, and a `note`.", {"type": "object", "properties": _FIELDS}
+)
 
 
-def alerts_router(services: ApiServices) -> APIRouter:
+def build_opsgenie_alerts_router(services: ApiServices) -> APIRouter:
     """Create the routes that create, read and update the alerts that belong to the caller's API key."""
     router = APIRouter(prefix="/v2/alerts", tags=["Opsgenie"], responses=RESPONSES)
 
     def own(request: Request) -> OwnAlerts:
-        return OwnAlerts(services.intake, services.database, key_of(request))
+        return OwnAlerts(services.intake, services.database, hash_caller_key(request))
 
-    @router.post("", status_code=202, response_model=OpsgenieAnswer, openapi_extra=any_body("An alert.", _ALERT))
+    @router.post(
+        "", status_code=202, response_model=OpsgenieAnswer, openapi_extra=build_alert_body_schema("An alert.", _ALERT)
+    )
     async def create_alert(request: Request) -> JSONResponse:
         """Create an alert, or update the open alert that has the same alias."""
         notes: list[str] = []
 
         def parse(body: JsonValue) -> Alert:
             fields = read_object(body, "body")
-            alias = as_text(fields.get("alias")).strip() or str(uuid.uuid4())
+            alias = convert_json_to_text(fields.get("alias")).strip() or str(uuid.uuid4())
             return read_alert(
-                fields | {"alias": alias}, key_of(request), datetime.now(UTC), notes, key_team_of(request)
+                fields | {"alias": alias}, hash_caller_key(request), datetime.now(UTC), notes, find_key_team(request)
             )
 
         alert = await read_alerts(request, services, parse)
         if failed := (await services.intake.accept((alert,))).failed:
-            report_failed(request, services, failed)
+            report_unstored_alerts(request, services, failed)
             raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
-        return _accepted(request, alert.fingerprint, "create", "done", *notes)
+        return _build_accepted_response(request, alert.fingerprint, "create", "done", *notes)
 
     @router.get("/requests/{request_id}", response_model=OpsgenieAnswer)
     async def request_status(request: Request, request_id: str) -> JSONResponse:
@@ -89,35 +101,37 @@ def alerts_router(services: ApiServices) -> APIRouter:
             "action": ACTIONS[asked.action][0],
             "status": asked.status,
             "processedAt": _time(asked.at),
-            "integrationId": key_of(request)[:12],
-            "alertId": id_of(stored.alert) if stored else "",
+            "integrationId": hash_caller_key(request)[:12],
+            "alertId": build_opsgenie_id(stored.alert) if stored else "",
             "alias": stored.alert.as_sent.annotations[ALIAS] if stored else "",
         }
-        return answered(request, 200, data=data)
+        return build_opsgenie_response(request, 200, data=data)
 
     @router.get("/{identifier:path}", response_model=OpsgenieAnswer)
     async def get_alert(request: Request, identifier: str, kind: _Type = "id") -> JSONResponse:
         """Get an alert. A lookup by alias or tiny ID finds only open alerts."""
-        stored = await own(request).find(unescaped(identifier), _identifier_type(kind))
+        stored = await own(request).find(decode_path_parameter(identifier), _identifier_type(kind))
         if stored is None:
             remedy = "use the API key that created the alert, and identifierType=alias for an alias"
-            raise Refused(404, "identifier", unescaped(identifier), "there is no such alert", remedy)
+            raise Refused(404, "identifier", decode_path_parameter(identifier), "there is no such alert", remedy)
         async with services.database.read() as unit:
             incident = await unit.incidents.find(stored.incident_id) if stored.incident_id else None
-        return answered(request, 200, data=_shown(stored, acknowledged=bool(incident and incident.taken_by)))
+        return build_opsgenie_response(
+            request, 200, data=_shown(stored, acknowledged=bool(incident and incident.taken_by))
+        )
 
     @router.post("/{identifier:path}/{action}", status_code=202, response_model=OpsgenieAnswer, openapi_extra=_ACTION)
     async def act_on_alert(request: Request, identifier: str, action: _Posted, kind: _Type = "id") -> JSONResponse:
         """Close or acknowledge an alert, or add a note, tags or details."""
         if action not in _POSTED:
-            raise not_served(request)
+            raise build_unsupported_error(request)
         return await _act(request, own(request), identifier, _identifier_type(kind), action)
 
     @router.put("/{identifier:path}/{action}", status_code=202, response_model=OpsgenieAnswer, openapi_extra=_ACTION)
     async def update_alert(request: Request, identifier: str, action: _Put, kind: _Type = "id") -> JSONResponse:
         """Replace the message, description or priority of an alert."""
         if action not in _PUT:
-            raise not_served(request)
+            raise build_unsupported_error(request)
         return await _act(request, own(request), identifier, _identifier_type(kind), action)
 
     return router
@@ -125,15 +139,15 @@ def alerts_router(services: ApiServices) -> APIRouter:
 
 async def _act(request: Request, own: OwnAlerts, identifier: str, kind: IdentifierType, action: str) -> JSONResponse:
     body = read_object(await read_json(request, {}) or {}, "body")
-    user, note = as_text(body.get("user")), as_text(body.get("note")).strip()
+    user, note = convert_json_to_text(body.get("user")), convert_json_to_text(body.get("note")).strip()
     needed = "note" if action == "notes" else action
     if needed in ("note", "tags", "details", "message", "priority") and not body.get(needed):
         raise BadAlert(needed, body.get(needed), "this is missing", "send a value that is not empty")
-    stored = await own.find(unescaped(identifier), kind)
+    stored = await own.find(decode_path_parameter(identifier), kind)
     if stored is None:
-        return _accepted(request, NO_ALERT, action, "noalias" if kind == "alias" else "unknown")
+        return _build_accepted_response(request, NO_ALERT, action, "noalias" if kind == "alias" else "unknown")
     if stored.alert.status != "firing" and action != "notes":
-        return _accepted(request, stored.alert.fingerprint, action, "closed")
+        return _build_accepted_response(request, stored.alert.fingerprint, action, "closed")
     result = "done"
     if action == "close":
         await own.close(stored)
@@ -143,7 +157,7 @@ async def _act(request: Request, own: OwnAlerts, identifier: str, kind: Identifi
         await own.change(stored, _setting(action, body.get(action)))
     if note:
         await own.note(stored, user, note)
-    return _accepted(request, stored.alert.fingerprint, action, result)
+    return _build_accepted_response(request, stored.alert.fingerprint, action, result)
 
 
 def _setting(field: str, value: JsonValue) -> Callable[[JsonObject], JsonObject]:
@@ -163,7 +177,9 @@ def _setting(field: str, value: JsonValue) -> Callable[[JsonObject], JsonObject]
     return changed
 
 
-def _accepted(request: Request, alert: Fingerprint, action: str, result: str, *notes: str) -> JSONResponse:
+def _build_accepted_response(
+    request: Request, alert: Fingerprint, action: str, result: str, *notes: str
+) -> JSONResponse:
     """Return a 202 response.
 
     As in Opsgenie, the status is 202 even if the alert is unknown. The failure is reported only when the client asks
@@ -171,7 +187,7 @@ def _accepted(request: Request, alert: Fingerprint, action: str, result: str, *n
     """
     done = RequestId(alert, action, result, datetime.now(UTC))
     remarks: list[JsonValue] = [*notes] if result == "done" else [done.status]
-    return answered(request, 202, result="Request will be processed", requestId=str(done), notes=remarks)
+    return build_opsgenie_response(request, 202, result="Request will be processed", requestId=str(done), notes=remarks)
 
 
 def _identifier_type(sent: str) -> IdentifierType:
@@ -181,14 +197,14 @@ def _identifier_type(sent: str) -> IdentifierType:
 
 
 def _shown(stored: StoredAlert, *, acknowledged: bool) -> JsonObject:
-    alert, fields = stored.alert, fields_of(stored.alert)
+    alert, fields = stored.alert, build_opsgenie_fields(stored.alert)
     updated = _time(max(report.last_received_at for report in stored.doors))
-    priority = as_text(fields["priority"]).upper()
+    priority = convert_json_to_text(fields["priority"]).upper()
     responders = fields["responders"] if isinstance(fields["responders"], list) else []
     return {
         **{name: value for name, value in fields.items() if name != "note"},
-        "id": id_of(alert),
-        "tinyId": tiny_id(alert.fingerprint),
+        "id": build_opsgenie_id(alert),
+        "tinyId": compute_tiny_id(alert.fingerprint),
         "status": "open" if alert.status == "firing" else "closed",
         "acknowledged": acknowledged,
         "isSeen": acknowledged,

@@ -14,8 +14,8 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.routing import Route
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from ..problems import Problem, answer
-from .protocol import BEGAN, common_fields, not_served
+from ..problems import Problem, build_error_response
+from .protocol import BEGAN, build_common_fields, build_unsupported_error
 
 _SERVED = re.compile(r"(?:/+jsm/ops/integration)?/+v2/+(alerts|heartbeats)(/.*)?", re.DOTALL)
 """Matches the supported Opsgenie paths, with or without the prefix that Jira Service Management adds."""
@@ -46,10 +46,12 @@ class OpsgeniePaths:
         if scope["method"] == "HEAD" and path.endswith("/ping"):
             scope["method"] = "GET"
         if not allowed or (scope["method"] == "GET" and _OF_ALERTS.fullmatch(path)):
-            await answer(404, not_served(Request(scope)).fault)(scope, receive, send)
+            await build_error_response(404, build_unsupported_error(Request(scope)).fault)(scope, receive, send)
         elif scope["method"] not in allowed:
             headers = {"Allow": ", ".join(sorted(allowed))}
-            await answer(405, not_served(Request(scope), 405).fault, headers)(scope, receive, send)
+            await build_error_response(405, build_unsupported_error(Request(scope), 405).fault, headers)(
+                scope, receive, send
+            )
         else:
             await self._app(scope, receive, send)
 
@@ -83,7 +85,7 @@ def _with_opsgenie_errors(scope: Scope, send: Send) -> Send:
             value = f" (it is {fault.value})" if fault.value else ""
             sentence = f"{fault.field}: {fault.problem}{value}; {fault.remedy}"
             fields = {"message": sentence, "errors": {fault.field: sentence}, "error": fault.model_dump()}
-            message = {**message, "body": json.dumps(fields | common_fields(scope)).encode()}
+            message = {**message, "body": json.dumps(fields | build_common_fields(scope)).encode()}
             MutableHeaders(scope=start)["content-length"] = str(len(message["body"]))
             await send(start)
         await send(message)

@@ -9,8 +9,8 @@ from fastapi.responses import JSONResponse
 from pydantic import BaseModel, JsonValue
 from starlette.types import Scope
 
-from incident_commander.alerts import integration
-from incident_commander.core.access.senders import api_key
+from incident_commander.alerts import hash_routing_key
+from incident_commander.core.access.senders import read_opsgenie_api_key
 from incident_commander.core.base import Digest, JsonObject
 
 from ..guards.gate import KEY_NAME
@@ -51,33 +51,33 @@ RESPONSES: dict[int | str, dict[str, object]] = {
 }
 
 
-def key_of(request: Request) -> Digest:
+def hash_caller_key(request: Request) -> Digest:
     """Return the SHA-256 hash of the caller's API key. A missing key is hashed as the empty string."""
-    return integration(api_key(request))
+    return hash_routing_key(read_opsgenie_api_key(request))
 
 
-def key_team_of(request: Request) -> str:
+def find_key_team(request: Request) -> str:
     """Return the team that owns the caller's API key, if its name in IC_ALERT_SECRETS has the form `TEAM/SENDER`."""
     team, slash, _ = str(request.scope.get(KEY_NAME, "")).partition("/")
     return team if slash else ""
 
 
-def unescaped(parameter: str) -> str:
+def decode_path_parameter(parameter: str) -> str:
     """Decode a path parameter, which `OpsgeniePaths` leaves URL-encoded."""
     return unquote(parameter)
 
 
-def answered(request: Request, status: int, **fields: JsonValue) -> JSONResponse:
+def build_opsgenie_response(request: Request, status: int, **fields: JsonValue) -> JSONResponse:
     """Return a response in Opsgenie's format, with the given fields of `OpsgenieAnswer`."""
-    return JSONResponse(common_fields(request.scope) | fields, status)
+    return JSONResponse(build_common_fields(request.scope) | fields, status)
 
 
-def common_fields(scope: Scope) -> JsonObject:
+def build_common_fields(scope: Scope) -> JsonObject:
     """Return the fields that every response has."""
     return {"took": round(time.monotonic() - scope[BEGAN], 3), "requestId": str(uuid.uuid4())}
 
 
-def not_served(request: Request, status: int = 404) -> Refused:
+def build_unsupported_error(request: Request, status: int = 404) -> Refused:
     """Return the error for an Opsgenie endpoint that is not supported."""
     asked = f"{request.method} {request.scope['path']}"
     return Refused(status, "request", asked, "this part of Opsgenie's API is not supported", _SERVED)

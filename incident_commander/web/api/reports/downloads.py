@@ -7,8 +7,8 @@ from typing import Literal
 
 from fastapi import Response
 
-from incident_commander.web.views.reports.figure import Figure
-from incident_commander.web.views.reports.pdf import TooLong, markdown_as_pdf
+from incident_commander.web.views.reports.figure import PostmortemFigure
+from incident_commander.web.views.reports.pdf import TooLong, convert_markdown_to_pdf
 
 from ..problems import Refused
 
@@ -23,13 +23,15 @@ response needs.
 """
 
 
-async def download(markdown: str, name: str, file_format: FileFormat, figure: Figure | None = None) -> Response:
+async def build_download_response(
+    markdown: str, name: str, file_format: FileFormat, figure: PostmortemFigure | None = None
+) -> Response:
     """Return the report as a file download. `name` has no extension. The figure is included only in a PDF."""
     headers = {"Content-Disposition": f'attachment; filename="{re.sub(r"[^A-Za-z0-9.-]+", "-", name)}.{file_format}"'}
     if file_format == "md":
         return Response(markdown, media_type="text/markdown", headers=headers)
     try:
-        pdf = await asyncio.get_running_loop().run_in_executor(_TYPESETTER, markdown_as_pdf, markdown, figure)
+        pdf = await asyncio.get_running_loop().run_in_executor(_TYPESETTER, convert_markdown_to_pdf, markdown, figure)
     except TooLong as error:
         raise Refused(409, "format", file_format, str(error), "download it as Markdown") from error
     return Response(pdf, media_type="application/pdf", headers=headers)

@@ -6,28 +6,30 @@ from fastapi import APIRouter, Query, Request, Response
 
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.people.requests import PostmortemAsked
-from incident_commander.web.views.reports.executive import ExecutiveReport, edit_executive_report, executive_report
+from incident_commander.web.views.reports.executive import ExecutiveReport, edit_executive_report, load_executive_report
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
-from ..results import WindowQuery, period
+from ..results import WindowQuery, parse_requested_period
 from ..services import ApiServices
-from .downloads import FILES, FileFormat, download
+from .downloads import FILES, FileFormat, build_download_response
 
 _PATH = "/api/reports/executive"
 _VersionQuery = Annotated[int | None, Query(ge=0, description="0 is the generated text; without it, the newest.")]
 _EstimateQuery = Annotated[bool, Query(description="Include costs that are estimated from industry default prices.")]
 
 
-def executive_router(services: ApiServices) -> APIRouter:
+def build_executive_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET` and `POST /api/reports/executive`, and its `/versions`."""
     router = APIRouter(tags=["results"], responses={status: {"model": Problem} for status in (409, 422, 503)})
 
     async def report(window: str, version: int | None = None, estimate: bool = False) -> ExecutiveReport:
         results = services.operations.results
         try:
-            return await executive_report(services.database, results, period(window), version, estimate=estimate)
+            return await load_executive_report(
+                services.database, results, parse_requested_period(window), version, estimate=estimate
+            )
         except NotPossible as error:
             raise Refused(404, "version", version, str(error), f"GET {_PATH}/versions lists them") from error
 
@@ -44,7 +46,7 @@ def executive_router(services: ApiServices) -> APIRouter:
         estimate: _EstimateQuery = False,
     ) -> Response:
         found = await report(window, version, estimate)
-        return await download(found.markdown, f"executive-report-{found.period.name}", format)
+        return await build_download_response(found.markdown, f"executive-report-{found.period.name}", format)
 
     @router.get(f"{_PATH}/versions", summary="The newest version of the executive report, and all its edits")
     async def executive_versions(window: WindowQuery = "month") -> ExecutiveReport:
@@ -54,10 +56,10 @@ def executive_router(services: ApiServices) -> APIRouter:
         _PATH,
         responses=GUARDED,
         summary="Save an edited version of the executive report; earlier versions remain",
-        openapi_extra=body_of(PostmortemAsked),
+        openapi_extra=build_model_body_schema(PostmortemAsked),
     )
     async def edit_executive(request: Request, operator: Acting, window: WindowQuery = "month") -> ExecutiveReport:
-        chosen, asked = period(window), await read_as(PostmortemAsked, request)
+        chosen, asked = parse_requested_period(window), await read_as(PostmortemAsked, request)
         try:
             await edit_executive_report(services.database, chosen, operator.name, asked)
         except NotPossible as error:

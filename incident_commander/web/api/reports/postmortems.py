@@ -12,14 +12,19 @@ from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.people.versions import Version
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.web.views.limited import record_within
-from incident_commander.web.views.reports.postmortems import Audience, load_with_figure, pins_of, postmortem_of
+from incident_commander.web.views.reports.postmortems import (
+    Audience,
+    load_postmortem,
+    load_visible_pins,
+    load_with_figure,
+)
 from incident_commander.web.views.reports.status.file import StatusFile
 
-from ..alerts.body import body_of, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..incidents.people import REFUSALS
 from ..incidents.routes import IncidentKey
 from ..operators import Acting
-from .downloads import FILES, FileFormat, download
+from .downloads import FILES, FileFormat, build_download_response
 
 
 class Versions(BaseModel):
@@ -28,7 +33,7 @@ class Versions(BaseModel):
     versions: tuple[Version, ...]
 
 
-def postmortems_router(database: Database, status: StatusFile | None) -> APIRouter:
+def build_postmortems_router(database: Database, status: StatusFile | None) -> APIRouter:
     """Create the routes below `/api/incidents/{incident_id}/postmortem`."""
     router = APIRouter(prefix="/api/incidents/{incident_id}/postmortem", tags=["incidents"], responses=REFUSALS)
 
@@ -43,17 +48,17 @@ def postmortems_router(database: Database, status: StatusFile | None) -> APIRout
         record, figure = await load_with_figure(database, IncidentId(incident_id))
         within = request.user.rights.within("read")
         visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
-        pins = await pins_of(database, IncidentId(incident_id), within)
-        shown = postmortem_of(visible, audience, status, version, pins, figure)
+        pins = await load_visible_pins(database, IncidentId(incident_id), within)
+        shown = load_postmortem(visible, audience, status, version, pins, figure)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
-        return await download(shown.markdown, name, format, None if audience == "public" else figure)
+        return await build_download_response(shown.markdown, name, format, None if audience == "public" else figure)
 
     @router.get("/versions", summary="Every edit of the postmortem")
     async def versions(incident_id: IncidentKey, audience: Audience = "internal") -> Versions:
         record = await load_record(database, IncidentId(incident_id))
-        return Versions(versions=postmortem_of(record, audience, status).versions)
+        return Versions(versions=load_postmortem(record, audience, status).versions)
 
-    @router.post("/public", summary=publish_postmortem.__doc__, openapi_extra=body_of(PostmortemAsked))
+    @router.post("/public", summary=publish_postmortem.__doc__, openapi_extra=build_model_body_schema(PostmortemAsked))
     async def publish(incident_id: IncidentKey, request: Request, operator: Acting) -> Versions:
         asked = await read_as(PostmortemAsked, request)
         await publish_postmortem(database, IncidentId(incident_id), operator.name, asked)

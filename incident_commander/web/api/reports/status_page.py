@@ -14,7 +14,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from incident_commander.core.store import Database, DatabaseClosed
 from incident_commander.web.views.reports.status.file import StatusFile
 from incident_commander.web.views.reports.status.history import read_status
-from incident_commander.web.views.reports.status.site import INDEX, site
+from incident_commander.web.views.reports.status.site import INDEX, build_status_site
 
 from ..problems import Problem
 
@@ -48,13 +48,13 @@ class _CachedSite:
     async def _read(self) -> dict[str, bytes] | None:
         try:
             async with asyncio.timeout(_PATIENCE_SECONDS), self._database.read() as unit:
-                return site(await read_status(unit, self._file, datetime.now(UTC)))
+                return build_status_site(await read_status(unit, self._file, datetime.now(UTC)))
         except (SQLAlchemyError, DatabaseClosed, OSError) as error:
             _log.error("the status page cannot be read: %r", error)
             return None
 
 
-def status_page_router(database: Database, file: StatusFile | None) -> APIRouter:
+def build_status_page_router(database: Database, file: StatusFile | None) -> APIRouter:
     """Create the routes for `/status/` and its files. The routes return 404 if no status file is configured."""
     router, cached = APIRouter(tags=["status page"]), _CachedSite(database, file) if file else None
 

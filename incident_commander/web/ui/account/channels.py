@@ -3,11 +3,11 @@
 import reflex as rx
 from reflex.event import EventHandler, passthrough_event_spec
 
-from incident_commander.oncall.personal.service import LONGEST_NAME
+from incident_commander.oncall.personal.service import MAX_NAME_LENGTH
 
-from ..components.dialogs import opener
-from ..components.operator import checkbox, field, form_dialog, hidden
-from ..components.panels import empty, muted, panel, rows
+from ..components.dialogs import render_dialog_button
+from ..components.operator import render_checkbox, render_form_dialog, render_hidden_field, render_text_field
+from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
 from .channels_state import CONTROL, ChannelsState, Form, PersonalRow
 
 
@@ -21,21 +21,21 @@ class AddDevice(rx.Component):
     on_subscribed: rx.EventHandler[passthrough_event_spec(Form)]  # type: ignore[type-arg, valid-type]
 
 
-def personal_channels(aside: rx.Component) -> rx.Component:
+def render_personal_channels(aside: rx.Component) -> rx.Component:
     """Render the viewer's devices and addresses."""
-    return panel(
+    return render_panel(
         "How you are paged",
-        channel_warnings(),
-        channel_rows(empty("You have no personal channels yet.")),
-        only_push_warning(),
-        channel_adders(),
-        personal_channel_dialogs(),
+        render_channel_warnings(),
+        render_channel_rows(render_empty_state("You have no personal channels yet.")),
+        render_only_push_warning(),
+        render_add_channel_buttons(),
+        render_channel_dialogs(),
         name="personal-channels",
         aside=aside,
     )
 
 
-def channel_warnings() -> rx.Component:
+def render_channel_warnings() -> rx.Component:
     """Render whether the viewer's channels get pages, and the devices that have expired."""
     return rx.fragment(
         rx.cond(ChannelsState.warning != "", rx.el.p(ChannelsState.warning, class_name="problem")),
@@ -47,16 +47,16 @@ def channel_warnings() -> rx.Component:
                 class_name="caution",
             ),
         ),
-        rx.cond(ChannelsState.expired, rows(ChannelsState.expired, _expired)),
+        rx.cond(ChannelsState.expired, render_rows(ChannelsState.expired, _render_expired_device)),
     )
 
 
-def channel_rows(otherwise: rx.Component) -> rx.Component:
+def render_channel_rows(otherwise: rx.Component) -> rx.Component:
     """Render the viewer's working channels, each with the buttons that test and remove it."""
-    return rows(ChannelsState.channels, _channel, otherwise)
+    return render_rows(ChannelsState.channels, _channel, otherwise)
 
 
-def only_push_warning() -> rx.Component:
+def render_only_push_warning() -> rx.Component:
     """Render the advice to add a channel that overrides Do Not Disturb."""
     return rx.el.p(
         "Push notifications cannot override Do Not Disturb. Add a second channel that can wake you, such as a call.",
@@ -65,7 +65,7 @@ def only_push_warning() -> rx.Component:
     )
 
 
-def channel_adders() -> rx.Component:
+def render_add_channel_buttons() -> rx.Component:
     """Render the buttons that add this device, a number or an address."""
     return rx.el.div(
         AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device),
@@ -74,66 +74,70 @@ def channel_adders() -> rx.Component:
     )
 
 
-def personal_channel_dialogs() -> rx.Component:
-    """Render the dialogs that the buttons of `channel_rows` and `channel_adders` open."""
+def render_channel_dialogs() -> rx.Component:
+    """Render the dialogs that the buttons of `render_channel_rows` and `render_add_channel_buttons` open."""
     return rx.fragment(
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "address",
             "Save number or address",
             ChannelsState.add_address,
-            field("Channel", "template", read_only=True),
-            field("Your number or address", "recipient", required=True, max_length=254, auto_capitalize="none"),
-            muted("If this is a phone number, begin with its country code, such as +1."),
+            render_text_field("Channel", "template", read_only=True),
+            render_text_field(
+                "Your number or address", "recipient", required=True, max_length=254, auto_capitalize="none"
+            ),
+            render_muted_text("If this is a phone number, begin with its country code, such as +1."),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "last-channel",
             "Remove your last channel",
             ChannelsState.remove,
             rx.el.input(type="hidden", name="id"),
-            hidden("confirmed", "yes"),
+            render_hidden_field("confirmed", "yes"),
             rx.el.p("You may no longer be paged. Only channels that an admin added for you will remain."),
         ),
     )
 
 
-def channel_templates() -> rx.Component:
+def render_channel_templates() -> rx.Component:
     """Render the channel templates, for admins."""
-    return panel(
+    return render_panel(
         "Channel templates",
-        rows(
+        render_rows(
             ChannelsState.templates,
             _template,
-            empty(
+            render_empty_state(
                 "A template lets people add their own number or address on a service. To use Twilio or a mail "
                 "server, connect it on the On call page."
             ),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "template",
             "Save template",
             ChannelsState.put_template,
-            field("Template name", "name", required=True, max_length=LONGEST_NAME, placeholder="SMS"),
-            field("Apprise URL", "url", type="password", required=True),
-            muted(
+            render_text_field("Template name", "name", required=True, max_length=MAX_NAME_LENGTH, placeholder="SMS"),
+            render_text_field("Apprise URL", "url", type="password", required=True),
+            render_muted_text(
                 "Put {phone}, {email} or {id} in place of the recipient, as in ",
                 rx.el.code("twilio://SID:TOKEN@+14155550100/{phone}"),
                 ". The URL is never shown again.",
             ),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "remove-template",
             "Remove template",
             ChannelsState.remove_template,
-            field("Template name", "name", read_only=True),
-            muted("This also removes the numbers and addresses that people added to their accounts for it."),
-            checkbox("Remove it even if it is somebody's last channel", name="confirmed"),
+            render_text_field("Template name", "name", read_only=True),
+            render_muted_text(
+                "This also removes the numbers and addresses that people added to their accounts for it."
+            ),
+            render_checkbox("Remove it even if it is somebody's last channel", name="confirmed"),
         ),
         name="channel-templates",
-        aside=opener("New template", "template", name=""),
+        aside=render_dialog_button("New template", "template", name=""),
     )
 
 
@@ -145,30 +149,30 @@ def _channel(row: PersonalRow) -> rx.Component:
         rx.cond(
             rx.Var.create(ChannelsState.channels).length() > 1,
             _button(row, "Remove", ChannelsState.remove),
-            opener("Remove", "last-channel", id=row.id),
+            render_dialog_button("Remove", "last-channel", id=row.id),
         ),
     )
 
 
-def _expired(row: PersonalRow) -> rx.Component:
+def _render_expired_device(row: PersonalRow) -> rx.Component:
     return _row(row.name, row.detail, _button(row, "Remove", ChannelsState.remove), style="problem")
 
 
 def _button(row: PersonalRow, label: str, handler: EventHandler) -> rx.Component:
     send = rx.el.button(label, type="submit", class_name="secondary")
-    return rx.el.form(hidden("id", row.id), send, on_submit=handler)
+    return rx.el.form(render_hidden_field("id", row.id), send, on_submit=handler)
 
 
 def _address_opener(row: PersonalRow) -> rx.Component:
-    return opener(f"Add {row.name}", "address", template=row.name)
+    return render_dialog_button(f"Add {row.name}", "address", template=row.name)
 
 
 def _template(row: PersonalRow) -> rx.Component:
     return _row(
         row.name,
         f"Each person enters their {row.detail}.",
-        opener("Change URL", "template", name=row.name),
-        opener("Remove", "remove-template", name=row.name),
+        render_dialog_button("Change URL", "template", name=row.name),
+        render_dialog_button("Remove", "remove-template", name=row.name),
     )
 
 

@@ -8,11 +8,11 @@ from incident_commander.core.base import Value
 from incident_commander.oncall.channels import BadChannel
 from incident_commander.oncall.channels.web_push import Subscription
 from incident_commander.oncall.personal.service import PersonalChannels
-from incident_commander.oncall.personal.stored import Address
+from incident_commander.oncall.personal.stored import PersonalAddress
 from incident_commander.web.views.operations import Operations
 
-from ..operator import CALLER, TOAST, OperatorState, act, answers_in
-from ..services import NotRunning, running
+from ..operator import CALLER, TOAST, OperatorState, read_form_answers, run_control
+from ..services import NotRunning, get_running_services
 
 CONTROL = f"{TOAST}channels"
 Form = dict[str, str]
@@ -49,7 +49,7 @@ class ChannelsState(OperatorState):
     async def enter(self) -> None:
         """Load the data that the viewer may see."""
         try:
-            await self._read(running().operations.personal_channels)
+            await self._read(get_running_services().operations.personal_channels)
         except NotRunning as error:
             self.warning = f"Your channels cannot be shown: {error}."
 
@@ -122,7 +122,9 @@ class ChannelsState(OperatorState):
             await channels.load()
         entries = channels.entries(who.name) if who.has_account else ()
         self.channels = [
-            PersonalRow(id=each.id, name=each.name, detail=each.recipient if isinstance(each, Address) else "Push")
+            PersonalRow(
+                id=each.id, name=each.name, detail=each.recipient if isinstance(each, PersonalAddress) else "Push"
+            )
             for each in entries
         ]
         expired = channels.expired(who.name) if who.has_account else ()
@@ -131,7 +133,7 @@ class ChannelsState(OperatorState):
             PersonalRow(id=each.name, name=each.name, detail=each.asks_for)
             for each in (channels.templates.values() if may_see else ())
         ]
-        self.only_push = bool(entries) and not any(isinstance(each, Address) for each in entries)
+        self.only_push = bool(entries) and not any(isinstance(each, PersonalAddress) for each in entries)
         self.person = ", ".join(channels.people(who.name)) if who.has_account else ""
         self.push_key = await channels.public_key() if who.has_account else ""
         unreadable = "Some saved channels cannot be decrypted. If one of yours is missing, add it again."
@@ -142,11 +144,11 @@ async def _apply(
     state: ChannelsState, form: Form, change: Callable[[PersonalChannels, str, Form], Awaitable[str]]
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
-        fields = answers_in(form)
+        fields = read_form_answers(form)
         try:
             return await change(operations.personal_channels, by, fields)
         finally:  # a test that fails can remove an expired device
             async with state:
                 await state._read(operations.personal_channels)
 
-    await act(state, CONTROL, work)
+    await run_control(state, CONTROL, work)

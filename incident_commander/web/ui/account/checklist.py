@@ -3,40 +3,46 @@
 import reflex as rx
 
 from incident_commander.core.access.overview import ACCOUNT_PATH
-from incident_commander.web.views.setup.readiness import Readiness, readiness_of
+from incident_commander.web.views.setup.readiness import ViewerReadiness, check_account_readiness
 
 from ..components.browser import StaySignedIn
-from ..components.icons import icon
-from ..components.panels import muted
+from ..components.icons import render_icon
+from ..components.panels import render_muted_text
 from ..operator import CALLER, OperatorState
-from ..services import NotRunning, access, running
-from .channels import channel_adders, channel_rows, channel_warnings, only_push_warning, personal_channel_dialogs
+from ..services import NotRunning, get_access_service, get_running_services
+from .channels import (
+    render_add_channel_buttons,
+    render_channel_dialogs,
+    render_channel_rows,
+    render_channel_warnings,
+    render_only_push_warning,
+)
 from .channels_state import ChannelsState
-from .phone import phone_sign_in
+from .phone import render_phone_sign_in
 
 
 class ChecklistState(rx.State):
     """The viewer's session and right to approve. Their channels are in `ChannelsState`."""
 
-    readiness: Readiness = Readiness()
+    readiness: ViewerReadiness = ViewerReadiness()
 
     @rx.event()
     async def look(self) -> None:
         """Load the facts of the checklist."""
         try:
-            policy = running().operations.setup.connections.environment.policy
+            policy = get_running_services().operations.setup.connections.environment.policy
         except NotRunning:  # the first step says so
-            self.readiness = Readiness()
+            self.readiness = ViewerReadiness()
             return
-        self.readiness = await readiness_of(access().identity, policy, CALLER.get())
+        self.readiness = await check_account_readiness(get_access_service().identity, policy, CALLER.get())
 
 
-def checklist() -> rx.Component:
+def render_account_checklist() -> rx.Component:
     """Render the four steps, each with its state."""
     readiness, has_channel = ChecklistState.readiness, rx.Var.create(ChannelsState.channels).bool()
     return rx.el.div(
         rx.el.header(rx.el.h1("Get ready to be on call"), class_name="page-title"),
-        muted(
+        render_muted_text(
             "You are signed in as ",
             rx.el.strong(OperatorState.operator),
             ". Complete these steps on the device that should wake you.",
@@ -45,27 +51,29 @@ def checklist() -> rx.Component:
             "Add a device",
             "device",
             has_channel & (ChannelsState.person != ""),
-            channel_warnings(),
-            channel_adders(),
-            rx.cond(ChannelsState.only_push, only_push_warning()),
+            render_channel_warnings(),
+            render_add_channel_buttons(),
+            rx.cond(ChannelsState.only_push, render_only_push_warning()),
         ),
         _step(
             "Get a test page",
             "test",
             has_channel & ChannelsState.tested,
-            channel_rows(
-                muted("Add a device first. To test a channel that an admin set for you, use the On call page.")
+            render_channel_rows(
+                render_muted_text(
+                    "Add a device first. To test a channel that an admin set for you, use the On call page."
+                )
             ),
         ),
         _step("Stay signed in", "session", readiness.stays_signed_in, _session()),
         _step("Know who approves fixes", "approval", readiness.has_approver, rx.el.p(readiness.approval)),
-        phone_sign_in(),
+        render_phone_sign_in(),
         rx.el.div(
             rx.el.a("Go to the incidents", href="/ops", class_name="secondary"),
             rx.el.a("Your account", href=ACCOUNT_PATH, class_name="secondary"),
             class_name="buttons",
         ),
-        personal_channel_dialogs(),
+        render_channel_dialogs(),
         class_name="column account readiness",
     )
 
@@ -80,13 +88,13 @@ def _session() -> rx.Component:
     return rx.cond(
         readiness.signed_in_until != "",
         rx.cond(readiness.stays_signed_in, rx.el.p("This device stays signed in until ", until, "."), short),
-        rx.cond(readiness.stays_signed_in, muted("Your sessions are managed by the sign-in proxy.")),
+        rx.cond(readiness.stays_signed_in, render_muted_text("Your sessions are managed by the sign-in proxy.")),
     )
 
 
 def _step(title: str, name: str, is_done: rx.Var[bool] | bool, *content: rx.Component) -> rx.Component:
     mark = rx.el.span(
-        rx.cond(is_done, icon("circle-check"), icon("circle-dashed")),
+        rx.cond(is_done, render_icon("circle-check"), render_icon("circle-dashed")),
         rx.el.span(rx.cond(is_done, "Done: ", "To do: "), class_name="sr-only"),
         class_name="step-mark",
         data_state=rx.cond(is_done, "done", "todo"),

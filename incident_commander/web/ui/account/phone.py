@@ -6,16 +6,16 @@ import reflex as rx
 import segno
 
 from incident_commander.core.access.bind import is_loopback
-from incident_commander.core.access.origins import host_name
-from incident_commander.core.access.overview import CHECKLIST_TAB, account_url
+from incident_commander.core.access.origins import parse_url_host
+from incident_commander.core.access.overview import CHECKLIST_TAB, build_account_url
 from incident_commander.core.access.phone_codes import CODE_LIFE, create_code
-from incident_commander.web.views.incident.alerts import day_and_time
+from incident_commander.web.views.incident.alerts import format_day_and_time
 from incident_commander.web.views.operations import Operations
 
-from ..components.operator import outcome
-from ..components.panels import event_button, muted, panel
-from ..operator import CALLER, OperatorState, act, for_viewer
-from ..services import access
+from ..components.operator import render_control_outcome
+from ..components.panels import render_event_button, render_muted_text, render_panel
+from ..operator import CALLER, OperatorState, localise_for_viewer, run_control
+from ..services import get_access_service
 
 CONTROL = "phone"
 _UNREACHABLE = "A phone cannot open this server's local address. Ask an admin to set IC_PUBLIC_URL."
@@ -34,7 +34,7 @@ class PhoneState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             code, until = await create_code(operations.database, CALLER.get())
-            page = account_url(access().identity.settings)
+            page = build_account_url(get_access_service().identity.settings)
             if self.router.url.query_parameters.get("tab") == CHECKLIST_TAB:
                 page += f"?tab={CHECKLIST_TAB}"  # the phone continues with the checklist
             # Browsers do not send the fragment, so the code reaches neither a proxy's log nor a link preview.
@@ -42,17 +42,17 @@ class PhoneState(OperatorState):
             image = segno.make_qr(link).svg_data_uri(scale=5, light="#fff")
             async with self:
                 self.phone_image, self.phone_link = image, link
-                self.phone_until = for_viewer(self, day_and_time(until))
-            return _UNREACHABLE if is_loopback(host_name(link)) else ""
+                self.phone_until = localise_for_viewer(self, format_day_and_time(until))
+            return _UNREACHABLE if is_loopback(parse_url_host(link)) else ""
 
-        await act(self, CONTROL, work)
+        await run_control(self, CONTROL, work)
 
     @rx.event()
     def hide_code(self) -> None:
         self.phone_image = self.phone_link = self.phone_until = ""
 
 
-def phone_sign_in() -> rx.Component:
+def render_phone_sign_in() -> rx.Component:
     """Render the panel that signs in a phone."""
     is_shown = PhoneState.phone_image != ""
     code = rx.el.div(
@@ -61,7 +61,7 @@ def phone_sign_in() -> rx.Component:
             f"Scan this code with your phone's camera within {CODE_LIFE.seconds // 60} minutes. It works once. "
             "Anybody who scans it can sign in as you."
         ),
-        muted(
+        render_muted_text(
             "The phone stays signed in until ",
             PhoneState.phone_until,
             ", when this browser's session expires. For a longer session, select “Stay signed in on this "
@@ -70,14 +70,14 @@ def phone_sign_in() -> rx.Component:
         rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=PhoneState.phone_link),
         style={"display": "grid", "gap": "var(--space-2)", "justify_items": "start"},
     )
-    return panel(
+    return render_panel(
         "Sign in a phone",
         rx.cond(is_shown, code, rx.el.p("Sign in your phone now, so that you need no password when you are paged.")),
-        outcome(CONTROL),
+        render_control_outcome(CONTROL),
         name="phone",
         aside=rx.cond(
             is_shown,
-            event_button("Hide the code", on_click=PhoneState.hide_code),
-            event_button("Show a QR code", on_click=PhoneState.show_code),
+            render_event_button("Hide the code", on_click=PhoneState.hide_code),
+            render_event_button("Show a QR code", on_click=PhoneState.show_code),
         ),
     )

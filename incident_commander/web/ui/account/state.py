@@ -10,26 +10,26 @@ from incident_commander.core.access.accounts import Accounts, BadAccount
 from incident_commander.core.access.overview import (
     OwnCredential,
     Person,
-    account_url,
+    build_account_url,
+    describe_accounts,
     limit_warning,
-    own_credentials,
-    people,
+    list_own_credentials,
 )
 from incident_commander.core.access.rights import RIGHTS
 from incident_commander.core.base import Value
-from incident_commander.core.texts.reader_zone import local_time, reading_in
-from incident_commander.oncall.duty.subscriptions import revocation_reminder
-from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, channel_loss
+from incident_commander.core.texts.reader_zone import format_local_time, use_reader_zone
+from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
+from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.web.views.operations import Operations
 
-from ..operator import CALLER, TOAST, OperatorState, act, answers_in, zone_of
-from ..services import access, running
+from ..operator import CALLER, TOAST, OperatorState, get_viewer_zone, read_form_answers, run_control
+from ..services import get_access_service, get_running_services
 
 CONTROL = f"{TOAST}account"
 Form = dict[str, str]
 
 
-class CredentialRow(Value):
+class OwnCredentialRow(Value):
     """A session or an API token."""
 
     id: str
@@ -51,8 +51,8 @@ class AccountState(OperatorState):
 
     status: str = ""
     roles: str = ""
-    tokens: list[CredentialRow] = []
-    sessions: list[CredentialRow] = []
+    tokens: list[OwnCredentialRow] = []
+    sessions: list[OwnCredentialRow] = []
     is_admin: bool = False
     everybody: list[Person] = []
     teams: str = ""
@@ -74,7 +74,7 @@ class AccountState(OperatorState):
     async def change_password(self, form: Form) -> None:
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
-            await access().identity.by_password(by, form["old"], self.router.session.client_ip)
+            await get_access_service().identity.by_password(by, form["old"], self.router.session.client_ip)
             await accounts.set_password(CALLER.get(), form["new"])
             return "Your password was changed, and your other sessions were signed out."
 
@@ -111,9 +111,11 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             loss = await _confirmed_loss(self, form, "invite")
-            link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
+            link = build_account_url(
+                get_access_service().identity.settings, await accounts.invite(form["name"], form["roles"], by)
+            )
             advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
-            warning = limit_warning(access().identity.settings, [form["roles"]])
+            warning = limit_warning(get_access_service().identity.settings, [form["roles"]])
             async with self:
                 self.secret, self.secret_for = link, f"{advice} {warning}".strip()
                 self.loss = loss.after
@@ -126,7 +128,7 @@ class AccountState(OperatorState):
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.set_roles(form["name"], form["roles"], by)
-            warning = limit_warning(access().identity.settings, account.roles)
+            warning = limit_warning(get_access_service().identity.settings, account.roles)
             return f"{account.name} now has these roles: {', '.join(account.roles)}. {warning}".strip()
 
         await _apply(self, form, change)
@@ -139,38 +141,40 @@ class AccountState(OperatorState):
             account = await accounts.revoke(form["name"], by)
             async with self:
                 self.secret, self.secret_for, self.loss = "", "", loss.after
-            return f"Access was revoked for {account.name}. {await revocation_reminder(accounts.database)}".strip()
+            return (
+                f"Access was revoked for {account.name}. {await write_revocation_reminder(accounts.database)}".strip()
+            )
 
         await _apply(self, form, change)
 
     async def _read(self) -> None:
-        who, accounts = CALLER.get(), access().identity.accounts
+        who, accounts = CALLER.get(), get_access_service().identity.accounts
         self.is_admin = who.rights.has("administer")
-        known = await people(accounts) if who.name else []
+        known = await describe_accounts(accounts) if who.name else []
         self.everybody = known if self.is_admin else []
         self.teams = ", ".join(f"@{team}" for team in accounts.teams) if self.is_admin else ""
         own = next((each for each in known if who.has_account and each.name == who.name), None)
         self.status, self.roles = (own.status, ", ".join(own.roles + own.group_roles)) if own else ("", "")
-        credentials = await own_credentials(accounts, who) if own else []
-        self.tokens = [_row(each, zone_of(self)) for each in credentials if each.kind == "token"]
-        self.sessions = [_row(each, zone_of(self)) for each in credentials if each.kind == "session"]
+        credentials = await list_own_credentials(accounts, who) if own else []
+        self.tokens = [_row(each, get_viewer_zone(self)) for each in credentials if each.kind == "token"]
+        self.sessions = [_row(each, get_viewer_zone(self)) for each in credentials if each.kind == "session"]
 
 
 async def _apply(state: AccountState, form: Form, change: Callable[[Accounts, str, Form], Awaitable[str]]) -> None:
     async def work(_: Operations, by: str) -> str:
-        fields = answers_in(form)
-        notice = await change(access().identity.accounts, by, fields)
+        fields = read_form_answers(form)
+        notice = await change(get_access_service().identity.accounts, by, fields)
         async with state:
             await state._read()
         return notice
 
-    await act(state, CONTROL, work)
+    await run_control(state, CONTROL, work)
 
 
 async def _confirmed_loss(state: AccountState, form: Form, change: AccountChange) -> ChannelLoss:
     """Return the channels that a change takes away. Raises BadAccount with the warning until the admin confirms it."""
-    operations, name = running().operations, form["name"].strip()
-    loss = await channel_loss(operations.database, operations.notifications.routing.file, name, change)
+    operations, name = get_running_services().operations, form["name"].strip()
+    loss = await predict_channel_loss(operations.database, operations.notifications.routing.file, name, change)
     async with state:
         is_confirmed = bool(form["confirmed"]) and (state.warned_change, state.warned_name) == (change, name)
         must_warn = bool(loss.before) and not is_confirmed
@@ -180,8 +184,10 @@ async def _confirmed_loss(state: AccountState, form: Form, change: AccountChange
     return loss
 
 
-def _row(credential: OwnCredential, zone: tzinfo) -> CredentialRow:
-    with reading_in(zone):
-        period = " to ".join(local_time(at, "%d %b %Y %H:%M") for at in (credential.created_at, credential.expires_at))
+def _row(credential: OwnCredential, zone: tzinfo) -> OwnCredentialRow:
+    with use_reader_zone(zone):
+        period = " to ".join(
+            format_local_time(at, "%d %b %Y %H:%M") for at in (credential.created_at, credential.expires_at)
+        )
     detail = " · ".join(filter(None, (", ".join(credential.scopes), period)))
-    return CredentialRow(id=credential.id, title=credential.label, detail=detail, current=credential.current)
+    return OwnCredentialRow(id=credential.id, title=credential.label, detail=detail, current=credential.current)

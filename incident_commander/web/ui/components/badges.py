@@ -2,17 +2,17 @@
 
 import reflex as rx
 
-from .panels import empty, panel
+from .panels import render_empty_state, render_panel
 
-__all__ = ["chip", "empty", "panel", "provenance"]
+__all__ = ["render_chip", "render_empty_state", "render_panel", "render_provenance"]
 
 
-def chip(text: str, state: str = "", kind: str = "chip", title: str = "") -> rx.Component:
+def render_chip(text: str, state: str = "", kind: str = "chip", title: str = "") -> rx.Component:
     """Render a badge with a short label. The stylesheet sets the colour based on `state`."""
     return rx.el.span(text, class_name=kind, data_state=state, title=title)
 
 
-def provenance(kind: str, source: str) -> rx.Component:
+def render_provenance(kind: str, source: str) -> rx.Component:
     """Render a badge that shows where a figure comes from, given the kind of provenance and the source."""
     return rx.el.span(
         rx.el.span(kind, class_name="provenance-kind"),
@@ -26,6 +26,6 @@ def provenance(kind: str, source: str) -> rx.Component:
     )
 
 
-def source_note(kind: str, source: str, text: str) -> rx.Component:
+def render_source_note(kind: str, source: str, text: str) -> rx.Component:
     """Render the origin of a panel's figures, with an explanation."""
-    return rx.el.p(provenance(kind, source), rx.el.span(text), class_name="row-meta")
+    return rx.el.p(render_provenance(kind, source), rx.el.span(text), class_name="row-meta")

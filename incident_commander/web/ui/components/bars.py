@@ -3,10 +3,10 @@
 import reflex as rx
 
 from incident_commander.web.views.charts import Tick
-from incident_commander.web.views.trend_plots import Bar, BarPlot
+from incident_commander.web.views.trend_plots import BarPlot, TrendBar
 
 
-def bar_plots(plots: tuple[BarPlot, ...]) -> rx.Component:
+def render_bar_plots(plots: tuple[BarPlot, ...]) -> rx.Component:
     """Render the bar plots that a state var contains."""
     return rx.el.div(rx.foreach(plots, _plot), class_name="bar-plots")
 
@@ -29,7 +29,7 @@ def _tick(tick: Tick) -> rx.Component:
     return rx.el.span(rx.el.span(tick.text), class_name="bar-tick", style={"bottom": f"{tick.at}%"})
 
 
-def _bar(bar: Bar) -> rx.Component:
+def _bar(bar: TrendBar) -> rx.Component:
     return rx.el.div(
         rx.el.div(rx.el.div(style={"height": f"{bar.marked}%"}), style={"height": f"{bar.height}%"}),
         class_name="bar-step",

@@ -22,7 +22,7 @@ class Shell(_InBrowser):
     operator: rx.Var[str]
 
 
-class Confirmation(_InBrowser):
+class ConfirmationToast(_InBrowser):
     """Shows the result of the viewer's last action.
 
     The message disappears automatically unless `lasting` is set, and reappears when `number` changes.
@@ -143,7 +143,7 @@ class _Session(rx.Component):
     library = "$/public/session.js"
 
 
-class SignIn(_Session):
+class SignInForm(_Session):
     """The sign-in form.
 
     It posts to the API, because only an HTTP response can set a cookie that scripts cannot read.

@@ -10,42 +10,42 @@ from incident_commander.web.views.charts import (
     HEIGHT,
     TOLERANCE,
     WIDTH,
+    ChartRow,
+    ChartSeries,
     ChartView,
-    Curve,
     Mark,
-    Row,
-    Series,
+    SvgCurve,
     Tick,
     Tone,
-    draw,
-    time_ticks,
-    value_ticks,
+    compute_time_ticks,
+    compute_value_ticks,
+    draw_line_chart,
 )
 from incident_commander.web.views.incident.sparklines import Sparkline
 
-from .panels import table
+from .panels import render_table
 
 __all__ = [
     "HEIGHT",
     "TOLERANCE",
     "WIDTH",
+    "ChartRow",
+    "ChartSeries",
     "ChartView",
-    "Curve",
     "Mark",
-    "Row",
-    "Series",
+    "SvgCurve",
     "Tick",
     "Tone",
-    "chart",
-    "draw",
-    "plot",
-    "sparkline",
-    "time_ticks",
-    "value_ticks",
+    "compute_time_ticks",
+    "compute_value_ticks",
+    "draw_line_chart",
+    "render_chart",
+    "render_plot",
+    "render_sparkline",
 ]
 
 
-def chart(view: ChartView, at: float = 1.0, legend: rx.Component | None = None) -> rx.Component:
+def render_chart(view: ChartView, at: float = 1.0, legend: rx.Component | None = None) -> rx.Component:
     """Render a line chart.
 
     Args:
@@ -92,7 +92,9 @@ def chart(view: ChartView, at: float = 1.0, legend: rx.Component | None = None) 
         rx.el.details(
             rx.el.summary("Show as a table"),
             rx.el.div(
-                table([rx.el.th(view.axis, scope="col"), rx.foreach(view.curves, _column)], view.rows, _table_row),
+                render_table(
+                    [rx.el.th(view.axis, scope="col"), rx.foreach(view.curves, _column)], view.rows, _table_row
+                ),
                 class_name="table",
                 tab_index=0,
                 role="region",
@@ -106,12 +108,12 @@ def chart(view: ChartView, at: float = 1.0, legend: rx.Component | None = None) 
     )
 
 
-def plot(view: ChartView) -> rx.Component:
+def render_plot(view: ChartView) -> rx.Component:
     """Render a chart of one metric, with a legend that shows the metric's usual range."""
-    return chart(view, legend=rx.el.ul(rx.foreach(view.bands, _key), class_name="chart-keys"))
+    return render_chart(view, legend=rx.el.ul(rx.foreach(view.bands, _key), class_name="chart-keys"))
 
 
-def sparkline(view: Sparkline) -> rx.Component:
+def render_sparkline(view: Sparkline) -> rx.Component:
     """Render a small plot without axes. Render nothing if there is no curve."""
     curve = rx.el.svg(
         rx.el.svg.path(d=view.path, class_name="chart-line", data_tone="ours"),
@@ -123,7 +125,7 @@ def sparkline(view: Sparkline) -> rx.Component:
     return rx.cond(view.path != "", plotted)
 
 
-def _key(curve: Curve) -> rx.Component:
+def _key(curve: SvgCurve) -> rx.Component:
     return rx.el.li(
         rx.el.span(class_name="chart-key", data_tone=curve.tone, aria_hidden="true"),
         curve.name,
@@ -135,11 +137,11 @@ def _grid_line(tick: Tick) -> rx.Component:
     return rx.el.span(class_name="chart-grid", style={"bottom": f"{tick.at}%"}, aria_hidden="true")
 
 
-def _line(curve: Curve) -> rx.Component:
+def _line(curve: SvgCurve) -> rx.Component:
     return rx.el.svg.path(d=curve.path, class_name="chart-line", data_tone=curve.tone)
 
 
-def _surface(curve: Curve) -> rx.Component:
+def _surface(curve: SvgCurve) -> rx.Component:
     return rx.el.svg.path(d=curve.area, class_name="chart-area", data_tone=curve.tone)
 
 
@@ -160,11 +162,11 @@ def _time_tick(tick: Tick) -> rx.Component:
     return rx.el.span(tick.text, style={"left": f"{tick.at}%"})
 
 
-def _column(curve: Curve) -> rx.Component:
+def _column(curve: SvgCurve) -> rx.Component:
     return rx.el.th(curve.name, scope="col", class_name="number")
 
 
-def _table_row(row: Row) -> rx.Component:
+def _table_row(row: ChartRow) -> rx.Component:
     return rx.el.tr(
         rx.el.th(row.time, scope="row"), rx.foreach(row.cells, lambda cell: rx.el.td(cell, class_name="number"))
     )

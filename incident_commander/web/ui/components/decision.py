@@ -7,17 +7,24 @@ import reflex as rx
 from incident_commander.web.views.incident.decision import ActionView, CheckRow, PlanRow
 from incident_commander.web.views.incident.findings import GapRow, PredictionRow
 
-from .badges import chip, provenance
-from .panels import empty, expandable, fact, line, muted, rows
+from .badges import render_chip, render_provenance
+from .panels import (
+    render_empty_state,
+    render_expandable,
+    render_expandable_line,
+    render_fact,
+    render_muted_text,
+    render_rows,
+)
 
 
-def plan(row: PlanRow, *details: rx.Component, control: rx.Component | None = None) -> rx.Component:
+def render_plan(row: PlanRow, *details: rx.Component, control: rx.Component | None = None) -> rx.Component:
     """Render a candidate plan as a line that opens to its rationale and to `details`."""
     return rx.el.li(
-        line(
+        render_expandable_line(
             [
                 rx.el.strong(row.text),
-                rx.cond(row.chosen, chip("Chosen", "met", "status")),
+                rx.cond(row.chosen, render_chip("Chosen", "met", "status")),
                 rx.el.span(row.votes_text, class_name="muted"),
             ],
             rx.el.p(row.rationale),
@@ -33,39 +40,41 @@ def plan(row: PlanRow, *details: rx.Component, control: rx.Component | None = No
     )
 
 
-def action(done: ActionView, none: str) -> rx.Component:
+def render_action(done: ActionView, none: str) -> rx.Component:
     """Render the action and how it was authorised, or the text `none` if there is no action."""
     return rx.cond(
         (done.state != "none") | (done.text != ""),
         rx.el.div(
             rx.el.p(done.text, class_name="action-text"),
             rx.el.p(
-                chip(done.state_text, done.state, "status"),
+                render_chip(done.state_text, done.state, "status"),
                 rx.cond(done.at != "", rx.el.time(done.at)),
                 class_name="row-meta",
             ),
             rx.cond((done.detail != "") & (done.state != "applied"), rx.el.p(done.detail)),
             rx.cond(done.rollback_state != "", rx.el.p(rx.el.strong(done.rollback_state), ": ", done.rollback)),
-            expandable(
+            render_expandable(
                 "Policy, approval and result",
                 rx.el.dl(
-                    rx.cond(done.policy != "", fact("Policy", done.policy)),
-                    rx.cond(done.approval != "", fact("Approval", done.approval)),
-                    rx.cond(done.certificate_text != "", fact("Authorised by", done.certificate_text)),
-                    rx.cond(done.certificate != "", fact("Plan fingerprint", rx.el.code(done.certificate))),
-                    rx.cond((done.detail != "") & (done.state == "applied"), fact("Result", done.detail)),
-                    rx.cond(done.kind != "", fact("Carried out in", provenance(done.kind, done.source))),
+                    rx.cond(done.policy != "", render_fact("Policy", done.policy)),
+                    rx.cond(done.approval != "", render_fact("Approval", done.approval)),
+                    rx.cond(done.certificate_text != "", render_fact("Authorised by", done.certificate_text)),
+                    rx.cond(done.certificate != "", render_fact("Plan fingerprint", rx.el.code(done.certificate))),
+                    rx.cond((done.detail != "") & (done.state == "applied"), render_fact("Result", done.detail)),
+                    rx.cond(done.kind != "", render_fact("Carried out in", render_provenance(done.kind, done.source))),
                     class_name="facts stacked",
                 ),
             ),
         ),
-        empty(none),
+        render_empty_state(none),
     )
 
 
-def checks(registered: Sequence[CheckRow]) -> rx.Component:
+def render_action_checks(registered: Sequence[CheckRow]) -> rx.Component:
     """Render the checks of an action. Render nothing if there are none."""
-    return rows(registered, _check, heading=rx.el.h3("Checks defined before the action"), class_name="rows checks")
+    return render_rows(
+        registered, _check, heading=rx.el.h3("Checks defined before the action"), class_name="rows checks"
+    )
 
 
 def _check(row: CheckRow) -> rx.Component:
@@ -75,15 +84,15 @@ def _check(row: CheckRow) -> rx.Component:
         rx.cond(row.reason != "", rx.el.span(row.reason)),
         class_name="row-meta",
     )
-    summary = [chip(row.state_text, row.state, "status"), rx.el.span(row.text)]
-    return rx.el.li(line(summary, outcome), data_state=row.state)
+    summary = [render_chip(row.state_text, row.state, "status"), rx.el.span(row.text)]
+    return rx.el.li(render_expandable_line(summary, outcome), data_state=row.state)
 
 
-def prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
+def render_prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
     """Render a prediction as a line that opens to its probability, its basis and its outcome."""
     return rx.el.li(
-        line(
-            [chip(row.state_text, row.state, "status"), rx.el.span(row.text)],
+        render_expandable_line(
+            [render_chip(row.state_text, row.state, "status"), rx.el.span(row.text)],
             rx.el.p(
                 rx.el.span("by ", row.by),
                 rx.el.span("probability ", row.probability_text),
@@ -91,16 +100,20 @@ def prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
                 class_name="row-meta",
             ),
             *notes,
-            rx.cond(row.basis != "", muted(row.basis)),
-            rx.cond(row.reason != "", muted(row.reason)),
+            rx.cond(row.basis != "", render_muted_text(row.basis)),
+            rx.cond(row.reason != "", render_muted_text(row.reason)),
         ),
         data_state=row.state,
     )
 
 
-def gap(row: GapRow) -> rx.Component:
+def render_gap(row: GapRow) -> rx.Component:
     """Render telemetry that could not be read, as a line that opens to the remedy."""
-    summary = [chip(row.signal, "degraded", "status"), rx.el.span(row.reason)]
+    summary = [render_chip(row.signal, "degraded", "status"), rx.el.span(row.reason)]
     return rx.el.li(
-        rx.cond(row.remedy != "", line(summary, rx.el.p(row.remedy)), rx.el.div(*summary, class_name="row-line"))
+        rx.cond(
+            row.remedy != "",
+            render_expandable_line(summary, rx.el.p(row.remedy)),
+            rx.el.div(*summary, class_name="row-line"),
+        )
     )

@@ -5,10 +5,10 @@ The browser opens a dialog without contacting the server, and closes it when the
 
 import reflex as rx
 
-from .panels import event_button
+from .panels import render_event_button
 
 
-def dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
+def render_dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
     """Render a modal dialog. A dialog of the kind `menu` closes when anything in it is clicked."""
     return rx.el.dialog(
         rx.el.div(
@@ -24,7 +24,7 @@ def dialog(name: str, title: str, *children: rx.Component, kind: str = "", **att
     )
 
 
-def opener(
+def render_dialog_button(
     label: rx.Component | rx.Var[str] | str,
     name: str,
     style: rx.Var[str] | str = "secondary",
@@ -36,7 +36,7 @@ def opener(
 
     `on_click` is an event that loads the content of the dialog.
     """
-    return event_button(
+    return render_event_button(
         label,
         style=style,
         aria_haspopup="dialog",

@@ -6,10 +6,10 @@ import reflex as rx
 
 from incident_commander.core.health import STATE_NAMES, UNPROVEN_NAMES, HealthRow
 
-from .panels import rows
+from .panels import render_rows
 
 
-def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Component:
+def render_health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Component:
     """Render a line for each dependency or check, with a link to the page on which it is configured."""
 
     def line(row: HealthRow) -> rx.Component:
@@ -24,4 +24,4 @@ def health_rows(items: Sequence[HealthRow], *, with_state: bool = True) -> rx.Co
             data_state=rx.cond(row.unproven == "untested", "untested", row.state),
         )
 
-    return rows(items, line, class_name="checks-list")
+    return render_rows(items, line, class_name="checks-list")

@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ..hosting.config import separate_backend
+from ..hosting.config import get_build_backend_url
 
 TOPICS = {
     "contents": "",
@@ -20,10 +20,10 @@ TOPICS = {
 """The URL of each topic, relative to `/manual/`. A test checks that each page and anchor exists."""
 
 
-def help_link(label: rx.Component | str, topic: str, class_name: str | None = None) -> rx.Component:
+def render_help_link(label: rx.Component | str, topic: str, class_name: str | None = None) -> rx.Component:
     """Render a link to one of `TOPICS`.
 
     The link opens in a new tab, so the viewer does not lose the current page.
     """
-    address = f"{separate_backend()}/manual/{TOPICS[topic]}"
+    address = f"{get_build_backend_url()}/manual/{TOPICS[topic]}"
     return rx.el.a(label, href=address, target="_blank", reload_document=True, class_name=class_name)

@@ -13,7 +13,7 @@ class Typeface(rx.Fragment):  # type: ignore[misc]
         return {"": "@fontsource-variable/inter/index.css"}
 
 
-def icon(name: str) -> rx.Component:
+def render_icon(name: str) -> rx.Component:
     """Render a Lucide icon in the size and colour of the surrounding text.
 
     Screen readers skip the icon, so the icon must have a text label next to it.

@@ -2,18 +2,18 @@
 
 import reflex as rx
 
-from incident_commander.web.views.incident.insights import AnsweredBy, InsightRow, SourceRow
+from incident_commander.web.views.incident.insights import AnsweredBy, InsightRow, SourcePassageRow
 
-from .badges import provenance
-from .panels import empty, muted, rows
+from .badges import render_provenance
+from .panels import render_empty_state, render_muted_text, render_rows
 
 
-def insight(row: InsightRow) -> rx.Component:
+def render_insight(row: InsightRow) -> rx.Component:
     return rx.el.div(
         rx.el.h3(row.label),
-        rx.el.ul(rx.foreach(row.answered, _answered), class_name="ai-answered"),
+        rx.el.ul(rx.foreach(row.answered, _render_answer_source), class_name="ai-answered"),
         rx.cond(row.text != "", rx.el.p(row.text)),
-        rows(row.sources, _source, rx.cond(row.text == "", empty("Nothing was found."))),
+        render_rows(row.sources, _source, rx.cond(row.text == "", render_empty_state("Nothing was found."))),
         rx.cond(
             row.steps,
             rx.el.details(rx.el.summary("Its trace"), rx.el.ol(rx.foreach(row.steps, rx.el.li), class_name="ai-found")),
@@ -24,17 +24,17 @@ def insight(row: InsightRow) -> rx.Component:
     )
 
 
-def _answered(row: AnsweredBy) -> rx.Component:
+def _render_answer_source(row: AnsweredBy) -> rx.Component:
     return rx.el.li(
         rx.el.span(row.by),
         " ",
-        provenance(row.kind, row.source),
-        rx.cond(row.fell_back != "", muted("In place of ", row.fell_back)),
+        render_provenance(row.kind, row.source),
+        rx.cond(row.fell_back != "", render_muted_text("In place of ", row.fell_back)),
         data_by=row.by,
     )
 
 
-def _source(row: SourceRow) -> rx.Component:
+def _source(row: SourcePassageRow) -> rx.Component:
     return rx.el.li(
         rx.cond(
             row.link != "",

@@ -6,29 +6,31 @@ import reflex as rx
 from reflex.event import EventHandler
 
 from incident_commander.core.access.overview import ACCOUNT_PATH
-from incident_commander.core.access.rights import Right, lowest_role
+from incident_commander.core.access.rights import Right, find_lowest_role
 
 from ..operator import REFUSED, OperatorState
-from .browser import SignIn, SignOut
-from .dialogs import dialog, opener
-from .icons import icon
-from .panels import muted
+from .browser import SignInForm, SignOut
+from .dialogs import render_dialog, render_dialog_button
+from .icons import render_icon
+from .panels import render_muted_text
 
 SIGNED_IN = OperatorState.operator != ""
 
 
-def in_bar() -> rx.Component:
+def render_sign_in_status() -> rx.Component:
     """Render the name of the signed-in operator, or the button to sign in."""
-    return opener(
-        rx.fragment(icon("circle-user-round"), rx.el.span(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"))),
+    return render_dialog_button(
+        rx.fragment(
+            render_icon("circle-user-round"), rx.el.span(rx.cond(SIGNED_IN, OperatorState.operator, "Sign in"))
+        ),
         "operator",
         "quiet-button who",
     )
 
 
-def operator() -> rx.Component:
+def render_sign_in_dialog() -> rx.Component:
     """Render the dialog for signing in and out."""
-    return dialog(
+    return render_dialog(
         "operator",
         "Your access",
         rx.cond(
@@ -39,13 +41,13 @@ def operator() -> rx.Component:
                 SignOut.create(),
                 class_name="signed-in",
             ),
-            SignIn.create(ways=OperatorState.ways, on_signed_in=OperatorState.reconnect),
+            SignInForm.create(ways=OperatorState.ways, on_signed_in=OperatorState.reconnect),
         ),
         id="operator",
     )
 
 
-def for_operators(*controls: rx.Component, to: str, right: Right = "respond") -> rx.Component:
+def render_operator_controls(*controls: rx.Component, to: str, right: Right = "respond") -> rx.Component:
     """Render controls for viewers with the given right. Others see a sign-in prompt or the role that they need.
 
     The server always checks the right as well.
@@ -56,20 +58,20 @@ def for_operators(*controls: rx.Component, to: str, right: Right = "respond") ->
     return rx.cond(
         SIGNED_IN,
         rx.cond(
-            may(right),
+            has_viewer_right(right),
             rx.fragment(*controls),
-            muted(f"You need the {lowest_role(right)} role to {to}."),
+            render_muted_text(f"You need the {find_lowest_role(right)} role to {to}."),
         ),
-        muted(opener("Sign in", "operator", "link-button"), f" to {to}."),
+        render_muted_text(render_dialog_button("Sign in", "operator", "link-button"), f" to {to}."),
     )
 
 
-def may(right: Right) -> rx.Var[bool]:
+def has_viewer_right(right: Right) -> rx.Var[bool]:
     """Return whether the viewer has the given right for at least one service."""
     return rx.Var.create(OperatorState.rights).contains(right)
 
 
-def closed() -> rx.Component:
+def render_access_denied() -> rx.Component:
     """Render the message that replaces a page when the viewer is denied access."""
     return rx.el.section(
         rx.cond(
@@ -79,14 +81,14 @@ def closed() -> rx.Component:
                 rx.el.p("It requires the viewer role for all services. Ask an admin to give you that role."),
                 rx.el.a("Your incidents", href="/ops"),
             ),
-            rx.fragment(rx.el.h1("Sign in to see this page"), opener("Sign in", "operator", "primary")),
+            rx.fragment(rx.el.h1("Sign in to see this page"), render_dialog_button("Sign in", "operator", "primary")),
         ),
         id="closed",
         class_name="panel sign-in welcome",
     )
 
 
-def outcome(control: str) -> rx.Component:
+def render_control_outcome(control: str) -> rx.Component:
     """Render the message with the result of a control's last use. The message is shown next to the control."""
     mine = OperatorState.told_by == control
     return rx.el.p(
@@ -104,24 +106,28 @@ def outcome(control: str) -> rx.Component:
     )
 
 
-def control_form(
+def render_control_form(
     *fields: rx.Component, on_submit: EventHandler, reset: bool = True, **attributes: object
 ) -> rx.Component:
     """Render a control's form. If `reset` is true, the form is cleared on submission."""
     return rx.el.form(*fields, on_submit=on_submit, reset_on_submit=reset, class_name="control-form", **attributes)
 
 
-def form_dialog(control: str, name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+def render_form_dialog(
+    control: str, name: str, title: str, handler: EventHandler, *fields: rx.Component
+) -> rx.Component:
     """Render a dialog with a control's form. `title` is also the label of the submit button."""
-    form = control_form(*fields, submit(title, control), on_submit=handler, reset=False)
-    return dialog(name, title, form, problem(control))
+    form = render_control_form(*fields, render_submit_button(title, control), on_submit=handler, reset=False)
+    return render_dialog(name, title, form, render_control_error(control))
 
 
-def hidden(name: str, value: rx.Var[str] | str) -> rx.Component:
+def render_hidden_field(name: str, value: rx.Var[str] | str) -> rx.Component:
     return rx.el.input(type="hidden", name=name, value=value, read_only=True)
 
 
-def choice(label: str, name: str, options: Iterable[tuple[str, str]], **attributes: object) -> rx.Component:
+def render_choice_field(
+    label: str, name: str, options: Iterable[tuple[str, str]], **attributes: object
+) -> rx.Component:
     """Render a field for choosing one of the options. Each option is a pair of a value and its label."""
     return rx.el.label(
         rx.el.span(label),
@@ -129,13 +135,15 @@ def choice(label: str, name: str, options: Iterable[tuple[str, str]], **attribut
     )
 
 
-def option(name: str, value: str, title: rx.Component | str, *more: rx.Component, **attributes: object) -> rx.Component:
+def render_choice_option(
+    name: str, value: str, title: rx.Component | str, *more: rx.Component, **attributes: object
+) -> rx.Component:
     """Render one option of a required choice. `more` is an explanation of the option."""
     radio = rx.el.input(type="radio", name=name, value=value, required=True)
     return rx.el.label(radio, rx.el.strong(title), *more, class_name="option", **attributes)
 
 
-def submit(
+def render_submit_button(
     label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "primary", busy: str = "Working…"
 ) -> rx.Component:
     """Render the button that submits a control's form. The button is disabled while any control is busy."""
@@ -147,30 +155,30 @@ def submit(
     )
 
 
-def reason(label: str = "Reason", *, required: bool = True) -> rx.Component:
+def render_reason_field(label: str = "Reason", *, required: bool = True) -> rx.Component:
     """Render the field in which the operator enters a reason."""
-    return field(label, "reason", required=required, max_length=500)
+    return render_text_field(label, "reason", required=required, max_length=500)
 
 
-def field(label: str, name: str, *, wide: bool = True, **attributes: object) -> rx.Component:
+def render_text_field(label: str, name: str, *, wide: bool = True, **attributes: object) -> rx.Component:
     """Render a single-line text field."""
     return rx.el.label(
         rx.el.span(label), rx.el.input(name=name, auto_complete="off", **attributes), class_name="wide" if wide else ""
     )
 
 
-def text_area(label: str, name: str, **attributes: object) -> rx.Component:
+def render_text_area(label: str, name: str, **attributes: object) -> rx.Component:
     """Render a text field with several lines."""
     return rx.el.label(rx.el.span(label), rx.el.textarea(name=name, **attributes), class_name="wide")
 
 
-def checkbox(*label: str, wide: bool = False, **attributes: object) -> rx.Component:
+def render_checkbox(*label: str, wide: bool = False, **attributes: object) -> rx.Component:
     """Render a checkbox, followed by its label."""
     box = rx.el.input(type="checkbox", **attributes)
     return rx.el.label(box, rx.el.span(*label), class_name="tick wide" if wide else "tick")
 
 
-def problem(control: str) -> rx.Component:
+def render_control_error(control: str) -> rx.Component:
     """Render the error message of a dialog's control."""
     return rx.el.p(
         rx.cond((OperatorState.told_by == control) | (OperatorState.told_by == REFUSED), OperatorState.problem, ""),

@@ -8,7 +8,7 @@ import reflex as rx
 Item = TypeVar("Item")
 
 
-def panel(title: str, *children: rx.Component, name: str, aside: rx.Component | None = None) -> rx.Component:
+def render_panel(title: str, *children: rx.Component, name: str, aside: rx.Component | None = None) -> rx.Component:
     """Render a titled section of a page."""
     return rx.el.section(
         rx.el.header(
@@ -21,7 +21,7 @@ def panel(title: str, *children: rx.Component, name: str, aside: rx.Component | 
     )
 
 
-def folded_panel(title: str, *children: rx.Component, name: str, note: rx.Var[str] | str = "") -> rx.Component:
+def render_folded_panel(title: str, *children: rx.Component, name: str, note: rx.Var[str] | str = "") -> rx.Component:
     """Render a section that shows only its title and a short note until it is opened."""
     head = rx.el.summary(rx.el.h2(title, id=f"{name}-title"), rx.el.span(note, class_name="muted"))
     return rx.el.section(
@@ -29,47 +29,49 @@ def folded_panel(title: str, *children: rx.Component, name: str, note: rx.Var[st
     )
 
 
-def columns(*panels: Sequence[rx.Component]) -> rx.Component:
+def render_columns(*panels: Sequence[rx.Component]) -> rx.Component:
     """Render panels in side-by-side columns. On narrow screens, the columns are stacked."""
     return rx.el.div(*(rx.el.div(*column, class_name="column") for column in panels), class_name="halves")
 
 
-def empty(*what: rx.Component | str) -> rx.Component:
+def render_empty_state(*what: rx.Component | str) -> rx.Component:
     """Render the empty state of a panel. The text should explain what the panel shows and how to populate it."""
     return rx.el.p(*what, class_name="empty")
 
 
-def muted(*text: rx.Component | rx.Var[str] | str | int) -> rx.Component:
+def render_muted_text(*text: rx.Component | rx.Var[str] | str | int) -> rx.Component:
     """Render a paragraph of secondary text."""
     return rx.el.p(*text, class_name="muted")
 
 
-def event_button(
+def render_event_button(
     *label: rx.Component | rx.Var[str] | str, style: rx.Var[str] | str = "secondary", **attributes: object
 ) -> rx.Component:
     """Render a button that sends its `on_click` event and submits no form."""
     return rx.el.button(*label, type="button", class_name=style, **attributes)
 
 
-def placeholder(lines: int) -> rx.Component:
+def render_placeholder(lines: int) -> rx.Component:
     """Render a placeholder for content that is loading."""
     return rx.el.div(
         *(rx.el.div(class_name="bone") for _ in range(lines)), class_name="waiting", role="img", aria_label="Loading"
     )
 
 
-def expandable(title: rx.Var[str] | str, *content: rx.Component, **attributes: object) -> rx.Component:
+def render_expandable(title: rx.Var[str] | str, *content: rx.Component, **attributes: object) -> rx.Component:
     """Render details that are shown when their title is clicked."""
     return rx.el.details(rx.el.summary(title), *content, class_name="more", **attributes)
 
 
-def line(summary: Sequence[rx.Component | str], *details: rx.Component, **attributes: object) -> rx.Component:
+def render_expandable_line(
+    summary: Sequence[rx.Component | str], *details: rx.Component, **attributes: object
+) -> rx.Component:
     """Render one line of a list, which opens to show its details."""
     head = rx.el.summary(rx.el.span(*summary, class_name="row-line"))
     return rx.el.details(head, *details, class_name="line", **attributes)
 
 
-def rows(
+def render_rows(
     items: Sequence[Item],
     row: Callable[[Item], rx.Component],
     otherwise: rx.Component | None = None,
@@ -91,16 +93,16 @@ def rows(
     return rx.cond(items, rx.el.div(heading, shown) if heading else shown, otherwise or rx.fragment())
 
 
-def first_rows(
+def render_first_rows(
     items: Sequence[Item], row: Callable[[Item], rx.Component], shown: int, otherwise: rx.Component | None = None
 ) -> rx.Component:
     """Render the first `shown` items like `rows`, and the others on request."""
     others = rx.Var.create(items).length() - shown
-    rest = expandable(f"Show {others} more", rows(items[shown:], row))
-    return rx.fragment(rows(items[:shown], row, otherwise), rx.cond(others > 0, rest))
+    rest = render_expandable(f"Show {others} more", render_rows(items[shown:], row))
+    return rx.fragment(render_rows(items[:shown], row, otherwise), rx.cond(others > 0, rest))
 
 
-def table(
+def render_table(
     headings: Iterable[rx.Component | str],
     items: Sequence[Item],
     row: Callable[[Item], rx.Component],
@@ -117,22 +119,22 @@ def table(
     )
 
 
-def scrollable(content: rx.Component, *, panel_name: str, class_name: str = "table") -> rx.Component:
+def render_scrollable(content: rx.Component, *, panel_name: str, class_name: str = "table") -> rx.Component:
     """Render a keyboard-scrollable container for content that may be wider than its panel."""
     return rx.el.div(content, class_name=class_name, tab_index=0, role="region", aria_labelledby=f"{panel_name}-title")
 
 
-def fact(name: rx.Var[str] | str, value: rx.Component | rx.Var[str] | str | int) -> rx.Component:
+def render_fact(name: rx.Var[str] | str, value: rx.Component | rx.Var[str] | str | int) -> rx.Component:
     """Render a name and its value as an entry in a `dl` element."""
     return rx.el.div(rx.el.dt(name), rx.el.dd(value))
 
 
-def question(asked: str) -> rx.Component:
+def render_question(asked: str) -> rx.Component:
     """Render the question that a tab answers."""
     return rx.el.p(asked, class_name="tab-question")
 
 
-def tabs(labels: Mapping[str, str], current: str, href: str, name: str, **only_if: bool) -> rx.Component:
+def render_tabs(labels: Mapping[str, str], current: str, href: str, name: str, **only_if: bool) -> rx.Component:
     """Render links to the tabs of a page; each tab's name is appended to `href`.
 
     A tab that is named in `only_if` is shown only if its condition is true.

@@ -3,25 +3,25 @@
 import reflex as rx
 
 from incident_commander.web.views.charts import Tick
-from incident_commander.web.views.reports.figure import Bar, Figure, Lane
+from incident_commander.web.views.reports.figure import AlertLane, PeriodBar, PostmortemFigure
 
-from .charts import plot
+from .charts import render_plot
 
 
-def document(before: str, figure: Figure, after: str) -> rx.Component:
+def render_postmortem_document(before: str, figure: PostmortemFigure, after: str) -> rx.Component:
     """Render a document as two blocks of HTML with an optional figure between them.
 
     All three arguments are state vars.
     """
     return rx.el.div(
         rx.el.div(rx.html(before), class_name="prose"),
-        rx.cond(figure.title != "", rx.cond(figure.lanes, _alerts(figure), plot(figure.chart))),
+        rx.cond(figure.title != "", rx.cond(figure.lanes, _alerts(figure), render_plot(figure.chart))),
         rx.cond(after != "", rx.el.div(rx.html(after), class_name="prose")),
         class_name="postmortem",
     )
 
 
-def _alerts(figure: Figure) -> rx.Component:
+def _alerts(figure: PostmortemFigure) -> rx.Component:
     return rx.el.figure(
         rx.el.figcaption(figure.title),
         rx.el.ul(rx.foreach(figure.lanes, _lane)),
@@ -30,7 +30,7 @@ def _alerts(figure: Figure) -> rx.Component:
     )
 
 
-def _lane(lane: Lane) -> rx.Component:
+def _lane(lane: AlertLane) -> rx.Component:
     return rx.el.li(
         rx.el.span(lane.name),
         rx.el.span(rx.foreach(lane.bars, _bar), class_name="lane", role="img", aria_label=lane.summary),
@@ -38,7 +38,7 @@ def _lane(lane: Lane) -> rx.Component:
     )
 
 
-def _bar(bar: Bar) -> rx.Component:
+def _bar(bar: PeriodBar) -> rx.Component:
     place = rx.Var.create({"left": f"{bar.left}%", "width": f"{bar.width}%"})
     return rx.el.span(custom_attrs={"style": place})
 

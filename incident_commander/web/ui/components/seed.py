@@ -38,12 +38,12 @@ class SeedField(rx.Component):
     invalid: rx.Var[bool]
 
 
-def any_seed() -> int:
+def pick_random_seed() -> int:
     """Return a random seed that is short enough to share."""
     return secrets.randbelow(_SEEDS_TO_DRAW_FROM)
 
 
-def seed_field(name: str, state: type[SeedState], another: str = "Another seed") -> rx.Component:
+def render_seed_field(name: str, state: type[SeedState], another: str = "Another seed") -> rx.Component:
     """Render the seed field, with a button that picks another random seed.
 
     The field has the id `<name>-seed`, and is described by the element with the id `<name>-seed-note`.

@@ -5,7 +5,7 @@ import reflex as rx
 from incident_commander.web.views.incident.timeline import TimelineRow
 
 
-def event(row: TimelineRow) -> rx.Component:
+def render_timeline_event(row: TimelineRow) -> rx.Component:
     """Render one event with its time and title. Except in a note, its description is shown on request."""
     title = rx.el.span(row.title, class_name="event-title")
     detail = rx.cond(row.detail != "", rx.el.p(row.detail, class_name="event-detail"))

@@ -7,11 +7,11 @@ from ..operator import TOAST, OperatorState
 from ..ops.bulk.state import BulkState
 from ..ops.incident.people_state import PeopleState
 from ..ops.state import LiveState
-from .browser import Confirmation, DeviceCheck, Shell
-from .panels import event_button
+from .browser import ConfirmationToast, DeviceCheck, Shell
+from .panels import render_event_button
 
 
-def toasts() -> rx.Component:
+def render_toasts() -> rx.Component:
     """Render the toasts. They overlay the page, so the content does not shift."""
     shell = Shell.create(
         loaded=LiveState.loaded,
@@ -31,18 +31,18 @@ def _result() -> rx.Component:
     said, failed = OperatorState.notice + OperatorState.problem, OperatorState.problem != ""
     undo = PeopleState.undo(OperatorState.done)  # type: ignore[misc]
     undo_all = BulkState.undo(OperatorState.done)  # type: ignore[misc]
-    return Confirmation.create(
+    return ConfirmationToast.create(
         rx.el.p(
             rx.el.span(said, class_name=rx.cond(failed, "problem", "")),
             rx.cond(OperatorState.about != "", rx.el.small(OperatorState.about, title=OperatorState.about)),
         ),
         rx.cond(
             ~failed & (PeopleState.undoable == OperatorState.done),
-            event_button("Undo", on_click=undo),
+            render_event_button("Undo", on_click=undo),
         ),
         rx.cond(
             ~failed & (BulkState.undoable == OperatorState.done),
-            event_button("Undo", on_click=undo_all),
+            render_event_button("Undo", on_click=undo_all),
         ),
         # While a page loads, the state still holds the result of the page before.
         shown=rx.State.is_hydrated & OperatorState.told_by.startswith(TOAST) & (said != ""),

@@ -7,11 +7,11 @@ import reflex as rx
 from incident_commander.web.views.incident.decision import QuorumView, RejectionRow, VoteRow
 from incident_commander.web.views.incident.rounds import RoundView
 
-from .badges import chip
-from .panels import empty, line, muted, panel, rows
+from .badges import render_chip
+from .panels import render_empty_state, render_expandable_line, render_muted_text, render_panel, render_rows
 
 
-def votes_panel(quorum: QuorumView, votes: rx.Component, *notes: rx.Component, none: str) -> rx.Component:
+def render_vote_round(quorum: QuorumView, votes: rx.Component, *notes: rx.Component, none: str) -> rx.Component:
     """Render the newest round of a vote.
 
     Args:
@@ -19,25 +19,25 @@ def votes_panel(quorum: QuorumView, votes: rx.Component, *notes: rx.Component, n
         none: What to say if there was no vote and the view gives no reason.
     """
     counted = rx.el.div(
-        quorum_bar(quorum),
+        render_quorum_bar(quorum),
         rx.el.p(
             rx.el.strong(quorum.text, id="quorum-text"),
             rx.cond(quorum.leading_plan != "", rx.el.span(quorum.leading_plan)),
             class_name="quorum-text",
         ),
         rx.el.ul(votes, class_name="votes"),
-        rows(quorum.rejected, _rejection, heading=rx.el.h3("Votes not counted")),
+        render_rows(quorum.rejected, _rejection, heading=rx.el.h3("Votes not counted")),
         *notes,
     )
-    return panel(
+    return render_panel(
         "Votes",
-        rx.cond(quorum.state != "none", counted, empty(rx.cond(quorum.reason != "", quorum.reason, none))),
+        rx.cond(quorum.state != "none", counted, render_empty_state(rx.cond(quorum.reason != "", quorum.reason, none))),
         name="ballots",
         aside=rx.cond(quorum.state != "none", rx.el.span("Round ", quorum.round, class_name="muted")),
     )
 
 
-def vote(
+def render_vote(
     row: VoteRow, *evidence: rx.Component, marks: Sequence[rx.Component] = (), **attributes: object
 ) -> rx.Component:
     """Render one agent's vote as a line that opens to its reason.
@@ -46,14 +46,14 @@ def vote(
     """
     choice = rx.match(row.state, ("for", "Agrees"), ("other", f"Prefers: {row.choice}"), row.state_text)
     return rx.el.li(
-        line(
+        render_expandable_line(
             [
                 rx.el.strong(row.label),
                 *marks,
-                chip(choice, row.state, "vote", row.state_text),
+                render_chip(choice, row.state, "vote", row.state_text),
             ],
             rx.cond(row.choice != "", rx.el.p("Voted for: ", row.choice)),
-            rx.cond(row.reason != "", muted(row.reason)),
+            rx.cond(row.reason != "", render_muted_text(row.reason)),
             rx.cond(row.heard != "", rx.el.p(row.heard, class_name="heard muted")),
             *evidence,
             **attributes,
@@ -63,7 +63,7 @@ def vote(
     )
 
 
-def quorum_bar(view: QuorumView | RoundView) -> rx.Component:
+def render_quorum_bar(view: QuorumView | RoundView) -> rx.Component:
     """Render a bar with one slot for each voter, and a line that marks the number of votes needed.
 
     The votes for the leading plan come first.
@@ -78,4 +78,6 @@ def quorum_bar(view: QuorumView | RoundView) -> rx.Component:
 
 
 def _rejection(row: RejectionRow) -> rx.Component:
-    return rx.el.li(line([rx.el.strong(row.voter), rx.el.span(row.reason)], muted(row.detail)))
+    return rx.el.li(
+        render_expandable_line([rx.el.strong(row.voter), rx.el.span(row.reason)], render_muted_text(row.detail))
+    )

@@ -7,12 +7,12 @@ from incident_commander.web.views.board import AgentRow
 from incident_commander.web.views.dashboard.cards import AgentCard, IncidentLink
 from incident_commander.web.views.pages.address import INCIDENTS
 
-from ..components.badges import chip
-from ..components.icons import icon
-from ..components.panels import muted, panel, rows, scrollable, table
+from ..components.badges import render_chip
+from ..components.icons import render_icon
+from ..components.panels import render_muted_text, render_panel, render_rows, render_scrollable, render_table
 from ..ops.state import LiveState
-from ..reflex_internals import by_row
-from .reset import reset_button
+from ..reflex_internals import create_row_list_var
+from .reset import render_reset_button
 
 _LOOKS: dict[AgentName, tuple[str, str]] = {
     "detection": ("radar", "Detect"),
@@ -25,40 +25,42 @@ _LOOKS: dict[AgentName, tuple[str, str]] = {
 """Each agent's icon, and its short name for phones."""
 
 
-def agent_cards() -> rx.Component:
+def render_agent_cards() -> rx.Component:
     """Render the six cards, in the order in which the agents work."""
-    return panel(
+    return render_panel(
         "Agents",
-        rx.el.ol(rx.foreach(by_row(LiveState.cards), _card), class_name="agent-cards"),
+        rx.el.ol(rx.foreach(create_row_list_var(LiveState.cards), _card), class_name="agent-cards"),
         name="agents",
-        aside=reset_button(),
+        aside=render_reset_button(),
     )
 
 
-def agents_tab() -> rx.Component:
+def render_agents_tab() -> rx.Component:
     """Render the cards, with the speed and reliability of each agent."""
     numbers = (rx.el.th(name, scope="col", class_name="number") for name in ("Runs", "Failed", "Median", "p95"))
     return rx.fragment(
-        agent_cards(),
-        panel(
+        render_agent_cards(),
+        render_panel(
             "Recent runs",
-            muted(
+            render_muted_text(
                 "Five of the six agents vote. The verification agent does not vote, because it checks whether the "
                 "chosen fix worked. The table shows their recent work on ",
                 rx.cond(LiveState.only_practice, "practice incidents.", "real incidents."),
             ),
-            scrollable(table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"),
+            render_scrollable(
+                render_table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"
+            ),
             name="agent-runs",
         ),
     )
 
 
 def agent_icon(name: str) -> rx.Component:
-    icons = ((agent, icon(sign)) for agent, (sign, _) in _LOOKS.items())
+    icons = ((agent, render_icon(sign)) for agent, (sign, _) in _LOOKS.items())
     return rx.el.span(rx.match(name, *icons, rx.fragment()), class_name="agent-icon")
 
 
-def agent_name(name: str) -> rx.Component:
+def render_agent_name(name: str) -> rx.Component:
     """Render an agent's name, and a short name that is shown instead when there is not enough room."""
     short = rx.match(name, *((agent, word) for agent, (_, word) in _LOOKS.items()), "")
     return rx.fragment(
@@ -66,10 +68,10 @@ def agent_name(name: str) -> rx.Component:
     )
 
 
-def incident_link(incident: IncidentLink, tab: str = "") -> rx.Component:
+def render_incident_link(incident: IncidentLink, tab: str = "") -> rx.Component:
     """Render a line with a link to an incident. The line is empty if there is no incident."""
     return rx.el.p(
-        rx.cond(incident.practice, chip("Practice", "simulated", "clock")),
+        rx.cond(incident.practice, render_chip("Practice", "simulated", "clock")),
         rx.cond(
             incident.id != "",
             rx.el.a(incident.title, href=f"{INCIDENTS}{incident.id}{tab and f'?tab={tab}'}", title=incident.title),
@@ -82,7 +84,7 @@ def _card(card: AgentCard) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             agent_icon(card.name),
-            rx.el.h3(agent_name(card.name)),
+            rx.el.h3(render_agent_name(card.name)),
             rx.el.p(
                 rx.el.span(card.state_text, class_name="agent-status"),
                 rx.cond(card.confidence != "", rx.el.span(card.confidence, class_name="confidence")),
@@ -93,8 +95,8 @@ def _card(card: AgentCard) -> rx.Component:
         ),
         rx.el.div(
             rx.el.p(card.finding, title=card.finding, data_of=card.name, class_name="agent-finding"),
-            rows(card.steps, lambda step: rx.el.li(step, title=step), ordered=True, class_name="agent-steps"),
-            incident_link(card.incident),
+            render_rows(card.steps, lambda step: rx.el.li(step, title=step), ordered=True, class_name="agent-steps"),
+            render_incident_link(card.incident),
             class_name="agent-body",
         ),
         data_agent=card.name,

@@ -6,11 +6,11 @@ from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.web.views.pages.address import PATHS
 from incident_commander.web.views.pages.risks import RISKS_TAB
 
-from ..components.icons import icon
+from ..components.icons import render_icon
 from ..ops.state import LiveState
 
 
-def status_band() -> rx.Component:
+def render_status_band() -> rx.Component:
     """Render whether there is an outage, who is on call, who is paged next, and any urgent risk."""
     band, health = LiveState.band, LiveState.health_summary
     in_demo = (band.tone == "calm") & (LiveState.demo.state == "running")
@@ -22,9 +22,13 @@ def status_band() -> rx.Component:
     risk = rx.el.a(band.risk, href=RISKS_TAB)
     risk_leads = (band.risk != "") & (band.href == "") & ~is_emergency
     without_incident = rx.cond(is_emergency, "", rx.cond(risk_leads, risk, headline))
-    signs = (("critical", icon("siren")), ("warning", icon("triangle-alert")), ("demo", icon("flask-conical")))
+    signs = (
+        ("critical", render_icon("siren")),
+        ("warning", render_icon("triangle-alert")),
+        ("demo", render_icon("flask-conical")),
+    )
     return rx.el.section(
-        rx.match(tone, *signs, icon("circle-check")),
+        rx.match(tone, *signs, render_icon("circle-check")),
         rx.el.p(
             rx.cond(is_emergency, rx.el.a(health.emergency, ".", href=PATHS["system"])),
             " ",

@@ -6,18 +6,18 @@ from incident_commander.web.views.dashboard.key_figures import DAYS, WINDOW, Key
 from incident_commander.web.views.pages.address import PATHS
 
 from ..ops.state import LiveState
-from ..reflex_internals import by_row
+from ..reflex_internals import create_row_list_var
 
 _RESULTS = f"{PATHS['automation']}?tab=results&window={WINDOW}"
 
 
-def figures_strip() -> rx.Component:
+def render_figures_strip() -> rx.Component:
     """Render the key figures of real incidents.
 
     If there has been no real incident yet, render the figures of practice incidents and label them as practice.
     """
     return rx.el.section(
-        rx.el.ul(rx.foreach(by_row(LiveState.key_figures), _figure)),
+        rx.el.ul(rx.foreach(create_row_list_var(LiveState.key_figures), _figure)),
         id="key-figures",
         aria_label=f"Results of the last {DAYS} days",
     )

@@ -5,41 +5,41 @@ import reflex as rx
 from incident_commander.web.views.pages.address import PATHS
 
 from ..components.browser import WallSwitch
-from ..components.icons import icon
-from ..ops.declaring import declare_button
-from ..ops.demo import demo_button, demo_panel
-from ..ops.incident_list import incident_list
+from ..components.icons import render_icon
+from ..ops.declaring import render_declare_button
+from ..ops.demo import render_demo_button, render_demo_panel
+from ..ops.incident_list import render_incident_list
 from ..ops.list_search import list_tabs
 from ..ops.state import LiveState
-from .agents import agent_cards
-from .figures import figures_strip
-from .risks import risks
-from .tiles import tiles
-from .vote import vote
+from .agents import render_agent_cards
+from .figures import render_figures_strip
+from .risks import render_risks
+from .tiles import render_tiles
+from .vote import render_dashboard_vote
 
 
-def dashboard() -> rx.Component:
+def render_dashboard() -> rx.Component:
     """Render the incidents, the risks, the agents with their vote, the demo, the key figures, and the tiles."""
     tabs = list_tabs(PATHS["list"])
     without_incidents = rx.fragment(rx.cond(LiveState.risk_list.total > 0, tabs), _first_choices())
     listed = rx.cond(
         LiveState.risk_list.is_tab,
         rx.el.div(tabs, id="incidents", class_name="column"),
-        incident_list(PATHS["list"], without_incidents),
+        render_incident_list(PATHS["list"], without_incidents),
     )
     return rx.el.div(
-        rx.el.div(listed, risks(), class_name="dashboard-main", data_risks_tab=LiveState.risk_list.is_tab),
-        rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
-        rx.el.div(demo_panel(), class_name="dashboard-demo"),
-        figures_strip(),
-        tiles(),
+        rx.el.div(listed, render_risks(), class_name="dashboard-main", data_risks_tab=LiveState.risk_list.is_tab),
+        rx.el.div(render_agent_cards(), render_dashboard_vote(), class_name="dashboard-side"),
+        rx.el.div(render_demo_panel(), class_name="dashboard-demo"),
+        render_figures_strip(),
+        render_tiles(),
         class_name="dashboard",
         data_new=LiveState.only_practice,
         data_urgent=LiveState.band.href != "",
     )
 
 
-def introduction() -> rx.Component:
+def render_introduction() -> rx.Component:
     """Render what the page shows and what the product does, for somebody who sees it for the first time."""
     return rx.el.p(
         "Live incidents in your services. Agents group the alerts, find the root cause, vote on a fix and verify it. "
@@ -48,18 +48,20 @@ def introduction() -> rx.Component:
     )
 
 
-def dashboard_buttons() -> rx.Component:
+def render_dashboard_buttons() -> rx.Component:
     """Render the buttons next to the page's title."""
     is_beside_outage = (LiveState.band.href != "") & (LiveState.demo.state == "running")
-    to_demo = rx.el.a(icon("flask-conical"), "View the running demo", href="#demo-incident", class_name="secondary")
+    to_demo = rx.el.a(
+        render_icon("flask-conical"), "View the running demo", href="#demo-incident", class_name="secondary"
+    )
     return rx.el.div(
         rx.el.button(
-            icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
+            render_icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
         ),
-        WallSwitch.create(icon("monitor")),
+        WallSwitch.create(render_icon("monitor")),
         rx.cond(LiveState.only_practice, _connect()),
-        rx.cond(is_beside_outage, to_demo, rx.cond(LiveState.tiles, demo_button("secondary"))),
-        declare_button(),
+        rx.cond(is_beside_outage, to_demo, rx.cond(LiveState.tiles, render_demo_button("secondary"))),
+        render_declare_button(),
         class_name="buttons",
     )
 
@@ -71,7 +73,7 @@ def _first_choices() -> rx.Component:
             "play",
             "See the agents work",
             "A simulated shop fails. The agents find the cause, vote on a fix and verify it. Nobody is notified.",
-            demo_button("primary"),
+            render_demo_button("primary"),
         ),
         _choice(
             "plug",
@@ -87,12 +89,12 @@ def _first_choices() -> rx.Component:
 
 
 def _connect() -> rx.Component:
-    return rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary")
+    return rx.el.a(render_icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary")
 
 
 def _choice(sign: str, title: str, explanation: str, button: rx.Component) -> rx.Component:
     return rx.el.div(
-        rx.el.span(icon(sign), class_name="large-icon"),
+        rx.el.span(render_icon(sign), class_name="large-icon"),
         rx.el.h2(title),
         rx.el.p(explanation),
         button,

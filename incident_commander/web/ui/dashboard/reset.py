@@ -2,17 +2,23 @@
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.runs.reset import reset_agents
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.operator import QuarantineRow
 
-from ..components.dialogs import dialog, opener
-from ..components.icons import icon
-from ..components.operator import control_form, for_operators, problem, reason, submit
-from ..operator import TOAST, OperatorState, act
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.icons import render_icon
+from ..components.operator import (
+    render_control_error,
+    render_control_form,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+)
+from ..operator import TOAST, OperatorState, run_control
 from ..ops.state import LiveState
 
 RESET = f"{TOAST}reset-agents"
@@ -30,40 +36,43 @@ class ResetState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             held = {each.voter for each in await operations.quarantine.held()}
             chosen = [voter for voter in VOTERS if voter in held and form.get(RELEASE + voter) in (True, "on")]
-            why = reason_of(str(form.get("reason") or ""), required=bool(chosen))
+            why = validate_reason(str(form.get("reason") or ""), required=bool(chosen))
             await reset_agents(operations.database, operations.faults, operations.demos, by)
             for voter in chosen:
                 await operations.quarantine.release(voter, by, why)
             if still := len(held) - len(chosen):
-                return f"The agents were reset. The quarantine of {text.counted(still, 'agent')} continues."
+                return f"The agents were reset. The quarantine of {text.format_count(still, 'agent')} continues."
             return "The agents were reset."
 
-        await act(self, RESET, work)
+        await run_control(self, RESET, work)
 
 
-def reset_button() -> rx.Component:
+def render_reset_button() -> rx.Component:
     """Render the Reset agents button and its confirmation dialog for admins."""
     return rx.fragment(
-        opener(rx.fragment(icon("rotate-ccw"), "Reset agents"), "reset-agents", "quiet-button"),
-        dialog(
+        render_dialog_button(rx.fragment(render_icon("rotate-ccw"), "Reset agents"), "reset-agents", "quiet-button"),
+        render_dialog(
             "reset-agents",
             "Reset the agents?",
             rx.el.p(
                 "This removes all injected faults, ends all practice runs, and clears practice incidents from the "
                 "cards. Real incidents, memory and the ledger's history are not changed."
             ),
-            for_operators(
-                control_form(
+            render_operator_controls(
+                render_control_form(
                     rx.foreach(LiveState.quarantined, _release),
-                    rx.cond(LiveState.quarantined, reason("Reason (required to release an agent)", required=False)),
-                    submit("Reset agents", RESET, "danger"),
+                    rx.cond(
+                        LiveState.quarantined,
+                        render_reason_field("Reason (required to release an agent)", required=False),
+                    ),
+                    render_submit_button("Reset agents", RESET, "danger"),
                     on_submit=ResetState.reset_agents,
                     reset=False,
                 ),
                 to="reset them",
                 right="administer",
             ),
-            problem(RESET),
+            render_control_error(RESET),
             id="reset-agents",
         ),
     )

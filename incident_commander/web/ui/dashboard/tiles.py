@@ -6,11 +6,11 @@ from incident_commander.web.views.dashboard.health import HealthGroup
 from incident_commander.web.views.dashboard.tiles import Tile
 from incident_commander.web.views.pages.address import PATHS
 
-from ..components.badges import chip
-from ..components.icons import icon
-from ..components.panels import fact
+from ..components.badges import render_chip
+from ..components.icons import render_icon
+from ..components.panels import render_fact
 from ..ops.state import LiveState
-from ..reflex_internals import by_row
+from ..reflex_internals import create_row_list_var
 
 _TILES = {
     "q-business": ("Q Business", "book-open", "ai"),
@@ -33,12 +33,12 @@ _ADDITIONS = {
 """What can be connected in addition to each local tile, and the page that explains how."""
 
 
-def tiles() -> rx.Component:
+def render_tiles() -> rx.Component:
     """Render the tiles. Render nothing for viewers whose access is limited to specific services."""
     return rx.cond(
         LiveState.tiles,
         rx.el.section(
-            rx.el.ul(rx.foreach(by_row(LiveState.tiles), _tile), _health()),
+            rx.el.ul(rx.foreach(create_row_list_var(LiveState.tiles), _tile), _health()),
             id="tiles",
             aria_label="AI services and health",
         ),
@@ -47,20 +47,22 @@ def tiles() -> rx.Component:
 
 def _tile(tile: Tile) -> rx.Component:
     titles = (
-        (name, rx.el.a(icon(sign), title, href=f"{PATHS['automation']}?tab={tab}"))
+        (name, rx.el.a(render_icon(sign), title, href=f"{PATHS['automation']}?tab={tab}"))
         for name, (title, sign, tab) in _TILES.items()
     )
-    additions = ((name, rx.el.a(label, icon("arrow-right"), href=href)) for name, (label, href) in _ADDITIONS.items())
+    additions = (
+        (name, rx.el.a(label, render_icon("arrow-right"), href=href)) for name, (label, href) in _ADDITIONS.items()
+    )
     return rx.el.li(
-        rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), chip(tile.source, tile.source)),
+        rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), render_chip(tile.source, tile.source)),
         rx.el.p(
             rx.cond(tile.value != "", tile.value, "No data yet"),
-            rx.cond(tile.practice, chip("Practice", "simulated", "clock")),
+            rx.cond(tile.practice, render_chip("Practice", "simulated", "clock")),
             class_name="tile-value",
             data_known=tile.value != "",
         ),
         rx.el.p(tile.note, class_name="tile-note"),
-        rx.el.dl(rx.foreach(tile.lines, lambda line: fact(line.name, line.value))),
+        rx.el.dl(rx.foreach(tile.lines, lambda line: render_fact(line.name, line.value))),
         rx.cond(tile.source == "Local", rx.match(tile.name, *additions, rx.fragment())),
         class_name="panel tile",
         data_tile=tile.name,
@@ -71,9 +73,9 @@ def _tile(tile: Tile) -> rx.Component:
 
 def _health() -> rx.Component:
     return rx.el.li(
-        rx.el.header(rx.el.h2(rx.el.a(icon("heart-pulse"), "System health", href=PATHS["system"]))),
+        rx.el.header(rx.el.h2(rx.el.a(render_icon("heart-pulse"), "System health", href=PATHS["system"]))),
         rx.el.dl(rx.foreach(LiveState.health_summary.groups, _group)),
-        rx.el.a("Open the setup checklist", icon("arrow-right"), href="/ops/setup"),
+        rx.el.a("Open the setup checklist", render_icon("arrow-right"), href="/ops/setup"),
         class_name="panel tile",
         data_tile="health",
     )

@@ -4,14 +4,14 @@ import reflex as rx
 
 from incident_commander.web.views.dashboard.vote import BallotCell
 
-from ..components.icons import icon
+from ..components.icons import render_icon
 from ..ops.state import LiveState
-from .agents import agent_name, incident_link
+from .agents import render_agent_name, render_incident_link
 
 _SIGNS = {"for": "check", "other": "x", "abstained": "minus", "rejected": "ban", "missing": "circle-help"}
 
 
-def vote() -> rx.Component:
+def render_dashboard_vote() -> rx.Component:
     """Render the plan with the most votes, and one cell for each ballot. A cell is filled when its ballot arrives."""
     shown = LiveState.vote
     return rx.el.section(
@@ -26,7 +26,7 @@ def vote() -> rx.Component:
         ),
         rx.el.p(shown.plan, title=shown.plan, class_name="vote-plan"),
         rx.el.ol(rx.foreach(shown.ballots, _ballot), class_name="ballot-cells"),
-        incident_link(shown.incident, "decision"),
+        render_incident_link(shown.incident, "decision"),
         id="vote",
         class_name="panel",
         aria_labelledby="vote-title",
@@ -36,9 +36,9 @@ def vote() -> rx.Component:
 
 
 def _ballot(cell: BallotCell) -> rx.Component:
-    sign = rx.match(cell.state, *((state, icon(name)) for state, name in _SIGNS.items()), rx.fragment())
+    sign = rx.match(cell.state, *((state, render_icon(name)) for state, name in _SIGNS.items()), rx.fragment())
     return rx.el.li(
-        rx.el.span(agent_name(cell.voter), class_name="ballot-voter"),
+        rx.el.span(render_agent_name(cell.voter), class_name="ballot-voter"),
         rx.el.span(
             sign,
             cell.text,

@@ -7,17 +7,17 @@ from urllib.parse import urlencode
 
 from incident_commander.demo.simulator.assumptions import may_be_chosen
 
-from .assumptions import OWN_FIGURES, parse_figure, written
+from .assumptions import OWN_FIGURES, format_assumed_figure, parse_figure
 
 CASE_LIMIT = 2**32
 OPENING_SCENARIO = "ddos_attack"
 """The scenario that the page opens with. Its cause and its fix need no technical knowledge to follow."""
-_MOST_PROBLEMS = 5
+_MAX_PROBLEMS = 5
 _WHOLE_NUMBER = re.compile(r"[0-9]{1,10}")
 
 
 @dataclass(slots=True)
-class Address:
+class DemoUrlParameters:
     """The valid parameters of a /demo URL.
 
     Attributes:
@@ -39,13 +39,13 @@ class Address:
         The browser adds the playback position and the presentation mode.
         """
         parts = {"scenario": self.scenario, "case": "" if self.case is None else str(self.case)}
-        parts |= {name: written(value) for name, value in sorted(self.figures.items())}
+        parts |= {name: format_assumed_figure(value) for name, value in sorted(self.figures.items())}
         return urlencode({name: value for name, value in parts.items() if value})
 
 
-def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> Address:
+def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> DemoUrlParameters:
     """Parse the parameters of an address. Invalid parameters keep their defaults and are listed in `problems`."""
-    address = Address()
+    address = DemoUrlParameters()
     for name, value in parameters.items():
         try:
             _read_parameter(address, name, value, scenarios)
@@ -53,11 +53,11 @@ def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> Add
             address.problems.append(f"{name[:40]}: {error}")
     if "scenario" in parameters and not address.scenario:
         address.case, address.at_seconds = None, None  # they belong to the unknown scenario
-    del address.problems[_MOST_PROBLEMS:]
+    del address.problems[_MAX_PROBLEMS:]
     return address
 
 
-def default_scenario(scenarios: Sequence[str], recorded: Sequence[str | None]) -> str:
+def choose_default_scenario(scenarios: Sequence[str], recorded: Sequence[str | None]) -> str:
     """Return the scenario to show if the address names none. A scenario that has a recording is preferred."""
     playable = (name for name in (OPENING_SCENARIO, *recorded) if name and name in recorded and name in scenarios)
     return next(playable, scenarios[0])
@@ -77,7 +77,7 @@ def parse_case(text: str) -> int | None:
     return int(digits)
 
 
-def _read_parameter(address: Address, name: str, value: str, scenarios: Sequence[str]) -> None:
+def _read_parameter(address: DemoUrlParameters, name: str, value: str, scenarios: Sequence[str]) -> None:
     if name == "scenario":
         if value not in scenarios:
             raise ValueError(f"There is no scenario {value[:40]!r}; choose one of {', '.join(scenarios)}.")

@@ -3,14 +3,14 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from ..components.badges import chip
-from ..components.panels import event_button, folded_panel, muted
+from ..components.badges import render_chip
+from ..components.panels import render_event_button, render_folded_panel, render_muted_text
 from .assumptions import INCIDENTS, REVENUE, AssumptionRow, OwnFigure
 from .sizes import SizeOption
 from .state import DemoState
 
 
-def own_figures() -> rx.Component:
+def render_own_figures() -> rx.Component:
     """Render the sizes of company, and the fields for the viewer's own revenue and number of incidents."""
     return rx.el.div(
         rx.el.fieldset(
@@ -23,11 +23,11 @@ def own_figures() -> rx.Component:
     )
 
 
-def assumptions() -> rx.Component:
+def render_assumptions_form() -> rx.Component:
     """Render the assumptions form. Price changes apply immediately. Other changes apply to the next run."""
-    return folded_panel(
+    return render_folded_panel(
         "Assumptions",
-        muted(
+        render_muted_text(
             "Price changes apply immediately. If you change one of the engineer's response times, run the simulation "
             "again. If you do not enter the cost of failed and slow requests, it is calculated from the revenue."
         ),
@@ -43,9 +43,9 @@ def assumptions() -> rx.Component:
         rx.el.div(
             rx.cond(
                 DemoState.untried > 0,
-                event_button("Run again with these", on_click=DemoState.run_again, disabled=DemoState.running),
+                render_event_button("Run again with these", on_click=DemoState.run_again, disabled=DemoState.running),
             ),
-            event_button("Reset all", on_click=DemoState.assume_as_shipped, disabled=DemoState.edited == 0),
+            render_event_button("Reset all", on_click=DemoState.assume_as_shipped, disabled=DemoState.edited == 0),
             rx.el.p(
                 rx.cond(
                     DemoState.running,
@@ -129,7 +129,7 @@ def _field(row: AssumptionRow) -> rx.Component:
             rx.cond(
                 row.yours,
                 rx.fragment(
-                    chip("your assumption", "yours", "chip"),
+                    render_chip("your assumption", "yours", "chip"),
                     rx.el.span("default: ", row.shipped, class_name="muted"),
                 ),
             ),

@@ -9,7 +9,7 @@ from typing import Literal
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import AssumedFigure
-from incident_commander.demo.simulator.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
+from incident_commander.demo.simulator.assumptions import MAX_STEP_SECONDS, load_assumptions, may_be_chosen
 
 Group = Literal["price", "human", "other"]
 
@@ -38,14 +38,14 @@ LABELS = {
     "stage_communicate_seconds": "Time to notify",
     "stage_learn_seconds": "Time to record the outcome",
 }
-MOST_USD = 1_000_000.0
+MAX_PRICE_USD = 1_000_000.0
 REVENUE, INCIDENTS = "revenue", "incidents"
 OWN_FIGURES = {REVENUE: (1e9, "USD an hour"), INCIDENTS: (10_000.0, "a year")}
 """The figures about the viewer's own company, each with its limit and unit."""
 FAILED_PRICE, SLOW_PRICE = "usd_per_failed_request", "usd_per_slow_request"
 REQUEST_PRICES = (FAILED_PRICE, SLOW_PRICE)
 """The prices that follow from a revenue."""
-_LONGEST = 32
+_MAX_NUMBER_LENGTH = 32
 
 
 class AssumptionRow(Value):
@@ -80,14 +80,14 @@ class NotTaken(ValueError):
     """Raised when the input in a field is invalid. The message gives the reason and describes the valid values."""
 
 
-def shipped_figures() -> tuple[AssumedFigure, ...]:
+def load_default_figures() -> tuple[AssumedFigure, ...]:
     """Return the default figures, in the order of the bundled assumptions file."""
     return tuple(
         AssumedFigure(name=name, value=figure.value, source=figure.source) for name, figure in load_assumptions()
     )
 
 
-def as_shipped(figures: Sequence[AssumedFigure]) -> tuple[AssumedFigure, ...]:
+def reset_figures(figures: Sequence[AssumedFigure]) -> tuple[AssumedFigure, ...]:
     """Return a run's figures, with each changed value reset to its default."""
     return tuple(
         figure if figure.shipped is None else figure.model_copy(update={"value": figure.shipped, "shipped": None})
@@ -105,7 +105,7 @@ def run_figures(chosen: Mapping[str, float]) -> dict[str, float]:
     return {name: value for name, value in chosen.items() if name not in OWN_FIGURES and not is_price(name)}
 
 
-def at_revenue(
+def scale_figures_to_revenue(
     figures: Sequence[AssumedFigure], chosen: Mapping[str, float], requests_per_hour: float
 ) -> tuple[AssumedFigure, ...]:
     """Return the figures with request prices scaled so that one hour of total outage costs the chosen revenue.
@@ -127,7 +127,7 @@ def at_revenue(
     return tuple(derived.get(figure.name, figure) for figure in figures)
 
 
-def rows(
+def build_assumption_rows(
     figures: Sequence[AssumedFigure], chosen: Mapping[str, float], problems: Mapping[str, str]
 ) -> tuple[AssumptionRow, ...]:
     """Return the figures as rows, with the values that the viewer chose.
@@ -138,7 +138,7 @@ def rows(
     return tuple(_row(figure, chosen.get(figure.name), problems.get(figure.name, "")) for figure in figures)
 
 
-def in_force(figures: Sequence[AssumedFigure], chosen: Mapping[str, float]) -> dict[str, float]:
+def resolve_figure_values(figures: Sequence[AssumedFigure], chosen: Mapping[str, float]) -> dict[str, float]:
     """Return the current value of every figure.
 
     This is the viewer's value if there is one, and otherwise the default.
@@ -152,16 +152,18 @@ def parse_figure(name: str, written: str) -> float:
     Raises:
         NotTaken: The input is not a number, is negative, or is too large.
     """
-    most, unit = OWN_FIGURES.get(name, (MOST_USD, "USD") if is_price(name) else (MOST_SECONDS, "seconds"))
+    most, unit = OWN_FIGURES.get(name, (MAX_PRICE_USD, "USD") if is_price(name) else (MAX_STEP_SECONDS, "seconds"))
     possible = f"give a number from 0 to {most:,.0f} ({unit})"
     digits = written.strip()
     if not digits:
         raise NotTaken(f"This is empty; {possible}.")
-    shown = digits if len(digits) <= _LONGEST else f"{digits[:_LONGEST]}..."
+    shown = digits if len(digits) <= _MAX_NUMBER_LENGTH else f"{digits[:_MAX_NUMBER_LENGTH]}..."
     if name in OWN_FIGURES and re.fullmatch(r"[1-9][0-9]{0,2}(,[0-9]{3})+", digits):
         digits = digits.replace(",", "")
     try:
-        value = float(digits) if digits.isascii() and "_" not in digits and len(digits) <= _LONGEST else math.nan
+        value = (
+            float(digits) if digits.isascii() and "_" not in digits and len(digits) <= _MAX_NUMBER_LENGTH else math.nan
+        )
     except ValueError:
         value = math.nan
     if math.isnan(value):
@@ -177,17 +179,17 @@ def _row(figure: AssumedFigure, chosen: float | None, problem: str) -> Assumptio
     value = figure.value if chosen is None else chosen
     return AssumptionRow(
         name=figure.name,
-        label=LABELS.get(figure.name, text.sentence(figure.name.removesuffix("_seconds"))),
+        label=LABELS.get(figure.name, text.format_as_label(figure.name.removesuffix("_seconds"))),
         group="price" if is_price(figure.name) else "human" if figure.name in may_be_chosen() else "other",
         unit="USD" if is_price(figure.name) else "seconds",
-        value=written(value),
-        shipped=written(figure.value),
+        value=format_assumed_figure(value),
+        shipped=format_assumed_figure(figure.value),
         source=figure.source,
         yours=chosen is not None,
         problem=problem,
     )
 
 
-def written(value: float) -> str:
+def format_assumed_figure(value: float) -> str:
     """Format a figure without an exponent, such as `240` or `0.00005`."""
     return format(Decimal(f"{value:.10g}"), "f")

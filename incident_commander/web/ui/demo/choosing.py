@@ -2,12 +2,12 @@
 
 import reflex as rx
 
-from ..components.panels import event_button, muted
-from ..components.seed import seed_field
+from ..components.panels import render_event_button, render_muted_text
+from ..components.seed import render_seed_field
 from .state import DemoState
 
 
-def scenario() -> rx.Component:
+def render_scenario_list() -> rx.Component:
     """Render the list of scenarios."""
     return rx.el.select(
         rx.foreach(DemoState.scenarios, lambda each: rx.el.option(each.label, value=each.name)),
@@ -19,12 +19,12 @@ def scenario() -> rx.Component:
     )
 
 
-def another_case() -> rx.Component:
+def render_case_form() -> rx.Component:
     """Render the form that runs a case of the chosen scenario."""
     return rx.el.form(
         rx.el.h2("Run another case of this scenario"),
         rx.el.label("Case number", html_for="demo-seed"),
-        seed_field("demo", DemoState, "Random"),
+        render_seed_field("demo", DemoState, "Random"),
         rx.el.button("Run", type="submit", class_name="secondary", disabled=DemoState.running),
         rx.el.p(DemoState.seed_problem, id="demo-seed-note", class_name="demo-note problem", role="status"),
         on_submit=DemoState.run,
@@ -34,14 +34,14 @@ def another_case() -> rx.Component:
     )
 
 
-def progress() -> rx.Component:
+def render_run_progress() -> rx.Component:
     """Render the progress of the current run."""
     return rx.cond(
         DemoState.running,
         rx.el.section(
             rx.el.header(
                 rx.el.h2("Running ", DemoState.scenario_label, ", case ", DemoState.seed),
-                event_button("Stop this run", on_click=DemoState.cancel),
+                render_event_button("Stop this run", on_click=DemoState.cancel),
                 class_name="panel-head",
             ),
             rx.el.progress(value=DemoState.share, max=100, aria_label="Progress of the run"),
@@ -53,7 +53,7 @@ def progress() -> rx.Component:
     )
 
 
-def problems() -> rx.Component:
+def render_demo_problems() -> rx.Component:
     """Render any problems with the URL, and the error if a run failed."""
     return rx.fragment(
         rx.cond(
@@ -70,7 +70,7 @@ def problems() -> rx.Component:
             DemoState.problem != "",
             rx.el.section(
                 rx.el.p(rx.el.strong("The run did not finish. "), DemoState.problem),
-                muted("To try again, select Run at the bottom of the page."),
+                render_muted_text("To try again, select Run at the bottom of the page."),
                 class_name="panel demo-problem",
                 role="alert",
                 id="demo-problem",

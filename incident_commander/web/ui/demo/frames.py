@@ -12,11 +12,23 @@ from incident_commander.core.practice import Course
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.impact.cost import cumulative_failed, cumulative_usd, reached
+from incident_commander.incidents.impact.cost import (
+    compute_cumulative_at,
+    compute_cumulative_usd,
+    count_cumulative_failures,
+)
 
-from .narration import Sentence, clock_text, human_side, length_seconds, our_side, since, start_of_run
-from .pace import Pace
-from .steps import steps
+from .narration import (
+    NarratedSentence,
+    format_elapsed_time,
+    measure_comparison_length,
+    measure_seconds_since,
+    narrate_agent_response,
+    narrate_engineer_response,
+    start_of_run,
+)
+from .pace import PlaybackPace
+from .steps import build_demo_steps
 
 CourseName = Literal["ours", "human", "nobody"]
 
@@ -34,7 +46,7 @@ _ONLY_AN_ALERT = "No customer impact, but an alert fires at the end"
 _AFTER_ALERT: dict[CourseName, str] = {"ours": "Investigating", "human": "Being paged", "nobody": "Nobody acts"}
 
 
-class Cell(Value):
+class FigureCell(Value):
     """The value of a figure at one moment.
 
     The state is `running` while the value is still counting up, and `reached` when the value is final. If no final
@@ -52,12 +64,12 @@ class Side(Value):
     """
 
     status: str = ""
-    mttd: Cell = Cell()
-    mtta: Cell = Cell()
-    recovery: Cell = Cell()
-    mttr: Cell = Cell()
-    usd: Cell = Cell()
-    failed: Cell = Cell()
+    mttd: FigureCell = FigureCell()
+    mtta: FigureCell = FigureCell()
+    recovery: FigureCell = FigureCell()
+    mttr: FigureCell = FigureCell()
+    usd: FigureCell = FigureCell()
+    failed: FigureCell = FigureCell()
 
 
 class Frame(Value):
@@ -93,13 +105,15 @@ class Played:
         self.recording = recording
         self.start = start_of_run(recording)
         self._times = recording.times
-        self._lead_seconds = since(courses.start, self.start)  # the fault begins within the first scrape
-        self.seconds = length_seconds(courses)
+        self._lead_seconds = measure_seconds_since(
+            courses.start, self.start
+        )  # the fault begins within the first scrape
+        self.seconds = measure_comparison_length(courses)
         self.interval_seconds = courses.interval_seconds
-        self.ours: tuple[Sentence, ...] = our_side(recording)
-        self.human: tuple[Sentence, ...] = human_side(recording)
-        self.steps = steps(recording)
-        self.pace = Pace(
+        self.ours: tuple[NarratedSentence, ...] = narrate_agent_response(recording)
+        self.human: tuple[NarratedSentence, ...] = narrate_engineer_response(recording)
+        self.steps = build_demo_steps(recording)
+        self.pace = PlaybackPace(
             self.seconds,
             to_read=(update.at for step in self.steps for update in step.updates),
             others=(sentence.at for sentence in self.human),
@@ -110,10 +124,11 @@ class Played:
             "nobody": courses.nobody,
         }
         self._usd = {
-            name: cumulative_usd(course, self.interval_seconds, prices) for name, course in self._courses.items()
+            name: compute_cumulative_usd(course, self.interval_seconds, prices)
+            for name, course in self._courses.items()
         }
         self._failed = {
-            name: cumulative_failed(course, self.interval_seconds) for name, course in self._courses.items()
+            name: count_cumulative_failures(course, self.interval_seconds) for name, course in self._courses.items()
         }
 
     def usd(self, course: CourseName) -> tuple[float, ...]:
@@ -135,8 +150,8 @@ class Played:
         """Return the figures at `seconds` of simulated time after the start."""
         saved = self.saved_usd_at(seconds)
         return Frame(
-            clock=clock_text(seconds),
-            saved=text.whole_usd(saved),
+            clock=format_elapsed_time(seconds),
+            saved=text.format_whole_usd(saved),
             gain="saved" if saved > 0 else "lost" if saved < 0 else "even",
             ended=seconds >= self.seconds,
             ours=self._side("ours", seconds),
@@ -145,7 +160,9 @@ class Played:
         )
 
     def _reached(self, totals: tuple[float, ...], seconds: float) -> float:
-        return reached(totals, self.interval_seconds, seconds + self._lead_seconds) if seconds > 0 else 0.0
+        return (
+            compute_cumulative_at(totals, self.interval_seconds, seconds + self._lead_seconds) if seconds > 0 else 0.0
+        )
 
     def _side(self, name: CourseName, now: float) -> Side:
         counted: Literal["running", "reached"] = "reached" if now >= self.seconds else "running"
@@ -156,13 +173,13 @@ class Played:
             mtta=self._acknowledged(name, now),
             recovery=self._recovered(name, now),
             mttr=self._resolved(name, now),
-            usd=Cell(text=text.whole_usd(self.usd_at(name, now)), state=counted),
-            failed=Cell(text=f"{failed:,.0f}", state=counted),
+            usd=FigureCell(text=text.format_whole_usd(self.usd_at(name, now)), state=counted),
+            failed=FigureCell(text=f"{failed:,.0f}", state=counted),
         )
 
     def _status(self, name: CourseName, now: float) -> str:
         course, alerted_at = self._courses[name], self.recording.courses.alerted_at
-        if alerted_at is None or now < since(self.start, alerted_at):
+        if alerted_at is None or now < measure_seconds_since(self.start, alerted_at):
             return _NO_ALERT
         statuses = [(alerted_at, _AFTER_ALERT[name]), (course.acted_at, "Fix applied")]
         if name == "human":
@@ -170,7 +187,9 @@ class Played:
         if course.handover is not None:
             statuses += [(course.handover.called_at, "Handed over"), (course.handover.acted_at, "Fix applied")]
         statuses.append((course.well_at, "Recovered"))
-        reached_by_now = {at: words for at, words in statuses if at is not None and since(self.start, at) <= now}
+        reached_by_now = {
+            at: words for at, words in statuses if at is not None and measure_seconds_since(self.start, at) <= now
+        }
         return reached_by_now[max(reached_by_now)]
 
     @property
@@ -179,50 +198,52 @@ class Played:
         measured = self.recording.report.clock.mttd_seconds
         return self._since_start(self.recording.courses.alerted_at) if measured is None else measured
 
-    def _detected(self, now: float) -> Cell:
+    def _detected(self, now: float) -> FigureCell:
         if self.recording.answer.onset is None and self._alerted is not None and now >= self.seconds:
-            return Cell(text="No fault to detect", state="never")  # only shown at the end, since it reveals the answer
+            return FigureCell(
+                text="No fault to detect", state="never"
+            )  # only shown at the end, since it reveals the answer
         return self._duration(now, self._alerted, _NO_ALERT)
 
-    def _acknowledged(self, name: CourseName, now: float) -> Cell:
+    def _acknowledged(self, name: CourseName, now: float) -> FigureCell:
         courses, alerted = self.recording.courses, self._alerted
         if name == "nobody":
-            return Cell(text="Never", state="never")
+            return FigureCell(text="Never", state="never")
         if alerted is None or now < alerted:
-            return Cell(text=_NO_ALERT, state="never") if now >= self.seconds else Cell()
+            return FigureCell(text=_NO_ALERT, state="never") if now >= self.seconds else FigureCell()
         at = courses.human.acknowledged_at
         if name == "ours":
             called = courses.ours.handover.acknowledged_at if courses.ours.handover else None
             at = (self._times.acknowledged_at if self._times else None) or called
         if at is None:
             needed = name == "ours" and self.recording.report.status == "escalated"
-            return Cell(text="Not simulated" if needed else "Not needed", state="never")
-        seconds = since(self.start, at)
+            return FigureCell(text="Not simulated" if needed else "Not needed", state="never")
+        seconds = measure_seconds_since(self.start, at)
         state: Literal["running", "reached"] = "reached" if now >= min(seconds, self.seconds) else "running"
-        return Cell(text=clock_text((seconds if state == "reached" else now) - alerted), state=state)
+        return FigureCell(text=format_elapsed_time((seconds if state == "reached" else now) - alerted), state=state)
 
-    def _recovered(self, name: CourseName, now: float) -> Cell:
+    def _recovered(self, name: CourseName, now: float) -> FigureCell:
         if self.recording.answer.onset is None:
             return self._duration(now, None, "No fault to fix")
         course = self._courses[name]
         never = "Did not recover" if course.has_impact(self.interval_seconds) else _ONLY_AN_ALERT
         return self._duration(now, self._since_start(course.well_at), never)
 
-    def _resolved(self, name: CourseName, now: float) -> Cell:
+    def _resolved(self, name: CourseName, now: float) -> FigureCell:
         report, times = self.recording.report, self._times
         if name == "nobody":
-            return Cell(text="Never", state="never")
+            return FigureCell(text="Never", state="never")
         if name == "human":
             return self._duration(now, report.clock.baseline_mttr_seconds, "Not resolved")
         if times is not None and (handed_over := times.seconds(TO_HAND_OVER)) is not None:
             known = self._since_start(times.handed_over_at)
-            return self._duration(now, None, f"Handed over after {text.duration(handed_over)}", known)
+            return self._duration(now, None, f"Handed over after {text.format_duration(handed_over)}", known)
         seconds = times.seconds(TO_RESOLVE) if times and report.status == "closed" else report.clock.mttr_seconds
         return self._duration(now, seconds, "Not resolved")
 
     def _duration(
         self, now: float, reached_seconds: float | None, never: str, known_seconds: float | None = None
-    ) -> Cell:
+    ) -> FigureCell:
         """Return a duration as it is displayed at the playback position `now`.
 
         Args:
@@ -231,12 +252,12 @@ class Played:
             known_seconds: The playback position at which the `never` text first appears. None means the end of the run.
         """
         if reached_seconds is not None and (now >= reached_seconds or now >= self.seconds):
-            return Cell(text=text.duration(reached_seconds), state="reached")
+            return FigureCell(text=text.format_duration(reached_seconds), state="reached")
         if reached_seconds is None and now >= min(
             self.seconds, self.seconds if known_seconds is None else known_seconds
         ):
-            return Cell(text=never, state="never")
-        return Cell(text=clock_text(now), state="running")
+            return FigureCell(text=never, state="never")
+        return FigureCell(text=format_elapsed_time(now), state="running")
 
     def _since_start(self, moment: datetime | None) -> float | None:
-        return None if moment is None else since(self.start, moment)
+        return None if moment is None else measure_seconds_since(self.start, moment)

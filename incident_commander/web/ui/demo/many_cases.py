@@ -16,12 +16,12 @@ from incident_commander.demo.replay.case_results import (
     CaseFigures,
     CaseResult,
     CaseResults,
-    figures_of,
+    compute_case_figures,
 )
 
-from .assumptions import at_revenue, in_force, is_price, shipped_figures
+from .assumptions import is_price, load_default_figures, resolve_figure_values, scale_figures_to_revenue
 from .frames import Played
-from .view import label
+from .view import format_scenario_label
 
 _WORDS: dict[CaseEnding, str] = {
     "fixed": "fixed automatically",
@@ -58,7 +58,7 @@ class ManyCases(Value):
     scenarios: tuple[ScenarioCases, ...] = ()
 
 
-def many_cases(path: Path = RESULTS_FILE) -> ManyCases:
+def summarise_stored_cases(path: Path = RESULTS_FILE) -> ManyCases:
     """Read the stored results and count the outcomes."""
     results = _read(path)
     if results is None:
@@ -75,7 +75,7 @@ def many_cases(path: Path = RESULTS_FILE) -> ManyCases:
     )
 
 
-def standing(played: Played, chosen: Mapping[str, float], path: Path = RESULTS_FILE) -> str:
+def compare_with_stored_cases(played: Played, chosen: Mapping[str, float], path: Path = RESULTS_FILE) -> str:
     """Say how a run compares with the other stored cases, at the viewer's revenue and prices.
 
     The result is empty if the stored results cannot be read or have no figures.
@@ -86,22 +86,27 @@ def standing(played: Played, chosen: Mapping[str, float], path: Path = RESULTS_F
     others = [case.figures for case in cases if case.figures and (case.scenario, case.seed) != shown]
     if not others:
         return ""
-    defaults, saved = shipped_figures(), played.saved_usd_at(played.seconds)
+    defaults, saved = load_default_figures(), played.saved_usd_at(played.seconds)
     savings = [
-        each.saved_usd(in_force(at_revenue(defaults, chosen, each.requests_per_hour), chosen)) for each in others
+        each.saved_usd(
+            resolve_figure_values(scale_figures_to_revenue(defaults, chosen, each.requests_per_hour), chosen)
+        )
+        for each in others
     ]
     saved_more = sum(round(each) > round(saved) for each in savings)
-    rank = f"Of {text.counted(len(others), 'other simulated case')}, {saved_more or 'none'} saved more than this one"
-    medians = f"The median saving is {text.whole_usd(median(savings))}"
-    figures = figures_of(recording.courses, recording.answer)
+    rank = (
+        f"Of {text.format_count(len(others), 'other simulated case')}, {saved_more or 'none'} saved more than this one"
+    )
+    medians = f"The median saving is {text.format_whole_usd(median(savings))}"
+    figures = compute_case_figures(recording.courses, recording.answer)
     times = [_recovery_seconds(each) for each in others if each.has_fault]
     if figures.has_fault:
         rank += f" and {sum(each < _recovery_seconds(figures) for each in times) or 'none'} recovered sooner"
     if times and math.isfinite(median(times)):
-        medians += f", and the median time to recover is {text.duration(median(times))}"
+        medians += f", and the median time to recover is {text.format_duration(median(times))}"
     has_own_times = any(each.shipped is not None and not is_price(each.name) for each in recording.assumptions)
     caveat = "The other cases use the engineer's default times." if has_own_times else ""
-    return text.paragraph(f"{rank}.", f"{medians}.", caveat)
+    return text.join_sentences(f"{rank}.", f"{medians}.", caveat)
 
 
 def _recovery_seconds(case: CaseFigures) -> float:
@@ -118,10 +123,10 @@ def _read(path: Path) -> CaseResults | None:
 
 def _scenario(name: str, cases: Sequence[CaseResult]) -> ScenarioCases:
     lines = tuple(CaseLine(case=str(case.seed), ending=_WORDS[case.ending]) for case in cases)
-    return ScenarioCases(scenario=name, label=label(name), summary=_summary(cases), cases=lines)
+    return ScenarioCases(scenario=name, label=format_scenario_label(name), summary=_summary(cases), cases=lines)
 
 
 def _summary(cases: Sequence[CaseResult]) -> str:
     counts = Counter(case.ending for case in cases)
     parts = (f"{counts[end]} {words}" for end, words in _WORDS.items() if counts[end] or end in _ALSO_WHEN_ZERO)
-    return f"Of {text.counted(len(cases), 'case')}: {', '.join(parts)}"
+    return f"Of {text.format_count(len(cases), 'case')}: {', '.join(parts)}"

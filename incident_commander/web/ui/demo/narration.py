@@ -15,8 +15,8 @@ from incident_commander.core.practice import Courses
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text import EventText, Tone, event_text
-from incident_commander.incidents.event_text.words import prediction_words
+from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
+from incident_commander.incidents.event_text.words import describe_prediction
 
 _FINDINGS: tuple[EventKind, ...] = ("anomalies.detected", "diagnosis.made", "round.opened", "quorum.reached")
 """The kinds of event up to the vote that the timeline lists."""
@@ -34,7 +34,7 @@ _WELL = EventText("Customers are no longer affected", tone="good")
 Told = tuple[datetime, EventText]
 
 
-class Sentence(Value):
+class NarratedSentence(Value):
     """A sentence about an event that happened `at` seconds after the start.
 
     `time` is the same time, formatted as text.
@@ -62,22 +62,22 @@ def start_of_run(recording: Recording) -> datetime:
     return recording.answer.onset or recording.courses.start
 
 
-def clock_text(seconds: float) -> str:
+def format_elapsed_time(seconds: float) -> str:
     """Format the time since the start as a duration, such as `0 s`, `16 min 45 s` or `1 h 47 min`."""
-    return text.duration(round(max(0.0, seconds)))
+    return text.format_duration(round(max(0.0, seconds)))
 
 
-def length_seconds(courses: Courses) -> float:
+def measure_comparison_length(courses: Courses) -> float:
     """Return the length of the comparison, in simulated seconds."""
     return len(courses.ours.requests_per_second) * courses.interval_seconds
 
 
-def since(start: datetime, moment: datetime) -> float:
+def measure_seconds_since(start: datetime, moment: datetime) -> float:
     """Return the simulated seconds from `start` to `moment`, or 0 if `moment` is before `start`."""
     return max(0.0, (moment - start).total_seconds())
 
 
-def handover_mttr_seconds(recording: Recording) -> float | None:
+def measure_handover_mttr(recording: Recording) -> float | None:
     """Return the simulated seconds from the start of the fault until the paged engineer fixed it.
 
     Return None if no engineer fixed it.
@@ -85,10 +85,10 @@ def handover_mttr_seconds(recording: Recording) -> float | None:
     ours = recording.courses.ours
     if ours.handover is None or ours.handover.acted_at is None or ours.well_at is None:
         return None
-    return since(start_of_run(recording), ours.well_at)
+    return measure_seconds_since(start_of_run(recording), ours.well_at)
 
 
-def our_side(recording: Recording) -> tuple[Sentence, ...]:
+def narrate_agent_response(recording: Recording) -> tuple[NarratedSentence, ...]:
     """Describe what Incident Commander detected, decided and did."""
     courses, record = recording.courses, recording.shown_record
     start = start_of_run(recording)
@@ -96,11 +96,17 @@ def our_side(recording: Recording) -> tuple[Sentence, ...]:
     if record is None:
         told.append((_end(courses), EventText("No alert fired, so nothing was investigated")))
     else:
-        told += [*first_alert(record), *checks(record), *_events(record), *after_handover(courses), *recovery(courses)]
+        told += [
+            *narrate_first_alert(record),
+            *narrate_checks(record),
+            *_events(record),
+            *narrate_after_handover(courses),
+            *narrate_recovery(courses),
+        ]
     return _sentences(start, courses, told)
 
 
-def human_side(recording: Recording) -> tuple[Sentence, ...]:
+def narrate_engineer_response(recording: Recording) -> tuple[NarratedSentence, ...]:
     """Describe what the simulated engineer did."""
     courses, start = recording.courses, start_of_run(recording)
     human = courses.human
@@ -125,7 +131,7 @@ def human_side(recording: Recording) -> tuple[Sentence, ...]:
     return _sentences(start, courses, told)
 
 
-def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
+def list_checked_predictions(recording: Recording) -> tuple[PredictionLine, ...]:
     """Return the predictions that were checked against the run in which nobody acts, earliest deadline first.
 
     A prediction of something that had already happened cannot be wrong, so it does not count as checked.
@@ -143,9 +149,9 @@ def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
             continue
         lines.append(
             PredictionLine(
-                text=prediction_words(prediction),
-                probability=text.share(prediction.probability),
-                by=clock_text(since(start, prediction.by)),
+                text=describe_prediction(prediction),
+                probability=text.format_probability(prediction.probability),
+                by=format_elapsed_time(measure_seconds_since(start, prediction.by)),
                 state=outcome,
                 outcome=_came_out(outcome, prediction.reference() in scores.happened),
             )
@@ -153,18 +159,18 @@ def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
     return tuple(lines)
 
 
-def recovery(courses: Courses) -> list[Told]:
+def narrate_recovery(courses: Courses) -> list[Told]:
     """Describe the end of the customer impact with Incident Commander, if it ended after the first alert."""
     well_at = courses.ours.well_at
     return [(well_at, _WELL)] if well_at is not None and _after_alarm(courses, well_at) else []
 
 
-def decisions(record: IncidentRecord) -> list[Event]:
+def select_decision_events(record: IncidentRecord) -> list[Event]:
     """Return the approvals, the actions and the changes of status that the page shows."""
     return [event for event in record.of_kind(*_DECISIONS) if event.payload.get("to") not in _NOT_SHOWN]
 
 
-def after_handover(courses: Courses) -> list[Told]:
+def narrate_after_handover(courses: Courses) -> list[Told]:
     """Describe what the engineer did after Incident Commander paged them."""
     handover = courses.ours.handover
     if handover is None:
@@ -179,7 +185,7 @@ def after_handover(courses: Courses) -> list[Told]:
     return told
 
 
-def first_alert(record: IncidentRecord) -> list[Told]:
+def narrate_first_alert(record: IncidentRecord) -> list[Told]:
     """Describe the first alert and the number of alerts that arrived with it."""
     grouped = record.of_kind("alert.grouped")
     if not grouped:
@@ -187,22 +193,22 @@ def first_alert(record: IncidentRecord) -> list[Told]:
     at, first = grouped[0].occurred_at, Alert.model_validate(grouped[0].payload["alert"])
     others = sum(event.occurred_at == at for event in grouped) - 1
     words = first.annotations.get("summary") or f"{first.name} on {first.service or 'an unnamed service'}"
-    more = f"It arrives together with {text.counted(others, 'other alert')}"
+    more = f"It arrives together with {text.format_count(others, 'other alert')}"
     return [(at, EventText(f"An alert fires: {words}", more if others else "", "mark"))]
 
 
-def checks(record: IncidentRecord) -> list[Told]:
+def narrate_checks(record: IncidentRecord) -> list[Told]:
     """Describe how many checks passed and which ones failed."""
     outcomes = record.check_outcomes
     if not outcomes:
         return []
     unmet = [text.check_text(outcome.check) for outcome in outcomes if not outcome.met]
-    title = f"{len(outcomes) - len(unmet)} of {text.counted(len(outcomes), 'check')} passed"
+    title = f"{len(outcomes) - len(unmet)} of {text.format_count(len(outcomes), 'check')} passed"
     last = max(outcome.judged_at for outcome in outcomes)
     return [(last, EventText(title, "; ".join(unmet), "warn" if unmet else "good"))]
 
 
-def as_sentence(words: str) -> str:
+def punctuate_sentence(words: str) -> str:
     """Capitalise the text and add a full stop. Empty text stays empty."""
     return words[:1].upper() + words[1:] + ("" if not words or words.endswith((".", "?", "!")) else ".")
 
@@ -224,26 +230,26 @@ def _came_out(outcome: Literal["hit", "miss"], happened_here: bool) -> str:
 
 
 def _events(record: IncidentRecord) -> list[Told]:
-    events = sorted((*record.of_kind(*_FINDINGS), *decisions(record)), key=lambda event: event.sequence)
-    return [(event.occurred_at, event_text(event, record.all_plans)) for event in events]
+    events = sorted((*record.of_kind(*_FINDINGS), *select_decision_events(record)), key=lambda event: event.sequence)
+    return [(event.occurred_at, describe_ledger_event(event, record.all_plans)) for event in events]
 
 
 def _end(courses: Courses) -> datetime:
-    return courses.start + timedelta(seconds=length_seconds(courses))
+    return courses.start + timedelta(seconds=measure_comparison_length(courses))
 
 
-def _sentences(start: datetime, courses: Courses, told: list[Told]) -> tuple[Sentence, ...]:
+def _sentences(start: datetime, courses: Courses, told: list[Told]) -> tuple[NarratedSentence, ...]:
     """Return the events as sentences in chronological order."""
 
     def seconds(moment: datetime) -> float:
-        return length_seconds(courses) if moment >= _end(courses) else since(start, moment)
+        return measure_comparison_length(courses) if moment >= _end(courses) else measure_seconds_since(start, moment)
 
     return tuple(
-        Sentence(
+        NarratedSentence(
             at=seconds(moment),
-            time=clock_text(seconds(moment)),
-            text=as_sentence(words.title),
-            detail=as_sentence(words.detail),
+            time=format_elapsed_time(seconds(moment)),
+            text=punctuate_sentence(words.title),
+            detail=punctuate_sentence(words.detail),
             tone=words.tone,
         )
         for moment, words in sorted(told, key=lambda each: seconds(each[0]))

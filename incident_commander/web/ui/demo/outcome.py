@@ -4,11 +4,11 @@ import reflex as rx
 
 from incident_commander.core.times import MEANINGS
 
-from ..components.badges import chip, provenance
-from ..components.panels import empty, folded_panel, muted, placeholder
-from .frames import ROWS, Cell
+from ..components.badges import render_chip, render_provenance
+from ..components.panels import render_empty_state, render_folded_panel, render_muted_text, render_placeholder
+from .frames import ROWS, FigureCell
 from .many_cases import ScenarioCases
-from .narration import PredictionLine, Sentence
+from .narration import NarratedSentence, PredictionLine
 from .player import PlayerState
 from .state import DemoState
 from .view import RESPONDERS
@@ -16,14 +16,14 @@ from .view import RESPONDERS
 _NOTES = {label: meaning[:1].upper() + meaning[1:] for label, meaning in MEANINGS.items()}
 
 
-def headline() -> rx.Component:
+def render_savings_headline() -> rx.Component:
     """Render the amount saved over the whole run."""
     view = DemoState.view
     return rx.el.section(
         rx.el.p(
             rx.el.span(rx.el.strong(view.title), ", case ", view.seed),
-            provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), "run"),
-            provenance("assumed", "prices and response times"),
+            render_provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), "run"),
+            render_provenance("assumed", "prices and response times"),
             class_name="demo-eyebrow",
         ),
         rx.el.h2(
@@ -49,10 +49,10 @@ def headline() -> rx.Component:
     )
 
 
-def many_cases() -> rx.Component:
+def render_stored_cases() -> rx.Component:
     """Show how the stored cases ended, with a link to each."""
     many = DemoState.many
-    return folded_panel(
+    return render_folded_panel(
         "Other cases",
         rx.cond(
             many.scenarios,
@@ -89,14 +89,14 @@ def _scenario_cases(group: ScenarioCases) -> rx.Component:
     )
 
 
-def comparison() -> rx.Component:
+def render_response_comparison() -> rx.Component:
     """Render the comparison of all three responses.
 
     Savings are always relative to the engineer, not to doing nothing.
     """
     frame = PlayerState.frame
     sides = {"ours": frame.ours, "human": frame.human, "nobody": frame.nobody}
-    return folded_panel(
+    return render_folded_panel(
         "The three responses in figures",
         rx.el.table(
             rx.el.thead(rx.el.tr(rx.el.td(), *(_head(name, course) for course, name in RESPONDERS.items()))),
@@ -123,13 +123,13 @@ def _head(name: str, course: str) -> rx.Component:
     return rx.el.th(rx.el.span(class_name="chart-key", data_tone=course, aria_hidden="true"), name, scope="col")
 
 
-def _cell(cell: Cell, name: str) -> rx.Component:
+def _cell(cell: FigureCell, name: str) -> rx.Component:
     return rx.el.td(rx.el.span(cell.text, class_name="demo-value", data_state=cell.state, id=name))
 
 
-def timeline() -> rx.Component:
+def render_demo_timeline() -> rx.Component:
     """Render all events side by side, for Incident Commander and for the engineer."""
-    return folded_panel(
+    return render_folded_panel(
         "Timeline",
         rx.el.div(
             _side("With Incident Commander", "ours", DemoState.view.ours),
@@ -141,30 +141,30 @@ def timeline() -> rx.Component:
     )
 
 
-def _side(title: str, course: str, sentences: tuple[Sentence, ...]) -> rx.Component:
+def _side(title: str, course: str, sentences: tuple[NarratedSentence, ...]) -> rx.Component:
     return rx.el.div(
         rx.el.h3(title), rx.el.ol(rx.foreach(sentences, _sentence), class_name="demo-story"), id=f"side-{course}"
     )
 
 
-def _sentence(sentence: Sentence) -> rx.Component:
+def _sentence(sentence: NarratedSentence) -> rx.Component:
     return rx.el.li(
         rx.el.span(sentence.time, class_name="demo-time"),
-        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", muted(sentence.detail))),
+        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", render_muted_text(sentence.detail))),
         data_tone=sentence.tone,
     )
 
 
-def ending() -> rx.Component:
+def render_true_cause() -> rx.Component:
     """Render the true cause and whether the response was correct."""
     end = DemoState.view.ending
-    return folded_panel(
+    return render_folded_panel(
         "The actual root cause",
         rx.el.div(
             rx.el.p(end.really),
             rx.el.p(end.named),
             rx.el.p(end.did),
-            muted("The agents cannot see which fault was injected."),
+            render_muted_text("The agents cannot see which fault was injected."),
             class_name="demo-ending",
         ),
         name="ending",
@@ -172,12 +172,12 @@ def ending() -> rx.Component:
     )
 
 
-def predictions() -> rx.Component:
+def render_checked_predictions() -> rx.Component:
     """Render the predictions that were checked, or nothing if there are none."""
     checked = DemoState.view.predictions
     return rx.cond(
         checked,
-        folded_panel(
+        render_folded_panel(
             "What the agents predicted",
             rx.el.ul(rx.foreach(checked, _prediction), class_name="rows"),
             name="demo-predictions",
@@ -189,22 +189,22 @@ def predictions() -> rx.Component:
 def _prediction(line: PredictionLine) -> rx.Component:
     return rx.el.li(
         rx.el.div(
-            chip(rx.cond(line.state == "hit", "Correct", "Wrong"), line.state, "status"),
+            render_chip(rx.cond(line.state == "hit", "Correct", "Wrong"), line.state, "status"),
             rx.el.strong(line.text),
             rx.el.span(line.probability, " likely within ", line.by, " of the start"),
             class_name="row-line",
         ),
-        muted(line.outcome),
+        render_muted_text(line.outcome),
         data_state=line.state,
     )
 
 
-def nothing() -> rx.Component:
+def render_empty_demo() -> rx.Component:
     """Render the empty state: a placeholder while the page loads, and instructions for starting a run afterwards."""
-    loading = rx.el.div(placeholder(5), class_name="panel", id="demo-loading")
+    loading = rx.el.div(render_placeholder(5), class_name="panel", id="demo-loading")
     none = rx.el.section(
         rx.el.h2("This case has not been run yet"),
-        empty("Select Run below. The comparison appears here after about 10 seconds."),
+        render_empty_state("Select Run below. The comparison appears here after about 10 seconds."),
         class_name="panel nothing",
         id="demo-nothing",
     )

@@ -9,7 +9,7 @@ _READING_WEIGHT = 2.0
 """How much longer playback stays on an event with text to read than on any other event."""
 
 
-class Pace:
+class PlaybackPace:
     """Converts between simulated seconds and seconds of playback.
 
     Args:

@@ -2,46 +2,53 @@
 
 import reflex as rx
 
-from ..components.chrome import page
-from ..components.panels import muted
+from ..components.chrome import render_page
+from ..components.panels import render_muted_text
 from . import assumed, choosing, outcome, playing
 from .player import PlayerState
 from .state import DemoState
 
 
-def demo() -> rx.Component:
+def render_demo_page() -> rx.Component:
     """Render the page for executives."""
     shown = DemoState.view.origin != "none"
-    result = rx.el.div(outcome.headline(), assumed.own_figures(), class_name="panel demo-shown", id="outcome")
-    details = rx.fragment(outcome.comparison(), outcome.timeline(), outcome.ending(), outcome.predictions())
-    return page(
+    result = rx.el.div(
+        outcome.render_savings_headline(), assumed.render_own_figures(), class_name="panel demo-shown", id="outcome"
+    )
+    details = rx.fragment(
+        outcome.render_response_comparison(),
+        outcome.render_demo_timeline(),
+        outcome.render_true_cause(),
+        outcome.render_checked_predictions(),
+    )
+    return render_page(
         rx.el.div(
             rx.el.header(
                 rx.el.h1("Incident Commander finds the cause of an outage and fixes it"),
-                muted(
+                render_muted_text(
                     "Watch its software agents handle a simulated outage at an online shop, and see what that saves."
                 ),
                 class_name="demo-intro",
             ),
-            choosing.problems(),
-            rx.cond(shown, result, outcome.nothing()),
+            choosing.render_demo_problems(),
+            rx.cond(shown, result, outcome.render_empty_demo()),
             rx.el.div(
-                rx.cond(shown, playing.player()),
-                rx.el.div(choosing.scenario(), sharing(), class_name="demo-tools"),
+                rx.cond(shown, playing.render_player()),
+                rx.el.div(choosing.render_scenario_list(), sharing(), class_name="demo-tools"),
                 class_name="panel demo-bar",
             ),
             rx.el.div(
-                rx.cond(shown, rx.fragment(playing.agents(), playing.costs())),
-                choosing.progress(),
+                rx.cond(shown, rx.fragment(playing.render_response_steps(), playing.render_running_costs())),
+                choosing.render_run_progress(),
                 class_name="demo-stage",
             ),
             rx.cond(
                 DemoState.scenario != "",
                 rx.el.div(
                     rx.cond(shown, details),
-                    outcome.many_cases(),
-                    assumed.assumptions(),
-                    choosing.another_case(),
+                    outcome.render_stored_cases(),
+                    assumed.render_assumptions_form(),
+                    choosing.render_case_form(),
                     class_name="demo-details",
                 ),
             ),

@@ -48,7 +48,7 @@ class PlayerState(rx.State):
             token, session = self.router.session.client_token, self.router.session.session_id
             self.playing, self.cued = True, False
             if self.position >= self._played.seconds:
-                move(self, 0.0)
+                move_player(self, 0.0)
         before = time.monotonic()
         while True:
             await asyncio.sleep(FRAME_SECONDS)
@@ -59,7 +59,7 @@ class PlayerState(rx.State):
                     self.playing = False
                     return
                 now = time.monotonic()
-                move(self, self._played.pace.simulated_seconds(self.playback_seconds + now - before))
+                move_player(self, self._played.pace.simulated_seconds(self.playback_seconds + now - before))
                 before = now
                 if self.position >= self._played.seconds:
                     self.playing = False
@@ -67,14 +67,14 @@ class PlayerState(rx.State):
 
     @rx.event()
     def pause(self) -> None:
-        stop(self)
+        pause_player(self)
 
     @rx.event()
     def to_the_end(self) -> None:
         """Go to the end and pause."""
-        stop(self)
+        pause_player(self)
         if self._played is not None:
-            move(self, self._played.seconds)
+            move_player(self, self._played.seconds)
 
     @rx.event()
     def seek(self, seconds: float) -> None:
@@ -84,25 +84,25 @@ class PlayerState(rx.State):
         except (TypeError, ValueError):
             return
         if math.isfinite(moment) and self._played is not None:
-            move(self, self._played.pace.simulated_seconds(moment))
+            move_player(self, self._played.pace.simulated_seconds(moment))
 
 
-def load(player: PlayerState, played: Played | None) -> None:
+def load_player(player: PlayerState, played: Played | None) -> None:
     """Load a run into the player, and cue it at its beginning."""
-    stop(player)
+    pause_player(player)
     player._played = played
     player.position, player.at, player.playback_seconds, player.frame = 0.0, 0.0, 0.0, Frame()
     player.cued = played is not None
-    move(player, 0.0)
+    move_player(player, 0.0)
 
 
-def reprice(player: PlayerState, played: Played) -> None:
+def reprice_run(player: PlayerState, played: Played) -> None:
     """Replace the run with the same run at other prices, without interrupting playback."""
     player._played = played
-    move(player, player.position)
+    move_player(player, player.position)
 
 
-def move(player: PlayerState, seconds: float) -> None:
+def move_player(player: PlayerState, seconds: float) -> None:
     """Move the player to `seconds` after the start, clamped to the length of the run."""
     played = player._played
     if played is None:
@@ -113,7 +113,7 @@ def move(player: PlayerState, seconds: float) -> None:
     player.frame = played.frame(player.position)
 
 
-def stop(player: PlayerState) -> None:
+def pause_player(player: PlayerState) -> None:
     """Pause playback. A cued run no longer starts by itself."""
     player._turn += 1
     player.playing, player.cued = False, False

@@ -2,25 +2,25 @@
 
 import reflex as rx
 
-from ..components.charts import chart
-from ..components.icons import icon
-from ..components.panels import muted
+from ..components.charts import render_chart
+from ..components.icons import render_icon
+from ..components.panels import render_muted_text
 from .frames import Side
 from .pace import PLAYBACK_SECONDS
 from .player import PlayerState
 from .state import DemoState
-from .steps import AgentVote, Step, StepUpdate
+from .steps import AgentVote, ResponseStep, StepUpdate
 from .view import RESPONDERS
 
 
-def player() -> rx.Component:
+def render_player() -> rx.Component:
     """Render the Play button, the position slider and the simulated time."""
     frame = PlayerState.frame
     status = rx.cond(PlayerState.playing, "Playing.", rx.cond(frame.ended, "Finished.", f"Paused at {frame.clock}."))
     return rx.el.section(
         # One button for both, so that it keeps the keyboard focus.
         rx.el.button(
-            rx.cond(PlayerState.playing, icon("pause"), icon("play")),
+            rx.cond(PlayerState.playing, render_icon("pause"), render_icon("play")),
             rx.cond(PlayerState.playing, "Pause", rx.cond(frame.ended, "Play (1 min)", "Play")),
             type="button",
             class_name="primary",
@@ -50,7 +50,7 @@ def player() -> rx.Component:
     )
 
 
-def agents() -> rx.Component:
+def render_response_steps() -> rx.Component:
     """Render the steps of the response, each with its latest event."""
     return rx.el.section(
         rx.el.h2("What the agents do"),
@@ -61,11 +61,11 @@ def agents() -> rx.Component:
     )
 
 
-def costs() -> rx.Component:
+def render_running_costs() -> rx.Component:
     """Render each responder's cost so far. The three figures are also the legend of the chart below them."""
     totals = (_total(course, name, getattr(PlayerState.frame, course)) for course, name in RESPONDERS.items())
     return rx.el.section(
-        chart(DemoState.view.chart, PlayerState.at, legend=rx.el.ul(*totals, class_name="demo-totals")),
+        render_chart(DemoState.view.chart, PlayerState.at, legend=rx.el.ul(*totals, class_name="demo-totals")),
         class_name="panel demo-curves",
         aria_label="Cost over time",
     )
@@ -80,12 +80,14 @@ def _total(course: str, name: str, side: Side) -> rx.Component:
     )
 
 
-def _step(step: Step) -> rx.Component:
+def _step(step: ResponseStep) -> rx.Component:
     """Render a step. All of its texts lie on top of each other, so its height does not change during playback."""
     reached = step.at <= PlayerState.position
     return rx.el.li(
         rx.el.span(
-            rx.match(step.tone, ("warn", "bad", rx.el.span("!")), ("quiet", icon("minus")), icon("check")),
+            rx.match(
+                step.tone, ("warn", "bad", rx.el.span("!")), ("quiet", render_icon("minus")), render_icon("check")
+            ),
             class_name="demo-marker",
             aria_hidden="true",
         ),
@@ -101,13 +103,13 @@ def _step(step: Step) -> rx.Component:
     )
 
 
-def _update(step: Step, update: StepUpdate) -> rx.Component:
+def _update(step: ResponseStep, update: StepUpdate) -> rx.Component:
     reasoning = rx.el.a("See the reasoning", href=DemoState.reasoning_href, class_name="demo-reasoning")
     has_reasoning = (step.name == "Diagnose") & (DemoState.reasoning_href != "")
     return rx.el.div(
         rx.el.span(update.time, class_name="demo-time"),
         rx.el.p(update.text, rx.cond(has_reasoning, rx.fragment(" ", reasoning))),
-        rx.cond(update.detail != "", muted(update.detail)),
+        rx.cond(update.detail != "", render_muted_text(update.detail)),
         rx.cond(update.votes, rx.el.ul(rx.foreach(update.votes, _vote), class_name="demo-votes")),
         data_shown=(update.at <= PlayerState.position) & (update.until > PlayerState.position),
     )
@@ -115,7 +117,7 @@ def _update(step: Step, update: StepUpdate) -> rx.Component:
 
 def _vote(vote: AgentVote) -> rx.Component:
     return rx.el.li(
-        rx.cond(vote.agrees, icon("check"), icon("x")),
+        rx.cond(vote.agrees, render_icon("check"), render_icon("x")),
         rx.el.span(vote.agent),
         rx.el.span(rx.cond(vote.agrees, " agrees", " does not agree"), class_name="sr-only"),
         data_agrees=vote.agrees,

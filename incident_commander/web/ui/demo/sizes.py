@@ -6,7 +6,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
 
-from .assumptions import FAILED_PRICE, REQUEST_PRICES, REVENUE, as_shipped, in_force
+from .assumptions import FAILED_PRICE, REQUEST_PRICES, REVENUE, reset_figures, resolve_figure_values
 
 SIZES: dict[str, float | None] = {"Small": 2_500.0, "Mid-size": None, "Large": 250_000.0}
 """The assumed revenue of each size, in USD an hour. These figures have no source.
@@ -24,20 +24,20 @@ class SizeOption(Value):
     chosen: bool
 
 
-class Company(Value):
+class CompanySize(Value):
     """The company that the figures are for. `description` follows the amount saved."""
 
     description: str = ""
     sizes: tuple[SizeOption, ...] = ()
 
 
-def company(recording: Recording, chosen: Mapping[str, float]) -> Company:
+def describe_company(recording: Recording, chosen: Mapping[str, float]) -> CompanySize:
     """Describe the company, given the figures that the viewer has chosen."""
     has_own_prices = any(name in chosen for name in REQUEST_PRICES)
     sizes = tuple(
         SizeOption(
             name=name,
-            revenue=text.whole_usd(_default_revenue(recording) if revenue is None else revenue),
+            revenue=text.format_whole_usd(_default_revenue(recording) if revenue is None else revenue),
             chosen=revenue == chosen.get(REVENUE) and not has_own_prices,
         )
         for name, revenue in SIZES.items()
@@ -48,11 +48,11 @@ def company(recording: Recording, chosen: Mapping[str, float]) -> Company:
     elif has_own_prices:
         description = "at the prices that you entered"
     else:
-        description = f"for your revenue of {text.whole_usd(chosen[REVENUE])} an hour"
-    return Company(description=description, sizes=sizes)
+        description = f"for your revenue of {text.format_whole_usd(chosen[REVENUE])} an hour"
+    return CompanySize(description=description, sizes=sizes)
 
 
-def with_size(chosen: Mapping[str, float], size: str) -> dict[str, float]:
+def apply_company_size(chosen: Mapping[str, float], size: str) -> dict[str, float]:
     """Return the viewer's figures after they choose a size, which replaces their revenue and prices of requests."""
     others = {name: value for name, value in chosen.items() if name not in (REVENUE, *REQUEST_PRICES)}
     revenue = SIZES[size]
@@ -61,5 +61,5 @@ def with_size(chosen: Mapping[str, float], size: str) -> dict[str, float]:
 
 def _default_revenue(recording: Recording) -> float:
     """Return the revenue per hour that gives a request its default price, rounded to two significant digits."""
-    price = in_force(as_shipped(recording.assumptions), {})[FAILED_PRICE]
+    price = resolve_figure_values(reset_figures(recording.assumptions), {})[FAILED_PRICE]
     return float(f"{price * recording.courses.requests_per_hour:.2g}")

@@ -5,19 +5,25 @@ from collections.abc import Mapping, Sequence
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import place_text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
+from incident_commander.core.texts.diagnosis_texts import describe_failing_service
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.views.charts import HEIGHT, WIDTH
 
-from .assumptions import INCIDENTS, as_shipped, at_revenue, in_force, rows
+from .assumptions import (
+    INCIDENTS,
+    build_assumption_rows,
+    reset_figures,
+    resolve_figure_values,
+    scale_figures_to_revenue,
+)
 from .frames import ROWS, Played
-from .many_cases import many_cases
-from .narration import Sentence
+from .many_cases import summarise_stored_cases
+from .narration import NarratedSentence
 from .pace import PLAYBACK_SECONDS
-from .sizes import company
-from .view import COMMANDER, ENGINEER, NOBODY, demo_view
+from .sizes import describe_company
+from .view import COMMANDER, ENGINEER, NOBODY, build_demo_view
 
 Slide = dict[str, object]
 """One page; its `kind` selects the layout."""
@@ -39,10 +45,12 @@ class Deck:
     """
 
     def __init__(self, recording: Recording, figures: Mapping[str, float]) -> None:
-        self._assumed = at_revenue(as_shipped(recording.assumptions), figures, recording.courses.requests_per_hour)
-        self._played = Played(recording, in_force(self._assumed, figures))
-        self._view = demo_view(self._played, "recorded", figures.get(INCIDENTS))
-        self._company = company(recording, figures).description
+        self._assumed = scale_figures_to_revenue(
+            reset_figures(recording.assumptions), figures, recording.courses.requests_per_hour
+        )
+        self._played = Played(recording, resolve_figure_values(self._assumed, figures))
+        self._view = build_demo_view(self._played, "recorded", figures.get(INCIDENTS))
+        self._company = describe_company(recording, figures).description
         self._cost_basis = f"{_MODELLED} Costs are calculated {self._company}."
 
     def slides(self) -> list[Slide]:
@@ -131,19 +139,19 @@ class Deck:
         }
 
     def _assumptions(self) -> Slide:
-        shown = (row for row in rows(self._assumed, {}, {}) if row.group != "other")
+        shown = (row for row in build_assumption_rows(self._assumed, {}, {}) if row.group != "other")
         return {
             "kind": "assumed",
             "title": "What is assumed",
             "rows": [
-                [row.label, f"${row.value}" if row.group == "price" else text.duration(float(row.value))]
+                [row.label, f"${row.value}" if row.group == "price" else text.format_duration(float(row.value))]
                 for row in shown
             ],
             "basis": "These figures are assumed. The demo page lists their sources and lets you change them.",
         }
 
 
-def _newest(sentences: Sequence[Sentence], seconds: float, count: int) -> list[dict[str, object]]:
+def _newest(sentences: Sequence[NarratedSentence], seconds: float, count: int) -> list[dict[str, object]]:
     return [each.model_dump() for each in sentences if each.at <= seconds][-count:]
 
 
@@ -152,16 +160,16 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
     if diagnosis is None or not diagnosis.hypotheses:
         return None
     lead = diagnosis.cause or diagnosis.hypotheses[0]
-    title = place_text(diagnosis.place) if diagnosis.place else capitalised_title(diagnosis)
+    title = describe_failing_service(diagnosis.place) if diagnosis.place else format_capitalised_title(diagnosis)
     if diagnosis.cause:
-        title = f"Root cause ({diagnosis.verdict}): {diagnosis_title(diagnosis)} ({text.share(lead.probability)})"
+        title = f"Root cause ({diagnosis.verdict}): {format_diagnosis_title(diagnosis)} ({text.format_probability(lead.probability)})"
     basis = f"{_SIMULATED} The real agents made this diagnosis without knowing the true cause."
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {
         "kind": "cause",
         "title": title,
         "rows": [["for", each.signal, each.what] for each in lead.evidence[: _LINES - len(against)]] + against,
-        "basis": text.paragraph(missing_data(diagnosis), basis),
+        "basis": text.join_sentences(describe_missing_data(diagnosis), basis),
     }
 
 
@@ -177,9 +185,9 @@ def _votes(record: IncidentRecord | None) -> Slide | None:
         else "Too few agents agree",
         "rows": [
             [
-                text.sentence(each.voter),
+                text.format_as_label(each.voter),
                 text.plan_text(record.plan(each.judgement.choice)) if each.judgement.choice else "abstains",
-                text.vote_reason(each.judgement),
+                text.describe_vote_reason(each.judgement),
             ]
             for each in ballots
         ],
@@ -188,7 +196,7 @@ def _votes(record: IncidentRecord | None) -> Slide | None:
 
 
 def _cases() -> Slide | None:
-    many = many_cases()
+    many = summarise_stored_cases()
     if not many.scenarios:
         return None
     return {

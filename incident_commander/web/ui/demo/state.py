@@ -11,14 +11,14 @@ from incident_commander.core.base import Value
 from incident_commander.demo.replay.recording import AssumedFigure, Recording, UnreadableRecording
 from incident_commander.demo.simulator import load_scenarios
 from incident_commander.demo.simulator.assumptions import may_be_chosen
-from incident_commander.web.views.local_times import with_local_times
+from incident_commander.web.views.local_times import localise_view_times
 
-from ..components.seed import SeedState, any_seed
+from ..components.seed import SeedState, pick_random_seed
 from ..following import Presence, ThrottledProgress
-from ..services import NotRunning, recordings
+from ..services import NotRunning, get_recording_services
 from ..transparency.address import PATH as TRANSPARENCY_PATH
-from ..viewers import while_wanted
-from .address import Address, default_scenario, parse_case, read_address
+from ..viewers import stream_while_wanted
+from .address import DemoUrlParameters, choose_default_scenario, parse_case, read_address
 from .assumptions import (
     INCIDENTS,
     OWN_FIGURES,
@@ -26,21 +26,21 @@ from .assumptions import (
     AssumptionRow,
     NotTaken,
     OwnFigure,
-    as_shipped,
-    at_revenue,
-    in_force,
+    build_assumption_rows,
     is_price,
+    load_default_figures,
     parse_figure,
-    rows,
+    reset_figures,
+    resolve_figure_values,
     run_figures,
-    shipped_figures,
+    scale_figures_to_revenue,
 )
-from .assumptions import written as figure_text
+from .assumptions import format_assumed_figure as figure_text
 from .frames import Played
-from .many_cases import ManyCases, many_cases, standing
-from .player import PlayerState, load, move, reprice, stop
-from .sizes import SIZES, Company, company, with_size
-from .view import DemoView, Origin, demo_view, label
+from .many_cases import ManyCases, compare_with_stored_cases, summarise_stored_cases
+from .player import PlayerState, load_player, move_player, pause_player, reprice_run
+from .sizes import SIZES, CompanySize, apply_company_size, describe_company
+from .view import DemoView, Origin, build_demo_view, format_scenario_label
 
 log = logging.getLogger(__name__)
 
@@ -83,7 +83,7 @@ class DemoState(SeedState, rx.State):
     written_anew: int = 0
     revenue: OwnFigure = OwnFigure()
     incidents: OwnFigure = OwnFigure()
-    company: Company = Company()
+    company: CompanySize = CompanySize()
     many: ManyCases = ManyCases()
     standing: str = ""
     reasoning_href: str = ""
@@ -106,9 +106,10 @@ class DemoState(SeedState, rx.State):
         if self.router.url.path.rstrip("/") != PATH:
             return None
         self.scenarios = [
-            ScenarioCard(name=each.name, label=label(each.name), title=each.title) for each in load_scenarios()
+            ScenarioCard(name=each.name, label=format_scenario_label(each.name), title=each.title)
+            for each in load_scenarios()
         ]
-        self.many = many_cases()
+        self.many = summarise_stored_cases()
         address = read_address(self.router.url.query_parameters, [each.name for each in self.scenarios])
         self.address_problems, self.presenting = address.problems, address.present
         if self._played is None or self.running or address.query() != self.query:
@@ -166,7 +167,7 @@ class DemoState(SeedState, rx.State):
                 return
             self.seed_problem, self.address_problems = "", []
         if seed is None:
-            seed = any_seed()
+            seed = pick_random_seed()
         await self._follow(scenario, seed)
 
     @rx.event(background=True)
@@ -213,7 +214,7 @@ class DemoState(SeedState, rx.State):
         """Show the costs for one of the sizes of company. An unknown size is ignored."""
         if size not in list(SIZES):
             return
-        self._chosen = with_size(self._chosen, size)
+        self._chosen = apply_company_size(self._chosen, size)
         self._problems = {name: why for name, why in self._problems.items() if name != REVENUE}
         self.written_anew += 1
         await self._recompute_cost()
@@ -229,10 +230,10 @@ class DemoState(SeedState, rx.State):
 
     async def _default_scenario(self) -> str:
         try:
-            recorded = [card.scenario for card in await recordings().folder.playable()]
+            recorded = [card.scenario for card in await get_recording_services().folder.playable()]
         except NotRunning:
             recorded = []
-        return default_scenario([each.name for each in self.scenarios], recorded)
+        return choose_default_scenario([each.name for each in self.scenarios], recorded)
 
     async def _show_recorded(self, scenario: str, case: int | None = None) -> None:
         """Show a recorded case of a scenario, by default the first case. Show nothing if there is no such recording."""
@@ -241,12 +242,12 @@ class DemoState(SeedState, rx.State):
             card = next(
                 (
                     each
-                    for each in await recordings().folder.playable()
+                    for each in await get_recording_services().folder.playable()
                     if each.scenario == scenario and case in (None, each.seed)
                 ),
                 None,
             )
-            recording = await recordings().folder.open(card.name) if card else None
+            recording = await get_recording_services().folder.open(card.name) if card else None
         except (NotRunning, UnreadableRecording) as error:
             card, recording, self.problem = None, None, str(error)
         await self._show(recording, "recorded", card.name if card else "")
@@ -259,7 +260,7 @@ class DemoState(SeedState, rx.State):
         else:
             self.seed = str(recording.run.seed)
             self._price(recording, origin)
-        load(await self.get_state(PlayerState), self._played)
+        load_player(await self.get_state(PlayerState), self._played)
         self._update_assumptions()
 
     async def _go_to(self, seconds: float | None) -> None:
@@ -270,33 +271,35 @@ class DemoState(SeedState, rx.State):
         """
         player = await self.get_state(PlayerState)
         goes_on = seconds is None and (player.cued or player.playing) and not self.presenting
-        stop(player)
+        pause_player(player)
         if goes_on:
             player.cued = True
             return
         if self._played is not None and seconds is not None and seconds > self._played.seconds:
             late = f"at: This case ends after {self._played.seconds:.0f} seconds, so its end is shown."
             self.address_problems = [*self.address_problems, late]
-        move(player, math.inf if seconds is None else seconds)
+        move_player(player, math.inf if seconds is None else seconds)
 
     async def _recompute_cost(self) -> None:
         """Compute the cost of the run again with the current prices, without moving the player."""
         if self._played is not None:
             self._price(self._played.recording, self.view.origin)
-            reprice(await self.get_state(PlayerState), self._played)
+            reprice_run(await self.get_state(PlayerState), self._played)
 
     def _price(self, recording: Recording, origin: Origin) -> None:
-        self._played = Played(recording, in_force(self._defaults(recording), self._chosen))
-        view = demo_view(self._played, origin, self._chosen.get(INCIDENTS))
-        self.view = with_local_times(view, recording.courses.start)
-        self.company = company(recording, self._chosen)
-        self.standing = standing(self._played, self._chosen)
+        self._played = Played(recording, resolve_figure_values(self._defaults(recording), self._chosen))
+        view = build_demo_view(self._played, origin, self._chosen.get(INCIDENTS))
+        self.view = localise_view_times(view, recording.courses.start)
+        self.company = describe_company(recording, self._chosen)
+        self.standing = compare_with_stored_cases(self._played, self._chosen)
 
     def _defaults(self, recording: Recording) -> tuple[AssumedFigure, ...]:
-        return at_revenue(as_shipped(recording.assumptions), self._chosen, recording.courses.requests_per_hour)
+        return scale_figures_to_revenue(
+            reset_figures(recording.assumptions), self._chosen, recording.courses.requests_per_hour
+        )
 
     def _figures(self) -> tuple[AssumedFigure, ...]:
-        return self._defaults(self._played.recording) if self._played else shipped_figures()
+        return self._defaults(self._played.recording) if self._played else load_default_figures()
 
     def _own_figure(self, name: str) -> OwnFigure:
         value = figure_text(self._chosen[name]) if name in self._chosen else ""
@@ -304,20 +307,20 @@ class DemoState(SeedState, rx.State):
 
     def _update_assumptions(self) -> None:
         figures = self._figures()
-        self.assumptions = list(rows(figures, self._chosen, self._problems))
+        self.assumptions = list(build_assumption_rows(figures, self._chosen, self._problems))
         self.edited = len(self._chosen) + len(self._problems)
-        wanted = in_force(figures, self._chosen)
+        wanted = resolve_figure_values(figures, self._chosen)
         made_with = self._played.recording.assumptions if self._played else ()
         self.untried = sum(not is_price(each.name) and each.value != wanted[each.name] for each in made_with)
         self.revenue, self.incidents = self._own_figure(REVENUE), self._own_figure(INCIDENTS)
-        self.figures_query = Address(figures={**self._chosen}).query()
+        self.figures_query = DemoUrlParameters(figures={**self._chosen}).query()
         case = self.seed if self.running else self.view.seed
-        self.query = Address(self.scenario, parse_case(case), {**self._chosen}).query()
+        self.query = DemoUrlParameters(self.scenario, parse_case(case), {**self._chosen}).query()
 
     def _begin(self, scenario: str, seed: int, seconds: float | None) -> None:
         """Show that a run is being computed, and stop the viewer's previous run if it is still in progress."""
         self._turn += 1
-        self.scenario, self.scenario_label, self.seed = scenario, label(scenario), str(seed)
+        self.scenario, self.scenario_label, self.seed = scenario, format_scenario_label(scenario), str(seed)
         self.running, self.problem, self.lines, self.share = True, "", [], 0
         self.step, self.opens_at = "Starting the run", seconds
         self._update_assumptions()
@@ -326,7 +329,7 @@ class DemoState(SeedState, rx.State):
         """Compute a run, show its progress to this viewer, and play it or pause it at `seconds`."""
         async with self:
             self._begin(scenario, seed, seconds)
-            stop(await self.get_state(PlayerState))
+            pause_player(await self.get_state(PlayerState))
             turn, token, chosen = self._turn, self.router.session.client_token, run_figures(self._chosen)
         telling, presence = ThrottledProgress(), Presence(token)
 
@@ -336,7 +339,9 @@ class DemoState(SeedState, rx.State):
 
         recording, problem = None, ""
         try:
-            async for each in while_wanted(recordings().demo_runs.run(scenario, seed, chosen), wanted):
+            async for each in stream_while_wanted(
+                get_recording_services().demo_runs.run(scenario, seed, chosen), wanted
+            ):
                 if isinstance(each, Recording):
                     recording = each
                 elif telling.hear(each):

@@ -12,9 +12,9 @@ from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import VOTERS, Tally
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text import EventText, Tone, event_text
+from incident_commander.incidents.event_text import EventText, Tone, describe_ledger_event
 
 from . import narration
 
@@ -49,7 +49,7 @@ class StepUpdate(Value):
     votes: tuple[AgentVote, ...] = ()
 
 
-class Step(Value):
+class ResponseStep(Value):
     """One step of the response.
 
     Attributes:
@@ -74,18 +74,20 @@ class _Entry:
     votes: tuple[AgentVote, ...] = ()
 
 
-def steps(recording: Recording) -> tuple[Step, ...]:
+def build_demo_steps(recording: Recording) -> tuple[ResponseStep, ...]:
     """Return the five steps. A step without events says so at the end of the run."""
     entries = sorted(_entries(recording), key=lambda entry: entry.moment)
     return tuple(_step(name, [each for each in entries if each.step == name], recording) for name in _PURPOSES)
 
 
-def _step(name: StepName, entries: list[_Entry], recording: Recording) -> Step:
-    end, start = narration.length_seconds(recording.courses), narration.start_of_run(recording)
+def _step(name: StepName, entries: list[_Entry], recording: Recording) -> ResponseStep:
+    end, start = narration.measure_comparison_length(recording.courses), narration.start_of_run(recording)
     after_end = end + 1
     groups = [
         (at, list(group))
-        for at, group in groupby(entries, key=lambda entry: min(end, narration.since(start, entry.moment)))
+        for at, group in groupby(
+            entries, key=lambda entry: min(end, narration.measure_seconds_since(start, entry.moment))
+        )
     ]
     untils = [*(at for at, _ in groups[1:]), after_end]
     updates = [_update(group, at, until) for (at, group), until in zip(groups, untils, strict=False)]
@@ -93,7 +95,7 @@ def _step(name: StepName, entries: list[_Entry], recording: Recording) -> Step:
         updates = [StepUpdate(at=end, until=after_end, time="", text=_SKIPPED, tone="quiet")]
     went_wrong = any(each.tone in ("warn", "bad") for each in updates) and updates[-1].tone != "good"
     tone = "warn" if went_wrong else updates[-1].tone
-    return Step(name=name, purpose=_PURPOSES[name], at=updates[0].at, tone=tone, updates=tuple(updates))
+    return ResponseStep(name=name, purpose=_PURPOSES[name], at=updates[0].at, tone=tone, updates=tuple(updates))
 
 
 def _update(entries: list[_Entry], at: float, until: float) -> StepUpdate:
@@ -103,9 +105,9 @@ def _update(entries: list[_Entry], at: float, until: float) -> StepUpdate:
     return StepUpdate(
         at=at,
         until=until,
-        time=narration.clock_text(at),
-        text=narration.as_sentence(last.words.title),
-        detail=" ".join(map(narration.as_sentence, details)),
+        time=narration.format_elapsed_time(at),
+        text=narration.punctuate_sentence(last.words.title),
+        detail=" ".join(map(narration.punctuate_sentence, details)),
         tone=last.words.tone,
         votes=last.votes,
     )
@@ -115,28 +117,30 @@ def _entries(recording: Recording) -> Iterator[_Entry]:
     record, courses = recording.shown_record, recording.courses
     if record is None:
         return
-    yield from (_Entry("Alert", *told) for told in narration.first_alert(record))
+    yield from (_Entry("Alert", *told) for told in narration.narrate_first_alert(record))
     yield from (_Entry("Diagnose", each.occurred_at, _diagnosis(each)) for each in record.of_kind("diagnosis.made"))
     yield from (_vote(event, record) for event in record.of_kind("quorum.reached", "quorum.failed"))
-    yield from (_Entry("Verify", *told) for told in (*narration.recovery(courses), *narration.checks(record)))
+    yield from (
+        _Entry("Verify", *told) for told in (*narration.narrate_recovery(courses), *narration.narrate_checks(record))
+    )
     yield from _decisions(record)
-    yield from (_Entry("Fix", *told) for told in narration.after_handover(courses))
+    yield from (_Entry("Fix", *told) for told in narration.narrate_after_handover(courses))
 
 
 def _diagnosis(event: Event) -> EventText:
     diagnosis = Diagnosis.model_validate(event.payload)
     if diagnosis.cause is None:
-        return EventText(event_text(event, ()).title, tone="warn")
+        return EventText(describe_ledger_event(event, ()).title, tone="warn")
     evidence = diagnosis.cause.evidence
     sources = ", ".join(dict.fromkeys(each.signal for each in evidence))
-    detail = f"It is based on {text.counted(len(evidence), 'observation')} ({sources})" if evidence else ""
-    return EventText(f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)}", detail, "mark")
+    detail = f"It is based on {text.format_count(len(evidence), 'observation')} ({sources})" if evidence else ""
+    return EventText(f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)}", detail, "mark")
 
 
 def _vote(event: Event, record: IncidentRecord) -> _Entry:
-    tally, words = Tally.model_validate(event.payload), event_text(event, record.all_plans)
+    tally, words = Tally.model_validate(event.payload), describe_ledger_event(event, record.all_plans)
     leading = max(tally.votes.values(), key=len, default=())
-    votes = tuple(AgentVote(agent=text.sentence(voter), agrees=voter in leading) for voter in VOTERS)
+    votes = tuple(AgentVote(agent=text.format_as_label(voter), agrees=voter in leading) for voter in VOTERS)
     if tally.certificate is not None:
         words = EventText(f"{len(leading)} of {len(votes)} agents agree: {words.detail}", tone="good")
     return _Entry("Vote", event.occurred_at, words, votes)
@@ -145,7 +149,9 @@ def _vote(event: Event, record: IncidentRecord) -> _Entry:
 def _decisions(record: IncidentRecord) -> Iterator[_Entry]:
     """Describe approvals, actions and changes of status. A handover that replaces a fix belongs to the step Fix."""
     has_acted = False
-    for event in narration.decisions(record):
+    for event in narration.select_decision_events(record):
         has_acted = has_acted or event.kind == "action.received"
         is_result = event.kind == "incident.status_changed" and (has_acted or event.payload["to"] != "escalated")
-        yield _Entry("Verify" if is_result else "Fix", event.occurred_at, event_text(event, record.all_plans))
+        yield _Entry(
+            "Verify" if is_result else "Fix", event.occurred_at, describe_ledger_event(event, record.all_plans)
+        )

@@ -7,14 +7,20 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.practice import TrueCause
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_diagnosis_title
 from incident_commander.demo.replay.recording import Recording
 
-from ..components.charts import ChartView, Series, Tone, draw
+from ..components.charts import ChartSeries, ChartView, Tone, draw_line_chart
 from .frames import CourseName, Played
-from .narration import PredictionLine, Sentence, handover_mttr_seconds, predictions, since
-from .steps import Step
+from .narration import (
+    NarratedSentence,
+    PredictionLine,
+    list_checked_predictions,
+    measure_handover_mttr,
+    measure_seconds_since,
+)
+from .steps import ResponseStep
 
 COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "No response"
 RESPONDERS: dict[CourseName, str] = {"ours": COMMANDER, "human": ENGINEER, "nobody": NOBODY}
@@ -34,7 +40,7 @@ _DRAWN: tuple[tuple[CourseName, str, Tone], ...] = (
 """The curves of the chart, in drawing order from back to front."""
 
 
-class Ending(Value):
+class RunEnding(Value):
     """The outcome of a run, compared with the true cause. The true cause is hidden from the agents."""
 
     tone: Literal["good", "warn", "bad"] = "warn"
@@ -74,28 +80,28 @@ class DemoView(Value):
     long_figure: bool = False
     yearly: str = ""
     chart: ChartView = ChartView()
-    steps: tuple[Step, ...] = ()
-    ours: tuple[Sentence, ...] = ()
-    human: tuple[Sentence, ...] = ()
+    steps: tuple[ResponseStep, ...] = ()
+    ours: tuple[NarratedSentence, ...] = ()
+    human: tuple[NarratedSentence, ...] = ()
     predictions: tuple[PredictionLine, ...] = ()
-    ending: Ending = Ending()
+    ending: RunEnding = RunEnding()
 
 
-def demo_view(played: Played, origin: Origin, incidents_a_year: float | None = None) -> DemoView:
+def build_demo_view(played: Played, origin: Origin, incidents_a_year: float | None = None) -> DemoView:
     """Format a run for display on the page."""
     recording = played.recording
     end = played.frame(played.seconds)
     return DemoView(
         origin=origin,
         scenario=recording.run.scenario,
-        title=label(recording.run.scenario),
+        title=format_scenario_label(recording.run.scenario),
         seed=str(recording.run.seed),
         when=f"computed on {recording.recorded_at.day} {recording.recorded_at:%b %Y}",
         seconds=played.seconds,
-        lasts=text.duration(played.seconds),
+        lasts=text.format_duration(played.seconds),
         result=_result(recording),
         description=recording.title,
-        saved=text.whole_usd(abs(played.saved_usd_at(played.seconds))),
+        saved=text.format_whole_usd(abs(played.saved_usd_at(played.seconds))),
         compared=_COMPARED[end.gain],
         gain=end.gain,
         long_figure=len(end.saved) > len("$999,999"),
@@ -104,20 +110,20 @@ def demo_view(played: Played, origin: Origin, incidents_a_year: float | None = N
         steps=played.steps,
         ours=played.ours,
         human=played.human,
-        predictions=predictions(recording),
+        predictions=list_checked_predictions(recording),
         ending=_ending(recording),
     )
 
 
-def label(scenario: str) -> str:
+def format_scenario_label(scenario: str) -> str:
     """Convert a scenario's name to a label, such as `ddos_attack` to `DDoS attack`."""
-    first, _, rest = text.words(scenario).partition(" ")
+    first, _, rest = text.format_identifier(scenario).partition(" ")
     return f"{_ACRONYMS.get(first, first.capitalize())} {rest}".strip()
 
 
 def _yearly(played: Played, incidents: float) -> str:
     total = played.saved_usd_at(played.seconds) * incidents
-    amount = f"{text.whole_usd(abs(total))} {'saved' if total >= 0 else 'more'}"
+    amount = f"{text.format_whole_usd(abs(total))} {'saved' if total >= 0 else 'more'}"
     return f"With {incidents:,g} such {'incident' if incidents == 1 else 'incidents'} a year, that is {amount} a year."
 
 
@@ -129,16 +135,22 @@ def _chart(played: Played) -> ChartView:
         (courses.human.acted_at, "Engineer's fix", "human"),
         (courses.ours.handover.acted_at if courses.ours.handover else None, "Fix after handover", "ours"),
     )
-    ends = ", ".join(f"{name}: {text.whole_usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN)
-    return draw(
+    ends = ", ".join(
+        f"{name}: {text.format_whole_usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN
+    )
+    return draw_line_chart(
         "cost",
         "What the outage has cost so far",
-        f"Three rising curves. Their values after {text.duration(played.seconds)}: {ends}.",
-        [Series(name=name, tone=tone, values=played.usd(course)) for course, name, tone in _DRAWN],
+        f"Three rising curves. Their values after {text.format_duration(played.seconds)}: {ends}.",
+        [ChartSeries(name=name, tone=tone, values=played.usd(course)) for course, name, tone in _DRAWN],
         interval_seconds=played.interval_seconds,
         unit="USD",
         least_top=1.0,
-        marks=[(since(played.start, moment), words, tone) for moment, words, tone in moments if moment is not None],
+        marks=[
+            (measure_seconds_since(played.start, moment), words, tone)
+            for moment, words, tone in moments
+            if moment is not None
+        ],
     )
 
 
@@ -164,7 +176,7 @@ def _result(recording: Recording) -> str:
 
 
 def _after_the_call(recording: Recording) -> str:
-    handover, seconds = recording.courses.ours.handover, handover_mttr_seconds(recording)
+    handover, seconds = recording.courses.ours.handover, measure_handover_mttr(recording)
     if seconds is not None:
         alone = recording.report.clock.baseline_mttr_seconds
         compared = "" if alone is None else f" instead of {_unbroken(alone)}"
@@ -178,21 +190,21 @@ def _after_the_call(recording: Recording) -> str:
 
 def _unbroken(seconds: float) -> str:
     """Format a duration so that it cannot be split across lines."""
-    return text.duration(seconds).replace(" ", "\N{NO-BREAK SPACE}")
+    return text.format_duration(seconds).replace(" ", "\N{NO-BREAK SPACE}")
 
 
 def _diagnosis_sentences(recording: Recording) -> str:
     diagnosis = recording.record.diagnosis if recording.record else None
     if diagnosis and diagnosis.cause:
         judgement = "correct" if recording.report.root_cause.correct else "wrong"
-        return f"The agents' diagnosis was {judgement}: {diagnosis_title(diagnosis)}."
+        return f"The agents' diagnosis was {judgement}: {format_diagnosis_title(diagnosis)}."
     said = "The agents did not identify a root cause."
     if diagnosis and (place := diagnosis.place):
         said = f"The agents traced the problem to {place.service}, but did not find out why it failed."
-    return text.paragraph(said, missing_data(diagnosis))
+    return text.join_sentences(said, describe_missing_data(diagnosis))
 
 
-def _ending(recording: Recording) -> Ending:
+def _ending(recording: Recording) -> RunEnding:
     report, answer = recording.report, recording.answer
     tone, title = _judgement(recording)
     named = _diagnosis_sentences(recording)
@@ -204,7 +216,7 @@ def _ending(recording: Recording) -> Ending:
         did = "They changed nothing, which was correct, because no available action would have helped."
     else:
         did = "They changed nothing, although an available action would have helped."
-    return Ending(tone=tone, title=title, really=_really(answer), named=named, did=did)
+    return RunEnding(tone=tone, title=title, really=_really(answer), named=named, did=did)
 
 
 def _without_arguments(action: Action | None) -> str:
@@ -212,7 +224,7 @@ def _without_arguments(action: Action | None) -> str:
     if action is not None:
         kept = {name: value for name, value in action.arguments.items() if name == "direction"}
         action = action.model_copy(update={"arguments": kept})
-    words = text.action_text(action)
+    words = text.describe_action(action)
     return words[:1].lower() + words[1:]
 
 
@@ -245,5 +257,9 @@ def _judgement(recording: Recording) -> tuple[Literal["good", "warn", "bad"], st
 
 
 def _really(answer: TrueCause) -> str:
-    fault = f" The fault was {text.words(answer.fault)} in {answer.service}." if answer.service and answer.fault else ""
+    fault = (
+        f" The fault was {text.format_identifier(answer.fault)} in {answer.service}."
+        if answer.service and answer.fault
+        else ""
+    )
     return f"{answer.explanation}{fault}"

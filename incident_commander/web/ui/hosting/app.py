@@ -12,8 +12,8 @@ from starlette.types import ASGIApp
 
 from incident_commander.core.settings import Settings
 
-from ..reflex_internals import allow_socket_origins, is_prod_mode, routes_of
-from .config import in_project
+from ..reflex_internals import allow_socket_origins, get_app_routes, is_prod_mode
+from .config import enter_project_folder
 from .pending import PendingPages
 from .proxy import BehindProxy, KnownHosts
 from .static import StaticPages
@@ -29,7 +29,7 @@ class HostedApp(rx.App):
     """The build in progress, if the server started without built pages."""
 
     def __post_init__(self) -> None:
-        with in_project():
+        with enter_project_folder():
             super().__post_init__()  # type: ignore[no-untyped-call]
 
     def __call__(self) -> ASGIApp:
@@ -41,7 +41,7 @@ class HostedApp(rx.App):
         application = super().__call__()
         # The pages are compiled now. Routes and event handlers see paths without the sub-path.
         config.frontend_path = ""
-        match routes := routes_of(self):
+        match routes := get_app_routes(self):
             case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
                 load = partial(StaticPages, base_path=self.settings.base_path, route_of=self.router)
                 pages = self.pending.served_by(load) if self.pending else load(folder)
@@ -49,9 +49,9 @@ class HostedApp(rx.App):
         return BehindProxy(self.shortcut(application) if self.shortcut else application, self.settings)
 
 
-def with_reflex_addresses(settings: Settings) -> Settings:
+def apply_reflex_addresses(settings: Settings) -> Settings:
     """Return the settings with the host and ports that `reflex run` uses."""
-    with in_project():
+    with enter_project_folder():
         config = get_config()
     origins = list(settings.allowed_origins)
     if config.frontend_port and not is_prod_mode():

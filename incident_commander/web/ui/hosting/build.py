@@ -14,9 +14,9 @@ from pathlib import Path
 
 from incident_commander.core.settings import PACKAGE, PROJECT
 
-from .cache import BuildFailed, locked
-from .children import run_child, watched_group
-from .node import node_environment
+from .cache import BuildFailed, hold_file_lock
+from .children import open_process_group, run_child
+from .node import prepare_node_environment
 
 BASE_PLACEHOLDER = "/__base_path__"
 """The sub-path that the pages are built for. The server replaces this placeholder with the actual sub-path."""
@@ -27,7 +27,7 @@ _BUILD_VARIABLES = ("REFLEX_API_URL", "REFLEX_TRANSPORT", "VITE_")
 """The name prefixes of the environment variables that a build depends on."""
 
 
-def built_pages(cache: Path, api_url: str = "") -> Path:
+def ensure_pages_built(cache: Path, api_url: str = "") -> Path:
     """Return the folder of this version's pages. If another process is building them, wait for that build.
 
     Args:
@@ -37,10 +37,10 @@ def built_pages(cache: Path, api_url: str = "") -> Path:
         BuildFailed: The pages are not in `cache` and could not be built.
     """
     variables = os.environ | ({"REFLEX_API_URL": api_url} if api_url else {})
-    pages = pages_folder(cache, variables)
+    pages = locate_pages_folder(cache, variables)
     if not pages.exists():
         print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
-        with locked(cache / "tools/build.lock") as lock:
+        with hold_file_lock(cache / "tools/build.lock") as lock:
             if not pages.exists():
                 _publish(_build(cache, lock, variables), pages)
     if os.access(pages, os.W_OK):
@@ -48,12 +48,12 @@ def built_pages(cache: Path, api_url: str = "") -> Path:
     return pages
 
 
-def pages_folder(cache: Path, variables: Mapping[str, str]) -> Path:
+def locate_pages_folder(cache: Path, variables: Mapping[str, str]) -> Path:
     """Return the folder of this version's pages, which exists only if they have been built."""
-    return cache / "pages" / fingerprint(PACKAGE.parent, variables)[:16]
+    return cache / "pages" / hash_build_inputs(PACKAGE.parent, variables)[:16]
 
 
-def fingerprint(checkout: Path, variables: Mapping[str, str]) -> str:
+def hash_build_inputs(checkout: Path, variables: Mapping[str, str]) -> str:
     """Return a hash of everything that the built pages depend on.
 
     `checkout` is the folder that contains the package.
@@ -90,7 +90,7 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
         for name, value in variables.items()
         if name.startswith(_BUILD_VARIABLES) or not name.startswith(("IC_", "REFLEX_", "__REFLEX_"))
     }
-    environment |= node_environment(cache) | {
+    environment |= prepare_node_environment(cache) | {
         "IC_CACHE_DIR": str(cache),
         "NPM_CONFIG_AUDIT": "false",
         "NPM_CONFIG_UPDATE_NOTIFIER": "false",
@@ -127,7 +127,7 @@ def _downloading_packages(project: Path, environment: Mapping[str, str], lock: i
     with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
         command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
-        with watched_group() as group:
+        with open_process_group() as group:
             npm = subprocess.Popen(
                 command, cwd=folder, env=environment, pass_fds=[lock], stdin=subprocess.DEVNULL, process_group=group
             )

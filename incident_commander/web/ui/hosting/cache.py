@@ -13,7 +13,7 @@ class BuildFailed(Exception):
     """Raised when the pages cannot be built. The message says what to do."""
 
 
-def cache_folder(settings: Settings) -> Path:
+def get_cache_folder(settings: Settings) -> Path:
     """Return the configured cache folder or the user's cache folder.
 
     If neither is available, return `cache` in the data folder. This can happen when a system service has no home
@@ -27,7 +27,7 @@ def cache_folder(settings: Settings) -> Path:
 
 
 @contextlib.contextmanager
-def locked(path: Path) -> Iterator[int]:
+def hold_file_lock(path: Path) -> Iterator[int]:
     """Acquire the lock on a file, waiting if necessary, and hold it until the block ends.
 
     A child process that inherits the file descriptor also holds the lock.

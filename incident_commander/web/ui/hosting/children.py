@@ -22,7 +22,7 @@ def run_child(
     Raises:
         TimeoutExpired: The program did not end in time.
     """
-    with watched_group() as group:
+    with open_process_group() as group:
         return subprocess.run(
             command,
             cwd=cwd,
@@ -37,7 +37,7 @@ def run_child(
 
 
 @contextlib.contextmanager
-def watched_group() -> Iterator[int]:
+def open_process_group() -> Iterator[int]:
     """Yield the ID of a new process group, whose processes are killed when the block or this process ends."""
     with subprocess.Popen(_WATCHDOG, stdin=subprocess.PIPE, process_group=0) as watchdog:
         yield watchdog.pid

@@ -14,8 +14,8 @@ from reflex.plugins import CommonContext, Plugin, PreCompileContext
 from incident_commander.core.settings import PROJECT, Settings, read_valid_settings
 
 from ..reflex_internals import EVENT_NAMESPACE, adapt_client, is_prod_mode
-from .cache import cache_folder
-from .node import node_environment
+from .cache import get_cache_folder
+from .node import prepare_node_environment
 
 _BUILDING_COMMANDS = ("init", "compile", "run", "export", "deploy")
 
@@ -26,7 +26,7 @@ def _settings() -> Settings:
     return read_valid_settings()[0]
 
 
-def in_project() -> contextlib.AbstractContextManager[None]:
+def enter_project_folder() -> contextlib.AbstractContextManager[None]:
     """Change to the folder that contains rxconfig.py, which Reflex expects as the working directory.
 
     The settings are not affected.
@@ -43,7 +43,7 @@ def reflex_config() -> rx.Config:
     command = click.get_current_context(silent=True)
     options = command.params if command else {}
     if command and command.info_name in _BUILDING_COMMANDS and not options.get("backend_only"):
-        os.environ.update(node_environment(cache_folder(settings)))
+        os.environ.update(prepare_node_environment(get_cache_folder(settings)))
         gc.set_threshold(100_000)  # compiling creates many objects that stay, which the collector would scan repeatedly
     # Reflex refuses a configured port that contradicts its options, and finds a free one if there is none.
     has_port = "port" in settings.model_fields_set or options.get("env") == "prod"
@@ -64,7 +64,7 @@ def reflex_config() -> rx.Config:
     )
 
 
-def separate_backend() -> str:
+def get_build_backend_url() -> str:
     """Return the backend's URL for the pages being built.
 
     Return an empty string if the backend is at the same address as the pages.
@@ -72,7 +72,7 @@ def separate_backend() -> str:
     return "" if is_prod_mode() and not os.environ.get("REFLEX_API_URL") else get_config().api_url.rstrip("/")
 
 
-def configured_backend() -> str:
+def get_configured_backend_url() -> str:
     """Return the backend's URL if one is set.
 
     Unlike REFLEX_API_URL, changing IC_BACKEND_URL does not require rebuilding the pages.
@@ -85,7 +85,7 @@ class AnyAddress(Plugin):
 
     def update_env_json(self, **context: Unpack[CommonContext]) -> dict[str, bool]:
         """Tell the Reflex client whether the backend has the same origin as the pages."""
-        return {"SAME_ORIGIN": not separate_backend()}
+        return {"SAME_ORIGIN": not get_build_backend_url()}
 
     def pre_compile(self, **context: Unpack[PreCompileContext]) -> None:
         """Patch the source of the Reflex client before the pages are compiled."""

@@ -12,9 +12,9 @@ from starlette.responses import HTMLResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from incident_commander.core.access.content_policy import content_policy
+from incident_commander.core.access.content_policy import build_content_policy
 
-from .build import BASE_PLACEHOLDER, built_pages
+from .build import BASE_PLACEHOLDER, ensure_pages_built
 from .cache import BuildFailed
 
 _CLIENT = f"build/client{BASE_PLACEHOLDER}"
@@ -29,7 +29,7 @@ log = logging.getLogger(__name__)
 
 
 @contextlib.contextmanager
-def empty_build() -> Iterator[Path]:
+def open_empty_build() -> Iterator[Path]:
     """Yield a temporary folder with the files that Reflex needs to start without pages."""
     with tempfile.TemporaryDirectory(prefix="incident-commander-") as name:
         Path(name, _CLIENT).mkdir(parents=True)
@@ -56,7 +56,11 @@ class PendingPages:
             building = self._thread.is_alive()
             if self._pages is None and self._folder is not None:
                 self._pages = await asyncio.to_thread(load, self._folder)
-            headers = {"Cache-Control": "no-store", "Retry-After": "3", "Content-Security-Policy": content_policy()}
+            headers = {
+                "Cache-Control": "no-store",
+                "Retry-After": "3",
+                "Content-Security-Policy": build_content_policy(),
+            }
             notice = HTMLResponse(_BUILDING, 503, headers) if building else HTMLResponse(_FAILED, 500, headers)
             await (self._pages or (notice if scope["type"] == "http" else WebSocketClose()))(scope, receive, send)
 
@@ -64,6 +68,6 @@ class PendingPages:
 
     def _build(self, cache: Path) -> None:
         try:
-            self._folder = built_pages(cache) / _CLIENT
+            self._folder = ensure_pages_built(cache) / _CLIENT
         except (BuildFailed, OSError) as error:
             log.error("the server runs without its web pages: %s", error)

@@ -11,7 +11,7 @@ from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from incident_commander.core.access.origins import Origins, how_to_admit
+from incident_commander.core.access.origins import Origins, explain_how_to_allow_host
 from incident_commander.core.settings import Settings
 
 log = logging.getLogger(__name__)
@@ -102,7 +102,7 @@ class KnownHosts:
         if scope["type"] != "http" or self._names.on_network or _admits_host(self._names, scope):
             await self._app(scope, receive, send)
         else:
-            remedy = how_to_admit(Headers(scope=scope)["host"])
+            remedy = explain_how_to_allow_host(Headers(scope=scope)["host"])
             await PlainTextResponse(f"This is not a name of this server; {remedy}.\n", 403)(scope, receive, send)
 
 
@@ -110,7 +110,7 @@ def _admits_host(names: Origins, scope: Scope) -> bool:
     if names.admits_read(HTTPConnection(scope)):
         return True
     host = Headers(scope=scope)["host"]
-    log.warning("host=<%.200r> | this is not a name of this server; %s", host, how_to_admit(host))
+    log.warning("host=<%.200r> | this is not a name of this server; %s", host, explain_how_to_allow_host(host))
     return False
 
 

@@ -15,7 +15,7 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 from starlette.websockets import WebSocketClose
 
-from incident_commander.core.access.content_policy import content_policy, script_hashes
+from incident_commander.core.access.content_policy import build_content_policy, hash_inline_scripts
 
 from .build import BASE_PLACEHOLDER
 
@@ -78,7 +78,7 @@ def _read(path: Path, base_path: str) -> _File:
     media_type = "text/javascript" if path.suffix == ".js" else mimetypes.guess_type(path)[0]
     backend = urlsplit(os.environ.get("REFLEX_API_URL", ""))._replace(path="").geturl()
     # Reflex's client evaluates callbacks, and so does `wait_for_function` in users' Playwright tests.
-    policy = content_policy(
-        "'unsafe-eval'", *script_hashes(content if path.suffix == ".html" else b""), backend=backend
+    policy = build_content_policy(
+        "'unsafe-eval'", *hash_inline_scripts(content if path.suffix == ".html" else b""), backend=backend
     )
     return _File(gzip.compress(content, 6), media_type, f'W/"{hashlib.sha256(content).hexdigest()[:32]}"', policy)

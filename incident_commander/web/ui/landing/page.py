@@ -2,11 +2,11 @@
 
 import reflex as rx
 
-from ..components.chrome import page
-from ..components.icons import icon
-from ..components.panels import muted
-from ..hosting.links import server_link
-from ..ops.demo import demo_button
+from ..components.chrome import render_page
+from ..components.icons import render_icon
+from ..components.panels import render_muted_text
+from ..hosting.links import render_server_link
+from ..ops.demo import render_demo_button
 from .state import LandingState
 
 _STEPS = (
@@ -31,9 +31,9 @@ _DASHBOARDS = (
 )  # fmt: skip
 
 
-def applied() -> rx.Component:
+def render_landing_page() -> rx.Component:
     """Render the landing page: what the product does, the two ways to start, and the three dashboards."""
-    return page(
+    return render_page(
         rx.el.div(
             rx.el.section(
                 rx.el.h1("From alert to verified fix"),
@@ -43,16 +43,18 @@ def applied() -> rx.Component:
                     class_name="lead",
                 ),
                 rx.el.div(
-                    demo_button("primary"),
-                    rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
+                    render_demo_button("primary"),
+                    rx.el.a(
+                        render_icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"
+                    ),
                     class_name="ways",
                 ),
-                muted("The demo is simulated and takes about a minute. Nobody is notified."),
+                render_muted_text("The demo is simulated and takes about a minute. Nobody is notified."),
                 class_name="hero",
             ),
             rx.el.nav(*(_dashboard(*each) for each in _DASHBOARDS), class_name="dashboards", aria_label="Dashboards"),
             rx.el.ol(
-                *(rx.el.li(rx.el.h2(icon(sign), name), rx.el.p(what)) for sign, name, what in _STEPS),
+                *(rx.el.li(rx.el.h2(render_icon(sign), name), rx.el.p(what)) for sign, name, what in _STEPS),
                 class_name="steps",
                 aria_label="How it works",
             ),
@@ -65,7 +67,7 @@ def applied() -> rx.Component:
                     role="status",
                     data_state=LandingState.health_state,
                 ),
-                server_link("API reference", "/docs", class_name="quiet-button"),
+                render_server_link("API reference", "/docs", class_name="quiet-button"),
             ),
             class_name="landing",
         ),
@@ -75,8 +77,8 @@ def applied() -> rx.Component:
 
 def _dashboard(href: str, sign: str, name: str, reader: str, what: str) -> rx.Component:
     return rx.el.a(
-        rx.el.span(icon(sign), class_name="large-icon"),
-        rx.el.h2(name, icon("arrow-right")),
+        rx.el.span(render_icon(sign), class_name="large-icon"),
+        rx.el.h2(name, render_icon("arrow-right")),
         rx.el.p(reader, class_name="reader"),
         rx.el.p(what),
         href=href,

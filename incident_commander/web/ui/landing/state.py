@@ -3,10 +3,10 @@
 import reflex as rx
 
 from incident_commander.core.health import HealthRow
-from incident_commander.web.views.dashboard.health import health_summary
+from incident_commander.web.views.dashboard.health import build_health_summary
 
-from ..operator import CALLER, sentence
-from ..services import NotRunning, running
+from ..operator import CALLER, capitalise_first_letter
+from ..services import NotRunning, get_running_services
 
 
 class LandingState(rx.State):
@@ -22,9 +22,9 @@ class LandingState(rx.State):
             self.health_state, self.health = "off", "Health is shown to people who can read all incidents."
             return
         try:
-            rows = await running().operations.health()
+            rows = await get_running_services().operations.health()
         except NotRunning as error:
-            self.health_state, self.health = "down", sentence(str(error))
+            self.health_state, self.health = "down", capitalise_first_letter(str(error))
             return
         self.health_state, self.health = summary(rows)
 
@@ -34,7 +34,9 @@ def summary(rows: tuple[HealthRow, ...]) -> tuple[str, str]:
 
     The line lists the dependencies by state and says what is wrong.
     """
-    health = health_summary(rows)
+    health = build_health_summary(rows)
     lines = [f"{group.text}: {group.names}" for group in health.groups]
-    lines += [sentence(row.detail).removesuffix(".") for row in rows if row.state in ("down", "degraded")]
+    lines += [
+        capitalise_first_letter(row.detail).removesuffix(".") for row in rows if row.state in ("down", "degraded")
+    ]
     return health.state, " ".join(f"{line}." for line in lines)

@@ -4,15 +4,15 @@ from datetime import tzinfo
 
 import reflex as rx
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.texts.reader_zone import reading_in, typed_time
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.texts.reader_zone import parse_typed_time, use_reader_zone
 from incident_commander.oncall.duty.absences.requests import AbsenceAsked, Actor, CoverAsked
-from incident_commander.web.views.on_call.absences import decided_overview
+from incident_commander.web.views.on_call.absences import build_decided_absence_overview
 from incident_commander.web.views.operations import Operations
 
-from ..operator import CALLER, act, answers_in, zone_of
-from .absence_rows import AbsenceRow, absence_row
-from .state import CONTROL, Form, OnCallState, apply_change, confirmed_warnings, shown_to
+from ..operator import CALLER, get_viewer_zone, read_form_answers, run_control
+from .absence_rows import AbsenceRow, build_absence_row
+from .state import CONTROL, Form, OnCallState, apply_change, localise_schedule_sentences, read_confirmed_warnings
 
 PREVIEW = "absence preview"
 
@@ -28,16 +28,16 @@ class AbsenceState(OnCallState):
         """Show the shifts of the absence in the form, and its effects. This changes nothing."""
 
         async def work(operations: Operations, _: str) -> str:
-            actor, zone, answers = _actor(operations), zone_of(self), answers_in(form)
+            actor, zone, answers = _actor(operations), get_viewer_zone(self), read_form_answers(form)
             decision = await operations.absences.preview(actor, asked_in(answers, zone))
-            with reading_in(zone):
-                row = absence_row(decided_overview(decision, actor), utc_now(), is_preview=True)
+            with use_reader_zone(zone):
+                row = build_absence_row(build_decided_absence_overview(decision, actor), get_utc_now(), is_preview=True)
             async with self:
                 self.preview, self._form, self._unconfirmed = row, answers, list(decision.warnings)
-                self.override_warnings = shown_to(self, decision.warnings, operations)
+                self.override_warnings = localise_schedule_sentences(self, decision.warnings, operations)
             return ""
 
-        await act(self, PREVIEW, work)
+        await run_control(self, PREVIEW, work)
 
     @rx.event()
     def back(self) -> None:
@@ -49,9 +49,9 @@ class AbsenceState(OnCallState):
         """Enter the absence that the preview shows."""
 
         async def change(operations: Operations, _: str, form: Form) -> str:
-            actor, asked = _actor(operations), asked_in(dict(self._form), zone_of(self))
-            decision = await operations.absences.add(actor, asked, confirmed_warnings(self, form))
-            return f"The absence was saved. {absence_row(decided_overview(decision, actor), utc_now()).status}"
+            actor, asked = _actor(operations), asked_in(dict(self._form), get_viewer_zone(self))
+            decision = await operations.absences.add(actor, asked, read_confirmed_warnings(self, form))
+            return f"The absence was saved. {build_absence_row(build_decided_absence_overview(decision, actor), get_utc_now()).status}"
 
         await apply_change(self, CONTROL, form, change)
 
@@ -60,7 +60,7 @@ class AbsenceState(OnCallState):
 
         async def change(operations: Operations, _: str, form: Form) -> str:
             asked = CoverAsked(person=form["person"] or None, schedule=form["schedule"] or None)
-            confirmed = confirmed_warnings(self, form)
+            confirmed = read_confirmed_warnings(self, form)
             absence = (await operations.absences.accept(_actor(operations), form["id"], asked, confirmed)).absence
             cover = absence.covers[-1]
             return (
@@ -74,7 +74,7 @@ class AbsenceState(OnCallState):
         """Decline a request for cover as the viewer, or give their shifts back."""
 
         async def change(operations: Operations, _: str, form: Form) -> str:
-            confirmed = confirmed_warnings(self, form)
+            confirmed = read_confirmed_warnings(self, form)
             decision = await operations.absences.withdraw(_actor(operations), form["id"], None, confirmed)
             return f"You are not covering for {decision.absence.person}, who has been notified."
 
@@ -84,7 +84,9 @@ class AbsenceState(OnCallState):
     async def cancel_absence(self, form: Form) -> None:
 
         async def change(operations: Operations, _: str, form: Form) -> str:
-            decision = await operations.absences.cancel(_actor(operations), form["id"], confirmed_warnings(self, form))
+            decision = await operations.absences.cancel(
+                _actor(operations), form["id"], read_confirmed_warnings(self, form)
+            )
             return f"The absence was cancelled, and {decision.absence.person} has their shifts back."
 
         await apply_change(self, CONTROL, form, change)
@@ -92,11 +94,11 @@ class AbsenceState(OnCallState):
 
 def asked_in(form: Form, zone: tzinfo) -> AbsenceAsked:
     """Return the request that was entered in the form. A day without a time is a whole day in `zone`."""
-    answers = answers_in(form)
+    answers = read_form_answers(form)
     asked: dict[str, object] = {name: answers[name] for name in ("person", "cover", "reason") if answers[name]}
     for day, clock, moment in (("first_day", "first_time", "starts_at"), ("last_day", "last_time", "ends_at")):
         if answers[clock]:
-            asked[moment] = typed_time(f"{answers[day]}T{answers[clock]}", zone)
+            asked[moment] = parse_typed_time(f"{answers[day]}T{answers[clock]}", zone)
         else:
             asked[day] = answers[day]
     ask = [name.strip() for name in answers["ask"].split(",") if name.strip()]

@@ -3,25 +3,25 @@
 import reflex as rx
 from reflex.event import EventHandler
 
-from ..components.operator import control_form, problem, submit
+from ..components.operator import render_control_error, render_control_form, render_submit_button
 from .editor import ReportingDialog
 from .state import CONTROL, OnCallState
 
 
-def confirming_dialog(
+def render_confirmation_dialog(
     name: str, title: str, handler: EventHandler, *fields: rx.Component, dismiss: str = "Cancel"
 ) -> rx.Component:
     """Render a dialog like `form_dialog`, which withdraws its request for a confirmation when it closes."""
     return ReportingDialog.create(
-        dialog_head(title, dismiss),
-        control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False),
-        problem(CONTROL),
+        render_dialog_head(title, dismiss),
+        render_control_form(*fields, render_submit_button(title, CONTROL), on_submit=handler, reset=False),
+        render_control_error(CONTROL),
         data_dialog=name,
         aria_label=title,
         on_close=OnCallState.forget_warnings,
     )
 
 
-def dialog_head(title: str, dismiss: str = "Cancel") -> rx.Component:
+def render_dialog_head(title: str, dismiss: str = "Cancel") -> rx.Component:
     cancel = rx.el.button(dismiss, type="button", class_name="quiet-button", data_closes="")
     return rx.el.div(rx.el.h2(title), cancel, class_name="panel-head")

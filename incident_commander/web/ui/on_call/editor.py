@@ -6,12 +6,25 @@ from reflex.event import no_args_event_spec
 from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.on_call.forms.fields import FormField
 
-from ..components.dialogs import opener
-from ..components.help import help_link
-from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import event_button, expandable, first_rows, muted, panel, rows
+from ..components.dialogs import render_dialog_button
+from ..components.help import render_help_link
+from ..components.operator import (
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_submit_button,
+)
+from ..components.panels import (
+    render_event_button,
+    render_expandable,
+    render_first_rows,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
 from .editor_state import EDIT, SAVE, UNDO, EditorState
-from .import_report import download_button, import_report
+from .import_report import import_report, render_report_download_button
 from .route_rows import RouteRow
 from .rows import TurnRow
 from .state import OnCallState
@@ -28,17 +41,17 @@ class ReportingDialog(rx.el.Dialog):  # type: ignore[misc]
     on_close: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
-def edit_button(label: str, kind: str, subject: str = "", style: str = "quiet-button") -> rx.Component:
+def render_edit_button(label: str, kind: str, subject: str = "", style: str = "quiet-button") -> rx.Component:
     """Render a button that opens one of the editor's forms, if the viewer may edit the routes."""
     begin = EditorState.begin(kind, subject)  # type: ignore[misc]
-    return rx.cond(OnCallState.may_edit, opener(label, "editor", style, begin))
+    return rx.cond(OnCallState.may_edit, render_dialog_button(label, "editor", style, begin))
 
 
-def editor_dialog(import_form: rx.Component) -> rx.Component:
+def render_editor_dialog(import_form: rx.Component) -> rx.Component:
     """Render the editor's dialog. Its form stays in the page during the preview, so that Back keeps the answers."""
     editing = EditorState.editing
     remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)  # type: ignore[misc]
-    removal = rx.cond(editing.is_removable, event_button("Remove", on_click=remove))
+    removal = rx.cond(editing.is_removable, render_event_button("Remove", on_click=remove))
     return ReportingDialog.create(
         rx.el.div(
             rx.el.h2(rx.cond(editing.title != "", editing.title, "Loading…"), id="editor-title"),
@@ -48,30 +61,30 @@ def editor_dialog(import_form: rx.Component) -> rx.Component:
         rx.cond(editing.inputs, _form(editing.inputs, editing.kind, editing.subject, editing.revision, removal)),
         import_form,
         rx.cond((EditorState.review.kind != "") & (editing.kind != ""), _review(rx.Var.create(editing.inputs).bool())),
-        problem(EDIT),
-        problem(SAVE),
+        render_control_error(EDIT),
+        render_control_error(SAVE),
         data_dialog="editor",
         aria_labelledby="editor-title",
         on_close=EditorState.close,
     )
 
 
-def first_setup() -> rx.Component:
+def render_first_setup() -> rx.Component:
     """Render the page of a team without routes, which asks who is on call, how often they rotate, and the backup."""
-    return panel(
+    return render_panel(
         "Set up who is on call",
         rx.el.p(
             "Nobody is on call yet. Each person needs a phone number, an email address, or a ",
-            help_link("channel URL", "notifications"),
+            render_help_link("channel URL", "notifications"),
             " for a service such as ntfy or Pushover. You can add more people later. To notify only a "
             "shared channel such as Slack, ",
             rx.el.a("add it in Setup", href=f"{SETUP_PATH}#notifications"),
             ".",
         ),
-        for_operators(
+        render_operator_controls(
             _form(OnCallState.first_fields, "start", "", OnCallState.revision),
             rx.cond(EditorState.review.kind == "start", _review(True)),
-            rx.cond(EditorState.editing.kind == "", problem(EDIT)),
+            rx.cond(EditorState.editing.kind == "", render_control_error(EDIT)),
             to="set up who is on call",
             right="administer",
         ),
@@ -79,30 +92,34 @@ def first_setup() -> rx.Component:
     )
 
 
-def route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component:
+def render_route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component:
     """Render a route with its numbered steps."""
     return rx.el.li(
         rx.el.div(rx.el.p(rx.el.strong("Route ", route.number), " · ", route.title), *controls),
-        rx.cond(route.is_folded, expandable("Conditions", muted(route.conditions)), muted(route.conditions)),
-        rows(
+        rx.cond(
+            route.is_folded,
+            render_expandable("Conditions", render_muted_text(route.conditions)),
+            render_muted_text(route.conditions),
+        ),
+        render_rows(
             route.steps,
             lambda step: rx.el.li(rx.el.strong(step.who), rx.el.span(step.when, class_name="muted")),
             ordered=True,
             class_name="escalation-steps",
         ),
-        muted(route.ending),
+        render_muted_text(route.ending),
         data_route=route.number,
     )
 
 
 def _form(fields: list[FormField], kind: str, subject: str, revision: int, *more: rx.Component) -> rx.Component:
-    return control_form(
-        hidden("kind", kind),
-        hidden("subject", subject),
-        hidden("revision", f"{revision}"),
+    return render_control_form(
+        render_hidden_field("kind", kind),
+        render_hidden_field("subject", subject),
+        render_hidden_field("revision", f"{revision}"),
         rx.foreach(fields, lambda field, place: _field(field, (place == 0) & (kind != "start"))),
         *more,
-        submit("Preview", EDIT),
+        render_submit_button("Preview", EDIT),
         on_submit=EditorState.propose,
         reset=False,
         hidden=EditorState.review.kind == kind,
@@ -141,13 +158,13 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
     )
 
 
-def warnings_box(warnings: list[str], **attributes: object) -> rx.Component:
+def render_warnings_box(warnings: list[str], **attributes: object) -> rx.Component:
     """Render the first warnings, if there are any, and the others on request."""
     box = rx.el.div(_first_sentences(warnings, _WARNINGS_SHOWN), class_name="on-call-problems", **attributes)
     return rx.cond(warnings, box)
 
 
-def confirmation(risks: list[str], label: rx.Var[str] | str) -> rx.Component:
+def render_risk_confirmation(risks: list[str], label: rx.Var[str] | str) -> rx.Component:
     """Render the risks of a change, if it has any, with a checkbox that must be ticked to make the change."""
     box = rx.el.div(
         _first_sentences(risks, _RISKS_SHOWN),
@@ -164,13 +181,15 @@ def _first_sentences(sentences: list[str], shown: int) -> rx.Component:
         return rx.foreach(part, lambda sentence: rx.el.p(sentence))
 
     others = rx.Var.create(sentences).length() - shown
-    rest = expandable(f"Show {others} more", paragraphs(sentences[shown:]))
+    rest = render_expandable(f"Show {others} more", paragraphs(sentences[shown:]))
     return rx.fragment(paragraphs(sentences[:shown]), rx.cond(others > 0, rest))
 
 
 def _changed_shift(shift: TurnRow) -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.strong(shift.who, class_name=rx.cond(shift.is_gap, "problem", "")), muted(shift.when))
+        rx.el.div(
+            rx.el.strong(shift.who, class_name=rx.cond(shift.is_gap, "problem", "")), render_muted_text(shift.when)
+        )
     )
 
 
@@ -179,31 +198,34 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
     is_undo = review.kind == UNDO
     shifts = rx.el.div(
         rx.el.h3("Changes in the next eight weeks"),
-        first_rows(review.shifts, _changed_shift, _SHIFTS_SHOWN, muted("No shift would change.")),
+        render_first_rows(review.shifts, _changed_shift, _SHIFTS_SHOWN, render_muted_text("No shift would change.")),
         data_shift_changes="",
     )
     is_import, routes_title = review.report.tool != "", "Who would be paged now"
     imported = rx.fragment(
         import_report(review.report),
         rx.cond(OnCallState.has_routes & ~review.report.is_unchanged, shifts),
-        expandable(routes_title, rows(review.routes, route_steps, class_name="routes")),
+        render_expandable(routes_title, render_rows(review.routes, render_route_steps, class_name="routes")),
     )
     edited = rx.fragment(
         rx.cond(OnCallState.has_routes, shifts),
-        rows(review.routes, route_steps, heading=rx.el.h3(routes_title), class_name="routes"),
+        render_rows(review.routes, render_route_steps, heading=rx.el.h3(routes_title), class_name="routes"),
     )
     return rx.el.form(
-        rows(review.summary, rx.el.li, class_name=None),
+        render_rows(review.summary, rx.el.li, class_name=None),
         rx.cond(is_import, imported, edited),
-        warnings_box(review.warnings),
-        confirmation(review.risks, rx.cond(is_undo, "Undo it anyway", "Save it anyway")),
+        render_warnings_box(review.warnings),
+        render_risk_confirmation(review.risks, rx.cond(is_undo, "Undo it anyway", "Save it anyway")),
         rx.el.div(
             rx.cond(
                 has_form,
-                event_button("Back", on_click=EditorState.back, auto_focus=True),
+                render_event_button("Back", on_click=EditorState.back, auto_focus=True),
             ),
-            rx.cond(is_import, download_button()),
-            rx.cond(~review.report.is_unchanged, rx.cond(is_undo, submit("Undo", SAVE), submit("Save", SAVE))),
+            rx.cond(is_import, render_report_download_button()),
+            rx.cond(
+                ~review.report.is_unchanged,
+                rx.cond(is_undo, render_submit_button("Undo", SAVE), render_submit_button("Save", SAVE)),
+            ),
             class_name="buttons",
         ),
         on_submit=EditorState.save,

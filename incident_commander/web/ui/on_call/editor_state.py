@@ -6,24 +6,24 @@ from datetime import datetime
 
 import reflex as rx
 
-from incident_commander.core.access.overview import account_url, people
+from incident_commander.core.access.overview import build_account_url, describe_accounts
 from incident_commander.core.base import Value
-from incident_commander.core.texts.reader_zone import reading_in
-from incident_commander.oncall.duty.threads import computed
-from incident_commander.oncall.importing.service import Importer, Proposal
+from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.oncall.duty.threads import compute_in_thread
+from incident_commander.oncall.importing.service import Importer, ImportProposal
 from incident_commander.oncall.routes.editor import Outdated, RoutesEditor
 from incident_commander.oncall.routes.review import MAX_LISTED
-from incident_commander.oncall.routes.review import Review as Effect
+from incident_commander.oncall.routes.review import RoutesReview as Effect
 from incident_commander.web.views.on_call.forms import FORMS
-from incident_commander.web.views.on_call.forms.fields import Draft, FormField
-from incident_commander.web.views.on_call.imports import ReportView
+from incident_commander.web.views.on_call.forms.fields import FormField, RoutesDraft
+from incident_commander.web.views.on_call.imports import ImportReportView
 from incident_commander.web.views.operations import Operations
 
-from ..operator import TOAST, act, zone_of
-from ..services import access, running
-from .route_rows import RouteRow, route_row
-from .rows import TurnRow, shift_row
-from .state import Form, InvitationRow, OnCallState, shown_to
+from ..operator import TOAST, get_viewer_zone, run_control
+from ..services import get_access_service, get_running_services
+from .route_rows import RouteRow, build_route_row
+from .rows import TurnRow, build_shift_row
+from .state import Form, InvitationRow, OnCallState, localise_schedule_sentences
 
 EDIT, SAVE = "edit on-call", f"{TOAST}save on-call"
 UNDO, ORGANISATION = "undo", "organisation"
@@ -42,7 +42,7 @@ class Editing(Value):
     is_removable: bool = False
 
 
-class Review(Value):
+class PendingReview(Value):
     """A change that waits to be saved. `kind` is empty if there is none."""
 
     kind: str = ""
@@ -51,14 +51,14 @@ class Review(Value):
     routes: list[RouteRow] = []
     risks: list[str] = []
     warnings: list[str] = []
-    report: ReportView = ReportView()
+    report: ImportReportView = ImportReportView()
 
 
 class EditorState(OnCallState):
     """The form that an admin has open, and the change that they are reviewing."""
 
     editing: Editing = Editing()
-    review: Review = Review()
+    review: PendingReview = PendingReview()
     _proposed: str = ""  # encrypted, because it can contain new URLs and Reflex stores its states
 
     @rx.event(background=True)
@@ -70,19 +70,19 @@ class EditorState(OnCallState):
             editing = Editing(kind=kind, subject=subject, revision=revision, title="Undo the last change")
             if kind != UNDO:
                 try:
-                    form = await computed(lambda: FORMS[kind](draft, subject))
+                    form = await compute_in_thread(lambda: FORMS[kind](draft, subject))
                 except LookupError:
                     raise Outdated from None
                 editing = editing.updated(
                     {"title": form.title, "inputs": form.fields, "is_removable": form.is_removable}
                 )
             async with self:
-                self.editing, self.review = editing, Review()
+                self.editing, self.review = editing, PendingReview()
             if not editing.inputs:
                 await _propose(self, operations, {"kind": kind, "subject": subject, "revision": str(revision)})
             return ""
 
-        await act(self, EDIT, work)
+        await run_control(self, EDIT, work)
 
     @rx.event(background=True)
     async def propose(self, form: Form) -> None:
@@ -92,7 +92,7 @@ class EditorState(OnCallState):
             await _propose(self, operations, {name: str(each or "") for name, each in form.items()})
             return ""
 
-        await act(self, EDIT, work)
+        await run_control(self, EDIT, work)
 
     @rx.event(background=True)
     async def save(self, form: Form) -> None:
@@ -110,38 +110,40 @@ class EditorState(OnCallState):
             invitations = await _invite(invited, by)
             async with self:
                 self.invitations = [*self.invitations, *invitations]
-                self.review, self._proposed = Review(), ""
+                self.review, self._proposed = PendingReview(), ""
                 await self._read()
             return notice
 
-        await act(self, SAVE, work)
+        await run_control(self, SAVE, work)
 
     @rx.event()
     def back(self) -> None:
         """Discard the preview, and show the form again."""
-        self.review, self._proposed = Review(), ""
+        self.review, self._proposed = PendingReview(), ""
 
     @rx.event()
     def close(self) -> None:
         """Discard the form and the preview."""
-        self.editing, self.review, self._proposed = Editing(), Review(), ""
+        self.editing, self.review, self._proposed = Editing(), PendingReview(), ""
         if self.told_by == EDIT:
             self.problem = ""
 
-    def _proposed_import(self) -> Proposal | None:
+    def _proposed_import(self) -> ImportProposal | None:
         if self.review.kind != ORGANISATION:
             return None
-        return Proposal.model_validate_json(running().operations.database.cipher.decrypt(self._proposed))
+        return ImportProposal.model_validate_json(
+            get_running_services().operations.database.cipher.decrypt(self._proposed)
+        )
 
 
-def editor_of(operations: Operations) -> RoutesEditor:
+def create_routes_editor(operations: Operations) -> RoutesEditor:
     return RoutesEditor(operations.database, operations.notifications)
 
 
 async def _save_edit(operations: Operations, by: str, proposed: str, is_confirmed: bool) -> tuple[str, dict[str, str]]:
     """Save an edit or an undo. Return the notice for the viewer, and the role of each person to invite."""
     revision, routes, invited, risks = json.loads(operations.database.cipher.decrypt(proposed))
-    editor, confirmed = editor_of(operations), risks if is_confirmed else []
+    editor, confirmed = create_routes_editor(operations), risks if is_confirmed else []
     if routes is None:
         await editor.undo(by, revision, confirmed=confirmed)
         return "The change was undone.", invited
@@ -150,15 +152,20 @@ async def _save_edit(operations: Operations, by: str, proposed: str, is_confirme
 
 
 async def _save_import(
-    operations: Operations, by: str, proposal: Proposal, is_confirmed: bool
+    operations: Operations, by: str, proposal: ImportProposal, is_confirmed: bool
 ) -> tuple[str, dict[str, str]]:
-    await Importer(editor_of(operations)).save(by, proposal, proposal.report.to_confirm if is_confirmed else ())
+    await Importer(create_routes_editor(operations)).save(
+        by, proposal, proposal.report.to_confirm if is_confirmed else ()
+    )
     return "The import was saved.", dict.fromkeys(proposal.invited, "responder")
 
 
-async def _draft(operations: Operations) -> tuple[int, Draft]:
-    current, accounts = await editor_of(operations).current(), await people(access().identity.accounts)
-    return current.revision, Draft(current.routes or {}, accounts, operations.database.now())
+async def _draft(operations: Operations) -> tuple[int, RoutesDraft]:
+    current, accounts = (
+        await create_routes_editor(operations).current(),
+        await describe_accounts(get_access_service().identity.accounts),
+    )
+    return current.revision, RoutesDraft(current.routes or {}, accounts, operations.database.now())
 
 
 async def _propose(state: EditorState, operations: Operations, sent: Mapping[str, str]) -> None:
@@ -166,20 +173,20 @@ async def _propose(state: EditorState, operations: Operations, sent: Mapping[str
     if sent["revision"] != str(revision):
         raise Outdated
     if is_undo := sent["kind"] == UNDO:
-        effect = await editor_of(operations).review_undo()
+        effect = await create_routes_editor(operations).review_undo()
     else:
-        await computed(lambda: FORMS[sent["kind"]](draft, sent["subject"]).submit(sent))
-        effect = await editor_of(operations).review(draft.routes)
+        await compute_in_thread(lambda: FORMS[sent["kind"]](draft, sent["subject"]).submit(sent))
+        effect = await create_routes_editor(operations).review(draft.routes)
     invited = {name: "approver" if name in draft.approvers else "responder" for name in draft.invited}
-    with reading_in(zone_of(state)):
-        review = review_of(sent["kind"], effect, invited, operations.database.now())
+    with use_reader_zone(get_viewer_zone(state)):
+        review = build_change_review(sent["kind"], effect, invited, operations.database.now())
     proposed = json.dumps([revision, None if is_undo else draft.routes, invited, review.risks], default=str)
     async with state:
         state._proposed = operations.database.cipher.encrypt(proposed.encode()).decode("ascii")
-        state.review = review.updated({"risks": shown_to(state, review.risks, operations)})
+        state.review = review.updated({"risks": localise_schedule_sentences(state, review.risks, operations)})
 
 
-def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> Review:
+def build_change_review(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> PendingReview:
     summary = list(effect.sentences) or ["Nothing would change."]
     for role in ("approver", "responder"):
         if names := [name for name, own in invited.items() if own == role]:
@@ -192,11 +199,11 @@ def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: dateti
         routes = effect.changed_escalations[:MAX_ROUTES_SHOWN]
     if len(effect.shifts) > MAX_LISTED:
         summary.append(f"Of the {len(effect.shifts):,} changed shifts, the first {MAX_LISTED} are shown.")
-    return Review(
+    return PendingReview(
         kind=kind,
         summary=summary,
-        shifts=[shift_row(each, now) for each in effect.shifts[:MAX_LISTED]],
-        routes=[route_row(each) for each in routes],
+        shifts=[build_shift_row(each, now) for each in effect.shifts[:MAX_LISTED]],
+        routes=[build_route_row(each) for each in routes],
         risks=[*effect.risks, *effect.side_effects],
         warnings=list(effect.warnings),
     )
@@ -204,10 +211,12 @@ def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: dateti
 
 async def _invite(roles: Mapping[str, str], by: str) -> list[InvitationRow]:
     """Create accounts. One that exists by now is left alone, because a new invitation would delete its password."""
-    identity = access().identity
-    known = {each.name.casefold() for each in await people(identity.accounts)}
+    identity = get_access_service().identity
+    known = {each.name.casefold() for each in await describe_accounts(identity.accounts)}
     return [
-        InvitationRow(name=name, url=account_url(identity.settings, await identity.accounts.invite(name, role, by)))
+        InvitationRow(
+            name=name, url=build_account_url(identity.settings, await identity.accounts.invite(name, role, by))
+        )
         for name, role in roles.items()
         if name.casefold() not in known
     ]

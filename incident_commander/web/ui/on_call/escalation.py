@@ -2,40 +2,42 @@
 
 import reflex as rx
 
-from ..components.operator import control_form, field
-from ..components.panels import empty, muted, panel, rows
-from .editor import edit_button, route_steps
-from .search import if_listed
+from ..components.operator import render_control_form, render_text_field
+from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
+from .editor import render_edit_button, render_route_steps
+from .search import render_panel_if_listed
 from .state import OnCallState
 
 
-def escalation_tab() -> rx.Component:
+def render_escalation_tab() -> rx.Component:
     """Render the routes, and the form that finds the route of an alert."""
-    routes = panel(
+    routes = render_panel(
         "Routes",
-        muted("The first matching route is used. Escalation stops when somebody acknowledges."),
-        rows(
+        render_muted_text("The first matching route is used. Escalation stops when somebody acknowledges."),
+        render_rows(
             OnCallState.routes,
-            lambda route: route_steps(route, edit_button("Edit", "route", route.number)),
-            empty("You need the viewer role for all services to see the routes."),
+            lambda route: render_route_steps(route, render_edit_button("Edit", "route", route.number)),
+            render_empty_state("You need the viewer role for all services to see the routes."),
             class_name="routes",
         ),
         name="routes",
-        aside=edit_button("Add a route", "route", style="secondary"),
+        aside=render_edit_button("Add a route", "route", style="secondary"),
     )
-    finder = panel(
+    finder = render_panel(
         "Who would be paged now?",
-        control_form(
-            field("Labels of an alert", "labels", placeholder="service=checkout, severity=critical", max_length=2000),
+        render_control_form(
+            render_text_field(
+                "Labels of an alert", "labels", placeholder="service=checkout, severity=critical", max_length=2000
+            ),
             rx.el.button("Find out", type="submit", class_name="secondary"),
             on_submit=OnCallState.find_route,
             reset=False,
         ),
         rx.el.div(
-            rows(OnCallState.found, route_steps, class_name="routes"),
-            muted(OnCallState.found_note),
+            render_rows(OnCallState.found, render_route_steps, class_name="routes"),
+            render_muted_text(OnCallState.found_note),
             role="status",
         ),
         name="finder",
     )
-    return rx.fragment(if_listed(OnCallState.routes, routes), rx.cond(OnCallState.routes, finder))
+    return rx.fragment(render_panel_if_listed(OnCallState.routes, routes), rx.cond(OnCallState.routes, finder))

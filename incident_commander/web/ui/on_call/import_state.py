@@ -10,21 +10,29 @@ from reflex.event import EventSpec
 
 from incident_commander.alerts.opsgenie.imported_heartbeats import resume_heartbeat
 from incident_commander.core.base import Fingerprint
-from incident_commander.core.texts.reader_zone import reading_in
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.core.texts.wording import format_count
 from incident_commander.oncall.importing.client import ImportFailed
 from incident_commander.oncall.importing.model import Organisation
-from incident_commander.oncall.importing.service import Importer, Proposal, read_organisation
+from incident_commander.oncall.importing.service import Importer, ImportProposal, read_organisation
 from incident_commander.oncall.importing.sources.catalogue import SOURCES
-from incident_commander.oncall.importing.sources.source import Progress
-from incident_commander.oncall.routes.review import Review as Effect
-from incident_commander.web.views.on_call.imports import report_view, shortened
+from incident_commander.oncall.importing.sources.source import ImportProgress
+from incident_commander.oncall.routes.review import RoutesReview as Effect
+from incident_commander.web.views.on_call.imports import build_import_report_view, truncate_sentence_list
 from incident_commander.web.views.operations import Operations
 
-from ..operator import TOAST, act, answers_in, zone_of
-from .editor_state import EDIT, ORGANISATION, Editing, EditorState, Review, editor_of, review_of
+from ..operator import TOAST, get_viewer_zone, read_form_answers, run_control
+from .editor_state import (
+    EDIT,
+    ORGANISATION,
+    Editing,
+    EditorState,
+    PendingReview,
+    build_change_review,
+    create_routes_editor,
+)
 from .state import Form, apply_change
-from .times import in_reader_zone, schedule_zones
+from .times import list_schedule_zones, localise_shift_times
 
 RESUME, DOWNLOAD = f"{TOAST}resume a heartbeat", "download the report"
 POLL_SECONDS = 0.3
@@ -54,7 +62,7 @@ class ImportState(EditorState):
     def open_form(self) -> None:
         """Show the form for an import in the editor's dialog."""
         self.editing = Editing(kind=ORGANISATION, title="Import from another tool")
-        self.review, self._proposed, self.step = Review(), "", ""
+        self.review, self._proposed, self.step = PendingReview(), "", ""
 
     @rx.event()
     def choose_tool(self, tool: str) -> None:
@@ -74,7 +82,7 @@ class ImportState(EditorState):
             async with self:
                 self.step, self.percent = "Connecting", 0
             try:
-                await _preview(self, operations, answers_in(form))
+                await _preview(self, operations, read_form_answers(form))
             except ImportFailed as error:
                 raise ValueError(f"{error}. Nothing was changed.") from None
             except _Cancelled:
@@ -84,7 +92,7 @@ class ImportState(EditorState):
                     self.step = ""
             return ""
 
-        await act(self, EDIT, work)
+        await run_control(self, EDIT, work)
 
     @rx.event()
     def download_preview(self) -> EventSpec | None:
@@ -98,10 +106,10 @@ class ImportState(EditorState):
         reports = []
 
         async def work(operations: Operations, _: str) -> str:
-            reports.append(await Importer(editor_of(operations)).last_report())
+            reports.append(await Importer(create_routes_editor(operations)).last_report())
             return ""
 
-        await act(self, DOWNLOAD, work)
+        await run_control(self, DOWNLOAD, work)
         return _download(reports[0]) if reports else None
 
     @rx.event(background=True)
@@ -122,27 +130,29 @@ class ImportState(EditorState):
 async def _preview(state: ImportState, operations: Operations, form: Form) -> None:
     if (source := SOURCES.get(form["tool"])) is None:
         raise ValueError("choose a tool")
-    progress = [Progress("Connecting", 0)]
+    progress = [ImportProgress("Connecting", 0)]
     now = operations.database.now()
     reading = read_organisation(
         source, form["key"], now, progress.append, region=form["region"], address=form["address"]
     )
-    organisation = await _watched(state, reading, progress)
+    organisation = await _wait_for_organisation(state, reading, progress)
     async with state:
-        _show(state, Progress("Comparing the shifts", 1))
+        _show(state, ImportProgress("Comparing the shifts", 1))
     pairs = [pair for pair in form["same_people"].split(",") if pair.strip()]
-    importer = Importer(editor_of(operations))
+    importer = Importer(create_routes_editor(operations))
     proposal, effect = await importer.preview(organisation, invite=bool(form["invite"]), same_people=pairs)
-    with reading_in(zone_of(state)):
+    with use_reader_zone(get_viewer_zone(state)):
         review = _review(proposal, effect, operations)
     sealed = operations.database.cipher.encrypt(proposal.model_dump_json(by_alias=True).encode()).decode("ascii")
     async with state:
-        _show(state, Progress("Done", 1))
+        _show(state, ImportProgress("Done", 1))
         state.editing = state.editing.updated({"title": f"Import from {source.title}"})
         state.review, state._proposed = review, sealed
 
 
-async def _watched(state: ImportState, reading: Awaitable[Organisation], progress: list[Progress]) -> Organisation:
+async def _wait_for_organisation(
+    state: ImportState, reading: Awaitable[Organisation], progress: list[ImportProgress]
+) -> Organisation:
     """Wait for an organisation while showing the latest progress. Cancelling stops all requests."""
     task = asyncio.ensure_future(reading)
     try:
@@ -155,27 +165,27 @@ async def _watched(state: ImportState, reading: Awaitable[Organisation], progres
         task.cancel()
 
 
-def _show(state: ImportState, progress: Progress) -> None:
+def _show(state: ImportState, progress: ImportProgress) -> None:
     if not state.step or state.editing.kind != ORGANISATION:
         raise _Cancelled
     state.step, state.percent = progress.step, round(READING_PERCENT * progress.share)
 
 
-def _review(proposal: Proposal, effect: Effect, operations: Operations) -> Review:
+def _review(proposal: ImportProposal, effect: Effect, operations: Operations) -> PendingReview:
     report, now, routing = proposal.report, operations.database.now(), operations.notifications.routing
-    zones = schedule_zones(routing) | set(map(ZoneInfo, report.proof.time_zones))
-    view = report_view(report)
+    zones = list_schedule_zones(routing) | set(map(ZoneInfo, report.proof.time_zones))
+    view = build_import_report_view(report)
     # The counts already describe the first import, in which everything is added.
     summary = list(report.changes if routing.file else ()) if report.changes else ["Nothing would change."]
     if proposal.invited:
-        summary.append(f"Saving creates {counted(len(proposal.invited), 'invitation')} with the responder role.")
+        summary.append(f"Saving creates {format_count(len(proposal.invited), 'invitation')} with the responder role.")
     shown = {
-        "report": view.updated({"differences": [in_reader_zone(each, zones, now) for each in view.differences]}),
+        "report": view.updated({"differences": [localise_shift_times(each, zones, now) for each in view.differences]}),
         "summary": summary,
-        "risks": [in_reader_zone(each, zones, now) for each in shortened(report.to_confirm)],
-        "warnings": [in_reader_zone(each, zones, now) for each in shortened(report.warnings)],
+        "risks": [localise_shift_times(each, zones, now) for each in truncate_sentence_list(report.to_confirm)],
+        "warnings": [localise_shift_times(each, zones, now) for each in truncate_sentence_list(report.warnings)],
     }
-    return review_of(ORGANISATION, effect, {}, now).updated(shown)
+    return build_change_review(ORGANISATION, effect, {}, now).updated(shown)
 
 
 def _download(report: str) -> EventSpec:

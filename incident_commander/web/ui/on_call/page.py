@@ -3,77 +3,97 @@
 import reflex as rx
 
 from ..components.browser import Every
-from ..components.chrome import page
-from ..components.commands import command
-from ..components.dialogs import dialog, opener
-from ..components.operator import closed, field, form_dialog, may
-from ..components.panels import empty, event_button, expandable, first_rows, muted, panel, placeholder, rows, tabs
-from ..ops.connection import connection
+from ..components.chrome import render_page
+from ..components.commands import render_command
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.operator import has_viewer_right, render_access_denied, render_form_dialog, render_text_field
+from ..components.panels import (
+    render_empty_state,
+    render_event_button,
+    render_expandable,
+    render_first_rows,
+    render_muted_text,
+    render_panel,
+    render_placeholder,
+    render_rows,
+    render_tabs,
+)
+from ..ops.connection import render_connection_status
 from ..ops.state import LiveState
-from .absences import absence_dialogs, absences_panel, away_button
-from .confirming import confirming_dialog
-from .editor import confirmation, edit_button, editor_dialog, first_setup, warnings_box
+from .absences import render_absence_dialogs, render_absences_panel, render_away_button
+from .confirming import render_confirmation_dialog
+from .editor import (
+    render_edit_button,
+    render_editor_dialog,
+    render_first_setup,
+    render_risk_confirmation,
+    render_warnings_box,
+)
 from .editor_state import UNDO
-from .escalation import escalation_tab
-from .importing import import_button, import_form, import_offer, last_import_panel, resume_dialog
-from .loading import TABS, ChangeRow
-from .people import people_tab
-from .providers import provider_dialogs, providers_panel, unconnected_warning
+from .escalation import render_escalation_tab
+from .importing import import_button, import_form, import_offer, render_last_import_panel, render_resume_dialog
+from .loading import TABS, OnCallChangeRow
+from .people import render_people_tab
+from .providers import render_provider_dialogs, render_provider_warning, render_providers_panel
 from .rows import EVERYBODY
-from .schedules import schedules_tab
-from .search import search_field, side_links
+from .schedules import render_schedules_tab
+from .search import render_on_call_search, render_side_links
 from .state import CONTROL, PATH, InvitationRow, OnCallState
-from .trial_mode import trial_mode_button, trial_mode_panel
+from .trial_mode import render_trial_mode_button, render_trial_mode_panel
 
 LOOK_SECONDS = 5
 _CHANGES_SHOWN = 3
 _MAX_OPEN_DETAIL_CHARACTERS = 160
 
 
-def on_call() -> rx.Component:
+def render_on_call_page() -> rx.Component:
     content = rx.el.div(
         rx.el.header(
-            rx.el.h1("On call"), rx.el.div(away_button(), _more_button(), class_name="buttons"), class_name="page-title"
+            rx.el.h1("On call"),
+            rx.el.div(render_away_button(), _more_button(), class_name="buttons"),
+            class_name="page-title",
         ),
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
-        trial_mode_panel(),
-        rx.cond(OnCallState.routes_problem != "", _refused()),
-        warnings_box(OnCallState.routes_warnings, role="alert"),
-        unconnected_warning(),
+        render_trial_mode_panel(),
+        rx.cond(OnCallState.routes_problem != "", _render_rejected_routes()),
+        render_warnings_box(OnCallState.routes_warnings, role="alert"),
+        render_provider_warning(),
         rx.cond(OnCallState.invitations, _invitations()),
         rx.cond(
             OnCallState.ready,
             rx.el.div(rx.cond(OnCallState.has_routes, _tabs(), _empty()), data_ready=""),
-            placeholder(8),
+            render_placeholder(8),
         ),
         _menu(),
         dialogs(),
-        absence_dialogs(),
-        editor_dialog(import_form()),
-        resume_dialog(),
-        provider_dialogs(),
+        render_absence_dialogs(),
+        render_editor_dialog(import_form()),
+        render_resume_dialog(),
+        render_provider_dialogs(),
         class_name="console on-call",
     )
     # Until the server has said who is signed in, the viewer has no rights at all.
-    shown = rx.cond(may("browse") & ~may("read"), closed(), content)
+    shown = rx.cond(has_viewer_right("browse") & ~has_viewer_right("read"), render_access_denied(), content)
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=OnCallState.look.temporal)  # type: ignore[attr-defined]
-    return page(shown, looking, current=PATH, status=connection())
+    return render_page(shown, looking, current=PATH, status=render_connection_status())
 
 
 def _empty() -> rx.Component:
-    main = rx.el.div(import_offer(), first_setup(), class_name="column")
-    return rx.el.div(main, rx.el.div(providers_panel(), class_name="column"), class_name="main-and-side")
+    main = rx.el.div(import_offer(), render_first_setup(), class_name="column")
+    return rx.el.div(main, rx.el.div(render_providers_panel(), class_name="column"), class_name="main-and-side")
 
 
-def _refused() -> rx.Component:
+def _render_rejected_routes() -> rx.Component:
     return rx.el.div(
         rx.cond(
             OnCallState.has_routes_file,
             rx.el.strong("The last change to the routes file was rejected. The previous routes still apply."),
         ),
         rx.el.p(OnCallState.routes_problem),
-        rx.cond(OnCallState.routes_returned, rx.el.div(edit_button("Keep these routes", "keep", style="secondary"))),
+        rx.cond(
+            OnCallState.routes_returned, rx.el.div(render_edit_button("Keep these routes", "keep", style="secondary"))
+        ),
         id="routes-problem",
         class_name="on-call-problems",
         role="alert",
@@ -83,35 +103,35 @@ def _refused() -> rx.Component:
 def _more_button() -> rx.Component:
     # A running trial has its own panel, and an installation without routes has its own button for an import.
     has_commands = OnCallState.may_edit | OnCallState.has_routes | ~LiveState.trial_mode.on
-    return rx.cond(may("administer") & has_commands, opener("More", "on-call-menu"))
+    return rx.cond(has_viewer_right("administer") & has_commands, render_dialog_button("More", "on-call-menu"))
 
 
 def _menu() -> rx.Component:
     export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True)
-    return dialog(
+    return render_dialog(
         "on-call-menu",
         "On-call setup",
-        rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO, style="")),
+        rx.cond(OnCallState.may_undo, render_edit_button("Undo the last change", UNDO, style="")),
         rx.cond(OnCallState.has_routes, import_button("")),
-        edit_button("Import a file", "import", style=""),
+        render_edit_button("Import a file", "import", style=""),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
-        trial_mode_button(),
+        render_trial_mode_button(),
         kind="menu",
     )
 
 
 def _invitations() -> rx.Component:
     def link(row: InvitationRow) -> rx.Component:
-        return rx.el.li(rx.el.strong(row.name), command(row.url, label=f"Invitation for {row.name}"))
+        return rx.el.li(rx.el.strong(row.name), render_command(row.url, label=f"Invitation for {row.name}"))
 
     lines = rx.Var.create(OnCallState.invitations).map(lambda row: row.name + "\t" + row.url)
-    copy = event_button("Copy all links", style="quiet-button", data_copy=lines.join("\n"))
-    return panel(
+    copy = render_event_button("Copy all links", style="quiet-button", data_copy=lines.join("\n"))
+    return render_panel(
         "Invitations",
         rx.el.p("Send each person their link. It can be used once, expires in 7 days, and is not shown again."),
-        rows(OnCallState.invitations, link, class_name=None),
+        render_rows(OnCallState.invitations, link, class_name=None),
         name="invitations",
-        aside=rx.el.div(copy, event_button("Done", on_click=OnCallState.hide_invitations), class_name="buttons"),
+        aside=rx.el.div(copy, render_event_button("Done", on_click=OnCallState.hide_invitations), class_name="buttons"),
     )
 
 
@@ -123,25 +143,35 @@ def _tabs() -> rx.Component:
         id="read-only",
         class_name="muted",
     )
-    providers = rx.cond(OnCallState.tab == "people", providers_panel())
+    providers = rx.cond(OnCallState.tab == "people", render_providers_panel())
     shown = rx.match(
         OnCallState.tab,
-        ("escalation", escalation_tab()),
-        ("people", people_tab()),
-        rx.fragment(absences_panel(), schedules_tab()),
+        ("escalation", render_escalation_tab()),
+        ("people", render_people_tab()),
+        rx.fragment(render_absences_panel(), render_schedules_tab()),
     )
-    changes = first_rows(
-        OnCallState.changes, _change, _CHANGES_SHOWN, empty("Overrides, absences and saved changes are listed here.")
+    changes = render_first_rows(
+        OnCallState.changes,
+        _change,
+        _CHANGES_SHOWN,
+        render_empty_state("Overrides, absences and saved changes are listed here."),
     )
     return rx.el.div(
         rx.cond(OnCallState.has_routes_file, read_only),
-        tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
+        render_tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
         rx.el.div(
             rx.el.div(
-                search_field(), side_links(), shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"
+                render_on_call_search(),
+                render_side_links(),
+                shown,
+                rx.cond(OnCallState.pages > 1, _pager()),
+                class_name="column",
             ),
             rx.el.div(
-                providers, last_import_panel(), panel("Recent changes", changes, name="changes"), class_name="column"
+                providers,
+                render_last_import_panel(),
+                render_panel("Recent changes", changes, name="changes"),
+                class_name="column",
             ),
             class_name="main-and-side",
         ),
@@ -163,9 +193,11 @@ def _pager() -> rx.Component:
     )
 
 
-def _change(row: ChangeRow) -> rx.Component:
+def _change(row: OnCallChangeRow) -> rx.Component:
     is_long = rx.Var.create(row.detail).length() > _MAX_OPEN_DETAIL_CHARACTERS
-    detail = rx.cond(is_long, expandable("Details", muted(row.detail)), muted(row.detail))
+    detail = rx.cond(
+        is_long, render_expandable("Details", render_muted_text(row.detail)), render_muted_text(row.detail)
+    )
     return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", row.at), detail))
 
 
@@ -173,12 +205,12 @@ def dialogs() -> rx.Component:
     """Render the dialogs for overrides and calendars. The button that opens a dialog prefills its fields."""
     people = rx.foreach(OnCallState.names, lambda name: rx.el.option(name, value=name))
     return rx.fragment(
-        confirming_dialog(
+        render_confirmation_dialog(
             "override",
             "Add the override",
             OnCallState.add_override,
-            field("Schedule", "schedule", wide=False, read_only=True),
-            field("Time zone", "zone", wide=False, read_only=True),
+            render_text_field("Schedule", "schedule", wide=False, read_only=True),
+            render_text_field("Time zone", "zone", wide=False, read_only=True),
             rx.el.label(
                 rx.el.span("Who is on call instead"),
                 rx.el.select(rx.el.option("Choose a person", value=""), people, name="person", required=True),
@@ -195,21 +227,21 @@ def dialogs() -> rx.Component:
                 ),
                 class_name="wide",
             ),
-            field("From (now if left empty)", "starts", type="datetime-local"),
-            field("Until", "ends", type="datetime-local", required=True),
-            field("Reason (optional)", "reason", max_length=300),
-            confirmation(OnCallState.override_warnings, "Add it anyway"),
+            render_text_field("From (now if left empty)", "starts", type="datetime-local"),
+            render_text_field("Until", "ends", type="datetime-local", required=True),
+            render_text_field("Reason (optional)", "reason", max_length=300),
+            render_risk_confirmation(OnCallState.override_warnings, "Add it anyway"),
         ),
-        confirming_dialog(
+        render_confirmation_dialog(
             "remove-override",
             "Remove the override",
             OnCallState.remove_override,
             rx.el.input(type="hidden", name="id"),
-            field("Person", "who", read_only=True),
-            field("Time", "when", read_only=True),
-            confirmation(OnCallState.override_warnings, "Remove it anyway"),
+            render_text_field("Person", "who", read_only=True),
+            render_text_field("Time", "when", read_only=True),
+            render_risk_confirmation(OnCallState.override_warnings, "Remove it anyway"),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "reset-links",
             "Reset all calendar links",

@@ -4,54 +4,69 @@ import reflex as rx
 
 from incident_commander.web.views.on_call.addresses import AddressRow
 
-from ..components.dialogs import opener
-from ..components.operator import for_operators, hidden, may, outcome
-from ..components.panels import empty, muted, panel, rows
+from ..components.dialogs import render_dialog_button
+from ..components.operator import (
+    has_viewer_right,
+    render_control_outcome,
+    render_hidden_field,
+    render_operator_controls,
+)
+from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
 from ..operator import OperatorState
-from .editor import edit_button
+from .editor import render_edit_button
 from .rows import RecipientRow
-from .schedules import calendar
-from .search import if_listed
+from .schedules import render_calendar_address
+from .search import render_panel_if_listed
 from .state import TEST, OnCallState
 
 
-def people_tab() -> rx.Component:
-    reset = rx.cond(may("administer"), opener("Reset calendar links", "reset-links", "quiet-button"))
+def render_people_tab() -> rx.Component:
+    reset = rx.cond(
+        has_viewer_right("administer"), render_dialog_button("Reset calendar links", "reset-links", "quiet-button")
+    )
     return rx.fragment(
-        if_listed(
+        render_panel_if_listed(
             OnCallState.people,
-            panel(
+            render_panel(
                 "People",
-                rows(OnCallState.people, lambda row: _recipient(row, "person"), empty("There are no people yet.")),
-                for_operators(to="add overrides and send test pages"),
+                render_rows(
+                    OnCallState.people,
+                    lambda row: _recipient(row, "person"),
+                    render_empty_state("There are no people yet."),
+                ),
+                render_operator_controls(to="add overrides and send test pages"),
                 name="people",
-                aside=rx.el.div(reset, edit_button("Add a person", "person", style="secondary"), class_name="buttons"),
+                aside=rx.el.div(
+                    reset, render_edit_button("Add a person", "person", style="secondary"), class_name="buttons"
+                ),
             ),
         ),
-        if_listed(
+        render_panel_if_listed(
             OnCallState.teams,
-            panel(
+            render_panel(
                 "Teams",
-                rows(
+                render_rows(
                     OnCallState.teams,
                     lambda row: _recipient(row, "team"),
-                    empty("There are no teams yet. A route can page all members of a team in one step."),
+                    render_empty_state("There are no teams yet. A route can page all members of a team in one step."),
                 ),
                 name="teams",
-                aside=edit_button("Add a team", "team", style="secondary"),
+                aside=render_edit_button("Add a team", "team", style="secondary"),
             ),
         ),
-        if_listed(
+        render_panel_if_listed(
             OnCallState.channels,
-            panel(
+            render_panel(
                 "Shared channels",
-                rows(
+                render_rows(
                     OnCallState.channels,
                     lambda row: _recipient(row, "channel"),
-                    empty("There are none yet. A route can notify a shared channel, such as a team's chat."),
+                    render_empty_state(
+                        "There are none yet. A route can notify a shared channel, such as a team's chat."
+                    ),
                 ),
                 name="channels",
-                aside=edit_button("Add a shared channel", "channel", style="secondary"),
+                aside=render_edit_button("Add a shared channel", "channel", style="secondary"),
             ),
         ),
     )
@@ -78,13 +93,16 @@ def _recipient(row: RecipientRow, kind: str) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.strong(row.name),
-            muted(row.services),
+            render_muted_text(row.services),
             rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem")),
         ),
-        edit_button("Edit", kind, row.name),
-        rx.cond(may("respond"), rx.el.form(hidden("name", row.name), send, on_submit=OnCallState.send_test)),
+        render_edit_button("Edit", kind, row.name),
+        rx.cond(
+            has_viewer_right("respond"),
+            rx.el.form(render_hidden_field("name", row.name), send, on_submit=OnCallState.send_test),
+        ),
         rx.cond(row.addresses, rx.el.ul(rx.foreach(row.addresses, _address), class_name="addresses")),
-        rx.el.div(rx.el.div(results, role="status"), outcome(control), class_name="test-results"),
-        rx.cond(row.calendar_url != "", calendar(row.calendar_url)),
+        rx.el.div(rx.el.div(results, role="status"), render_control_outcome(control), class_name="test-results"),
+        rx.cond(row.calendar_url != "", render_calendar_address(row.calendar_url)),
         data_recipient=row.name,
     )

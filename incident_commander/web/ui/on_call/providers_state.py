@@ -6,13 +6,17 @@ import reflex as rx
 from pydantic import TypeAdapter
 
 from incident_commander.oncall.channels.addresses import Method
-from incident_commander.oncall.personal.connecting import connect, send_provider_test, template_names
+from incident_commander.oncall.personal.connecting import (
+    connect_provider,
+    list_provider_template_names,
+    send_provider_test,
+)
 from incident_commander.oncall.personal.providers import MailServer, Provider, TwilioSender
 from incident_commander.oncall.personal.service import PersonalChannels
-from incident_commander.oncall.routes.unconnected import some_people
+from incident_commander.oncall.routes.unconnected import summarise_people
 from incident_commander.web.views.operations import Operations
 
-from ..operator import TOAST, act, answers_in
+from ..operator import TOAST, read_form_answers, run_control
 from .state import Form, OnCallState
 
 CONTROL = f"{TOAST}providers"
@@ -69,7 +73,7 @@ class ProvidersState(OnCallState):
             await _review(self, operations.personal_channels, provider)
             return ""
 
-        await act(self, "review a disconnection", work)
+        await run_control(self, "review a disconnection", work)
 
     @rx.event(background=True)
     async def disconnect(self, form: Form) -> None:
@@ -79,7 +83,7 @@ class ProvidersState(OnCallState):
             confirmed = list(self.losses) if form["confirm"] else []
             if await _review(self, channels, form["provider"]) not in ([], confirmed):
                 raise ValueError("nothing has changed yet. Confirm the effects above to continue.")
-            names = await template_names(channels, _PROVIDER.validate_python(form["provider"]))
+            names = await list_provider_template_names(channels, _PROVIDER.validate_python(form["provider"]))
             await channels.remove_templates(names, by, confirmed=True)
             return "Twilio was disconnected." if form["provider"] == "twilio" else "The mail server was disconnected."
 
@@ -94,7 +98,7 @@ class ProvidersState(OnCallState):
 async def _connect(
     state: ProvidersState, channels: PersonalChannels, entered: TwilioSender | MailServer, by: str, test_to: str
 ) -> str:
-    tested = await connect(channels, entered, by, test_to)
+    tested = await connect_provider(channels, entered, by, test_to)
     async with state:
         state.saves += 1
     saved = "Twilio is connected." if isinstance(entered, TwilioSender) else "The mail server is connected."
@@ -102,8 +106,10 @@ async def _connect(
 
 
 async def _review(state: ProvidersState, channels: PersonalChannels, provider: str) -> list[str]:
-    names = await channels.left_without_channel(await template_names(channels, _PROVIDER.validate_python(provider)))
-    losses = [f"{some_people(names)} would have no channel left, and could not be paged."] if names else []
+    names = await channels.left_without_channel(
+        await list_provider_template_names(channels, _PROVIDER.validate_python(provider))
+    )
+    losses = [f"{summarise_people(names)} would have no channel left, and could not be paged."] if names else []
     async with state:
         state.losses = losses
     return losses
@@ -113,11 +119,11 @@ async def _apply(
     state: ProvidersState, form: Form, change: Callable[[PersonalChannels, str, Form], Awaitable[str]]
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
-        answers = answers_in(form)
+        answers = read_form_answers(form)
         try:
             return await change(operations.personal_channels, by, answers)
         finally:  # a failed test changes the panel too
             async with state:
                 await state._read()
 
-    await act(state, CONTROL, work)
+    await run_control(state, CONTROL, work)

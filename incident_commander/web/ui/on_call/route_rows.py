@@ -2,14 +2,14 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.routes.preview import Escalation, EscalationStep
-from incident_commander.oncall.schedules.wording import people_text
+from incident_commander.oncall.routes.preview import EscalationPreview, EscalationStepPreview
+from incident_commander.oncall.schedules.wording import format_people
 
 MAX_OPEN_CHARACTERS = 45
 """The length up to which the conditions of a named route are not folded away. It is one line on a phone."""
 
 
-class StepRow(Value):
+class RouteStepRow(Value):
     """One step of a route: who is paged now, and when."""
 
     who: str
@@ -30,11 +30,11 @@ class RouteRow(Value):
     title: str
     conditions: str
     is_folded: bool
-    steps: list[StepRow]
+    steps: list[RouteStepRow]
     ending: str
 
 
-def route_row(route: Escalation) -> RouteRow:
+def build_route_row(route: EscalationPreview) -> RouteRow:
     if route.waits:
         ending = "These alerts wait until these hours end. If they still fire then, they take the next matching route."
     elif not route.steps:
@@ -42,7 +42,7 @@ def route_row(route: Escalation) -> RouteRow:
     elif route.rounds is None:
         ending = "The steps repeat until somebody acknowledges."
     else:
-        ending = f"The steps are repeated {text.counted(route.rounds - 1, 'time')}." if route.rounds > 1 else ""
+        ending = f"The steps are repeated {text.format_count(route.rounds - 1, 'time')}." if route.rounds > 1 else ""
     conditions = route.conditions or ("All alerts" if route.number == 1 else "All other alerts")
     return RouteRow(
         number=str(route.number),
@@ -54,9 +54,11 @@ def route_row(route: Escalation) -> RouteRow:
     )
 
 
-def _step(step: EscalationStep) -> StepRow:
-    names = people_text(step.names)
+def _step(step: EscalationStepPreview) -> RouteStepRow:
+    names = format_people(step.names)
     if not step.paged:
-        return StepRow(who=names, when="Skipped: nobody new to page right now")
-    when = f"After {text.duration(step.after_minutes * 60)}" if step.after_minutes else "At once"
-    return StepRow(who=names if step.paged == step.names else f"{people_text(step.paged)} (for {names})", when=when)
+        return RouteStepRow(who=names, when="Skipped: nobody new to page right now")
+    when = f"After {text.format_duration(step.after_minutes * 60)}" if step.after_minutes else "At once"
+    return RouteStepRow(
+        who=names if step.paged == step.names else f"{format_people(step.paged)} (for {names})", when=when
+    )

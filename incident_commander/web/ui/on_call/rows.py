@@ -8,16 +8,16 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.reader_zone import local, reader_zone
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, get_reader_zone
 from incident_commander.oncall.duty.changes import ShiftChange
 from incident_commander.oncall.schedules.model import Layer
-from incident_commander.oncall.schedules.wording import people_text, period_text, turns_text
+from incident_commander.oncall.schedules.wording import format_people, format_schedule_period, format_turns
 from incident_commander.web.views.on_call.addresses import AddressRow
 from incident_commander.web.views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
 
-from ..operator import sentence
-from .times import in_reader_zone, shift_time
+from ..operator import capitalise_first_letter
+from .times import format_shift_time, localise_shift_times
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}
 _DAYS = 14
@@ -99,7 +99,7 @@ class RecipientRow(Value):
     addresses: list[AddressRow] = []
 
 
-def card_of(
+def build_schedule_card(
     schedule: ScheduleOverview, layers: Sequence[Layer], people: Mapping[str, int], offers: Mapping[str, str]
 ) -> ScheduleCard:
     """Convert a schedule to the card that the page shows.
@@ -109,12 +109,12 @@ def card_of(
         offers: The result of `backup_offers`.
     """
     now = schedule.now.start
-    midnight = local(now).replace(hour=0, minute=0, second=0, microsecond=0)
+    midnight = convert_to_reader_zone(now).replace(hour=0, minute=0, second=0, microsecond=0)
     days = [midnight + timedelta(days=number) for number in range(_DAYS + 1)]
     return ScheduleCard(
         name=schedule.name,
         source=f"The next person in {schedule.backup_of}" if schedule.backup_of else _SOURCES[schedule.kind],
-        zone=str(reader_zone()),
+        zone=str(get_reader_zone()),
         now=_turn(schedule.now, now),
         next=_turn(schedule.next, now) if schedule.next else TurnRow(),
         week=[_turn(turn, now) for turn in schedule.week],
@@ -134,29 +134,31 @@ def card_of(
         ],
         replaces="" if any(len(turn.people) > 1 for turn in schedule.two_weeks) else EVERYBODY,
         backup_offer=_backup_offer(offers[schedule.name]) if schedule.name in offers else "",
-        problems=[in_reader_zone(each, [ZoneInfo(schedule.time_zone)], now) for each in schedule.problems],
+        problems=[localise_shift_times(each, [ZoneInfo(schedule.time_zone)], now) for each in schedule.problems],
         calendar_url=schedule.calendar_url,
     )
 
 
-def recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequence[str] = ()) -> RecipientRow:
+def build_recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequence[str] = ()) -> RecipientRow:
     """Convert a person or a shared channel to the row that the page shows."""
     services = (", ".join(recipient.services) or "No channel") + (f" · account: {account}" if account else "")
     problem = " ".join(f"The push device {name} has expired." for name in expired)
     return RecipientRow(name=recipient.name, services=services, problem=problem, calendar_url=recipient.calendar_url)
 
 
-def team_row(team: TeamOverview) -> RecipientRow:
+def build_team_row(team: TeamOverview) -> RecipientRow:
     """Convert a team to the row that the page shows."""
-    return RecipientRow(name=team.name, services=some_of(team.members, _MAX_MEMBERS_SHOWN), problem="", calendar_url="")
+    return RecipientRow(
+        name=team.name, services=format_shortened_list(team.members, _MAX_MEMBERS_SHOWN), problem="", calendar_url=""
+    )
 
 
-def shift_row(change: ShiftChange, now: datetime) -> TurnRow:
+def build_shift_row(change: ShiftChange, now: datetime) -> TurnRow:
     """Convert a changed shift to the row that the preview shows."""
-    who = f"{change.schedule}: {people_text(change.after)} instead of {people_text(change.before)}"
+    who = f"{change.schedule}: {format_people(change.after)} instead of {format_people(change.before)}"
     zone = ZoneInfo(change.time_zone)
-    when = in_reader_zone(period_text(change.start, change.end, zone, now), [zone], now)
-    return TurnRow(who=who, when=sentence(when), is_gap=not change.after)
+    when = localise_shift_times(format_schedule_period(change.start, change.end, zone, now), [zone], now)
+    return TurnRow(who=who, when=capitalise_first_letter(when), is_gap=not change.after)
 
 
 def _backup_offer(twin: str) -> str:
@@ -167,7 +169,11 @@ def _backup_offer(twin: str) -> str:
 
 def _bar(turn: OnCallTurn, now: datetime, midnight: datetime, people: Mapping[str, int]) -> ShiftBar:
     def percent(at: datetime | None) -> float:
-        return 100 if at is None else min(100, round((local(at) - midnight) / timedelta(days=_DAYS) * 100, 1))
+        return (
+            100
+            if at is None
+            else min(100, round((convert_to_reader_zone(at) - midnight) / timedelta(days=_DAYS) * 100, 1))
+        )
 
     left, colour = percent(turn.start), str(people.get(turn.people[0], 0) % _COLOURS) if turn.people else "gap"
     width = f"{percent(turn.end) - left:.1f}%"
@@ -184,22 +190,22 @@ def _layer(key: str, layer: Layer, schedule_zone: str) -> LayerRow:
     limits = (("Applies from", layer.active_from), ("Applies until", layer.active_until))
     rule += "".join(f" · {label} {at.astimezone(zone):%a %d %b %Y, %H:%M}" for label, at in limits if at)
     rule += " · On call together with the previous layer" if layer.joins_previous else ""
-    return LayerRow(id=key, people=turns_text(layer.people), rule=rule)
+    return LayerRow(id=key, people=format_turns(layer.people), rule=rule)
 
 
 def _turn(turn: OnCallTurn, now: datetime) -> TurnRow:
-    end = turn.end or local(turn.start).replace(minute=0) + timedelta(days=1)
+    end = turn.end or convert_to_reader_zone(turn.start).replace(minute=0) + timedelta(days=1)
     return TurnRow(
-        who=people_text(turn.people) if turn.people else "Nobody",
+        who=format_people(turn.people) if turn.people else "Nobody",
         when=_period(turn.start, turn.end, now),
         is_gap=not turn.people,
         overridden=turn.overridden,
-        starts=f"{local(turn.start):%Y-%m-%dT%H:%M}" if turn.start > now else "",
-        ends=f"{local(end):%Y-%m-%dT%H:%M}",
+        starts=f"{convert_to_reader_zone(turn.start):%Y-%m-%dT%H:%M}" if turn.start > now else "",
+        ends=f"{convert_to_reader_zone(end):%Y-%m-%dT%H:%M}",
     )
 
 
 def _period(start: datetime, end: datetime | None, now: datetime) -> str:
     if start <= now:
-        return f"Until {shift_time(end)}" if end else "Until further notice"
-    return f"{shift_time(start)} to {shift_time(end)}" if end else f"From {shift_time(start)}"
+        return f"Until {format_shift_time(end)}" if end else "Until further notice"
+    return f"{format_shift_time(start)} to {format_shift_time(end)}" if end else f"From {format_shift_time(start)}"

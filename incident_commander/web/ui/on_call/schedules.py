@@ -2,11 +2,11 @@
 
 import reflex as rx
 
-from ..components.badges import chip
-from ..components.dialogs import opener
-from ..components.operator import may
-from ..components.panels import empty, expandable, muted, panel, rows
-from .editor import edit_button
+from ..components.badges import render_chip
+from ..components.dialogs import render_dialog_button
+from ..components.operator import has_viewer_right
+from ..components.panels import render_empty_state, render_expandable, render_muted_text, render_panel, render_rows
+from .editor import render_edit_button
 from .rows import LayerRow, OverrideRow, ScheduleCard, ShiftBar, TurnRow
 from .state import OnCallState
 
@@ -14,14 +14,18 @@ MAX_OPEN_CARDS = 3
 """With more schedules than this, each card shows only who is on call until it is opened."""
 
 
-def schedules_tab() -> rx.Component:
+def render_schedules_tab() -> rx.Component:
     """Render a card for each schedule."""
-    none = panel("Schedules", empty("There is no schedule yet. A schedule lets people take turns."), name="schedules")
+    none = render_panel(
+        "Schedules",
+        render_empty_state("There is no schedule yet. A schedule lets people take turns."),
+        name="schedules",
+    )
     return rx.fragment(
         rx.cond(
             OnCallState.schedules, rx.foreach(OnCallState.schedules, _card), rx.cond(OnCallState.search == "", none)
         ),
-        rx.el.div(edit_button("Add a schedule", "schedule", style="secondary")),
+        rx.el.div(render_edit_button("Add a schedule", "schedule", style="secondary")),
     )
 
 
@@ -29,9 +33,9 @@ def _card(card: ScheduleCard) -> rx.Component:
     is_folded = rx.Var.create(OnCallState.schedules).length() > MAX_OPEN_CARDS
     return rx.el.section(
         rx.el.header(
-            rx.el.div(rx.el.h2(card.name), muted(card.source, " · times shown in ", card.zone)),
+            rx.el.div(rx.el.h2(card.name), render_muted_text(card.source, " · times shown in ", card.zone)),
             rx.el.div(
-                edit_button("Settings", "schedule", card.name),
+                render_edit_button("Settings", "schedule", card.name),
                 _override_button("Add an override", card, card.now, "secondary"),
                 class_name="buttons",
             ),
@@ -42,8 +46,8 @@ def _card(card: ScheduleCard) -> rx.Component:
             rx.cond(card.next.who != "", _headline("Next", card.next)),
             class_name="on-call-now",
         ),
-        rows(card.problems, rx.el.li, class_name="on-call-problems"),
-        rx.cond(is_folded, expandable("Shifts, overrides and layers", _details(card)), _details(card)),
+        render_rows(card.problems, rx.el.li, class_name="on-call-problems"),
+        rx.cond(is_folded, render_expandable("Shifts, overrides and layers", _details(card)), _details(card)),
         class_name="panel schedule",
         aria_label=card.name,
         data_schedule=card.name,
@@ -54,16 +58,18 @@ def _details(card: ScheduleCard) -> rx.Component:
     return rx.fragment(
         timeline(card),
         rx.cond(OnCallState.may_edit & (card.backup_offer != ""), _backup_offer(card)),
-        rows(card.overrides, _override, heading=rx.el.h3("Overrides"), class_name="rows overrides"),
-        rows(card.layers, _layer, heading=_layers_heading(card)),
-        expandable("The coming week", rows(card.week, lambda turn: _turn(card, turn), class_name="rows week")),
-        calendar(card.calendar_url),
+        render_rows(card.overrides, _override, heading=rx.el.h3("Overrides"), class_name="rows overrides"),
+        render_rows(card.layers, _layer, heading=_layers_heading(card)),
+        render_expandable(
+            "The coming week", render_rows(card.week, lambda turn: _turn(card, turn), class_name="rows week")
+        ),
+        render_calendar_address(card.calendar_url),
     )
 
 
 def _backup_offer(card: ScheduleCard) -> rx.Component:
-    button = edit_button("Use the next person as the backup", "backup", card.name)
-    return rx.el.div(muted(card.backup_offer), button, class_name="backup-offer")
+    button = render_edit_button("Use the next person as the backup", "backup", card.name)
+    return rx.el.div(render_muted_text(card.backup_offer), button, class_name="backup-offer")
 
 
 def _headline(label: str, turn: TurnRow) -> rx.Component:
@@ -75,23 +81,27 @@ def _headline(label: str, turn: TurnRow) -> rx.Component:
 
 
 def _turn(card: ScheduleCard, turn: TurnRow) -> rx.Component:
-    marks = rx.cond(turn.is_gap, chip("Gap", "unmet", "status"), rx.cond(turn.overridden, chip("By override")))
+    marks = rx.cond(
+        turn.is_gap, render_chip("Gap", "unmet", "status"), rx.cond(turn.overridden, render_chip("By override"))
+    )
     return rx.el.li(
-        rx.el.div(rx.el.p(rx.el.strong(turn.who), " ", marks), muted(turn.when)),
+        rx.el.div(rx.el.p(rx.el.strong(turn.who), " ", marks), render_muted_text(turn.when)),
         _override_button(rx.cond(turn.is_gap, "Fill", "Override"), card, turn, "quiet-button"),
     )
 
 
 def _override_button(label: rx.Var[str] | str, card: ScheduleCard, turn: TurnRow, style: str) -> rx.Component:
     fill = {"schedule": card.name, "zone": card.zone, "starts": turn.starts, "ends": turn.ends}
-    return rx.cond(may("respond"), opener(label, "override", style, replaces=card.replaces, **fill))
+    return rx.cond(
+        has_viewer_right("respond"), render_dialog_button(label, "override", style, replaces=card.replaces, **fill)
+    )
 
 
-def calendar(url: str) -> rx.Component:
+def render_calendar_address(url: str) -> rx.Component:
     """Render the address at which a calendar app can subscribe to shifts."""
-    return expandable(
+    return render_expandable(
         "Calendar subscription",
-        muted("Subscribe to this link in your calendar app. Anyone who has the link can see these shifts."),
+        render_muted_text("Subscribe to this link in your calendar app. Anyone who has the link can see these shifts."),
         rx.el.code(url),
         rx.el.div(
             rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=url),
@@ -104,19 +114,24 @@ def calendar(url: str) -> rx.Component:
 
 def _override(row: OverrideRow) -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.who), rx.el.p(row.when), muted(row.note)),
-        rx.cond(may("respond"), opener("Remove", "remove-override", id=row.id, who=row.who, when=row.when)),
+        rx.el.div(rx.el.strong(row.who), rx.el.p(row.when), render_muted_text(row.note)),
+        rx.cond(
+            has_viewer_right("respond"),
+            render_dialog_button("Remove", "remove-override", id=row.id, who=row.who, when=row.when),
+        ),
     )
 
 
 def _layers_heading(card: ScheduleCard) -> rx.Component:
     return rx.el.div(
-        rx.el.h3("Layers"), edit_button("Add a layer", "layer", f"0 {card.name}"), class_name="layers-head"
+        rx.el.h3("Layers"), render_edit_button("Add a layer", "layer", f"0 {card.name}"), class_name="layers-head"
     )
 
 
 def _layer(row: LayerRow) -> rx.Component:
-    return rx.el.li(rx.el.div(rx.el.strong(row.people), muted(row.rule)), edit_button("Edit", "layer", row.id))
+    return rx.el.li(
+        rx.el.div(rx.el.strong(row.people), render_muted_text(row.rule)), render_edit_button("Edit", "layer", row.id)
+    )
 
 
 def timeline(card: ScheduleCard) -> rx.Component:
@@ -149,7 +164,7 @@ def _shift(card: ScheduleCard, shift: ShiftBar) -> rx.Component:
         data_fill=rx.Var.create(fill).to_string(),
     )
     return rx.el.li(
-        rx.cond(may("respond"), override, rx.el.span(turn.who)),
+        rx.cond(has_viewer_right("respond"), override, rx.el.span(turn.who)),
         title=f"{turn.who}: {turn.when}",
         data_colour=shift.colour,
         data_overridden=turn.overridden,

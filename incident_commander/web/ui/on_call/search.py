@@ -6,11 +6,11 @@ import reflex as rx
 
 from incident_commander.web.views.on_call.listing import MAX_SEARCH_CHARACTERS
 
-from ..components.panels import muted
+from ..components.panels import render_muted_text
 from .state import PATH, OnCallState
 
 
-def search_field() -> rx.Component:
+def render_on_call_search() -> rx.Component:
     """Render the field that filters the current tab, if the tab has enough entries to need one."""
     tab, search = OnCallState.tab, OnCallState.search
     label = rx.match(tab, ("escalation", "Search routes"), ("people", "Search people and teams"), "Search schedules")
@@ -32,11 +32,11 @@ def search_field() -> rx.Component:
         role="search",
         class_name="list-search",
     )
-    nothing = rx.cond(OnCallState.finds_nothing, muted("Nothing on this tab matches your search."))
+    nothing = rx.cond(OnCallState.finds_nothing, render_muted_text("Nothing on this tab matches your search."))
     return rx.cond(OnCallState.is_searchable, rx.el.div(form, rx.el.div(nothing, role="status")))
 
 
-def side_links() -> rx.Component:
+def render_side_links() -> rx.Component:
     """Render links to the side panels, which follow a long list on a narrow screen."""
 
     def link(label: str, panel: str) -> rx.Component:
@@ -55,7 +55,7 @@ def side_links() -> rx.Component:
     return rx.cond(OnCallState.is_searchable, links)
 
 
-def if_listed(entries: Sequence[object], panel: rx.Component) -> rx.Component:
+def render_panel_if_listed(entries: Sequence[object], panel: rx.Component) -> rx.Component:
     """Render a list's panel, unless the search or the page number has left it without entries."""
     is_whole = (OnCallState.search == "") & (OnCallState.page == 1)
     return rx.cond(is_whole | rx.Var.create(entries).bool(), panel)

@@ -6,31 +6,39 @@ import reflex as rx
 from reflex.event import EventSpec
 from sqlalchemy.exc import SQLAlchemyError
 
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.core.oncall.matchers import parse_matchers
 from incident_commander.core.store import DatabaseClosed
-from incident_commander.core.texts.reader_zone import reading_in, typed_time, zone_named
+from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time, use_reader_zone
 from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.overrides import OverrideAsked
 from incident_commander.oncall.duty.subscriptions import reset_subscriptions
 from incident_commander.oncall.pager_testing import Tested
-from incident_commander.oncall.routes.preview import escalation_for
+from incident_commander.oncall.routes.preview import preview_alert_routes
 from incident_commander.web.views.on_call.addresses import ProviderRow
 from incident_commander.web.views.on_call.forms.fields import FormField
 from incident_commander.web.views.on_call.imports import LastImportView
 from incident_commander.web.views.on_call.listing import MAX_SEARCH_CHARACTERS
-from incident_commander.web.views.on_call.overview import service_of
+from incident_commander.web.views.on_call.overview import parse_channel_service
 from incident_commander.web.views.operations import Operations
 
-from ..hosting.links import server_url
-from ..operator import CALLER, TOAST, OperatorState, act, answers_in, sentence, zone_of
-from ..services import NotRunning, running
+from ..hosting.links import find_server_url
+from ..operator import (
+    CALLER,
+    TOAST,
+    OperatorState,
+    capitalise_first_letter,
+    get_viewer_zone,
+    read_form_answers,
+    run_control,
+)
+from ..services import NotRunning, get_running_services
 from .absence_rows import AbsenceRow, read_absences
-from .loading import ChangeRow, read_page, search_href
-from .route_rows import RouteRow, route_row
+from .loading import OnCallChangeRow, build_search_href, read_page
+from .route_rows import RouteRow, build_route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
-from .times import in_reader_zone, schedule_zones, shift_time
+from .times import format_shift_time, list_schedule_zones, localise_shift_times
 
 PATH = ON_CALL_PATH
 CONTROL = f"{TOAST}on-call"
@@ -106,7 +114,7 @@ class OnCallState(OperatorState):
     people: list[RecipientRow] = []
     channels: list[RecipientRow] = []
     teams: list[RecipientRow] = []
-    changes: list[ChangeRow] = []
+    changes: list[OnCallChangeRow] = []
     tests: list[TestRow] = []
     unconnected: str = ""
     providers: list[ProviderRow] = []
@@ -126,21 +134,23 @@ class OnCallState(OperatorState):
     @rx.event()
     def search_tab(self, form: Form) -> EventSpec:
         """Filter the current tab. The search becomes part of the page's address."""
-        return rx.redirect(search_href(self.tab, str(form.get("q") or "").strip()[:MAX_SEARCH_CHARACTERS]))
+        return rx.redirect(build_search_href(self.tab, str(form.get("q") or "").strip()[:MAX_SEARCH_CHARACTERS]))
 
     @rx.event()
     def find_route(self, form: Form) -> None:
         """Show who would be paged now for an alert with the labels in the form."""
-        routing, self.found = running().operations.notifications.routing, []
+        routing, self.found = get_running_services().operations.notifications.routing, []
         try:
             labels = parse_matchers([str(form.get("labels") or "")])
             if any(each.operator != "=" for each in labels):
                 raise ValueError("an alert's label has exactly one value")
-            routes = escalation_for(routing, {each.label: each.value for each in labels}, utc_now())
+            routes = preview_alert_routes(routing, {each.label: each.value for each in labels}, get_utc_now())
         except ValueError as error:
-            self.found_note = f"Write the labels as name=value, with commas between them. {sentence(str(error))}."
+            self.found_note = (
+                f"Write the labels as name=value, with commas between them. {capitalise_first_letter(str(error))}."
+            )
             return
-        self.found = [route_row(each) for each in routes]
+        self.found = [build_route_row(each) for each in routes]
         self.found_note = "Silenced alerts page nobody." if routes else "Low-severity alerts page nobody."
 
     @rx.event()
@@ -157,15 +167,18 @@ class OnCallState(OperatorState):
         """Put a person on call. The form's times are in the time zone that it shows."""
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            zone = zone_named(form["zone"])
+            zone = find_time_zone(form["zone"])
             asked = {name: form[name] for name in ("schedule", "person", "reason")}
             if form["replaces"] not in ("", EVERYBODY):
                 asked["replaces"] = form["replaces"]
-            times = {"starts_at": typed_time(form["starts"], zone), "ends_at": typed_time(form["ends"], zone)}
+            times = {
+                "starts_at": parse_typed_time(form["starts"], zone),
+                "ends_at": parse_typed_time(form["ends"], zone),
+            }
             added = await operations.overrides.add(
-                by, OverrideAsked.model_validate(asked | times), confirmed_warnings(self, form)
+                by, OverrideAsked.model_validate(asked | times), read_confirmed_warnings(self, form)
             )
-            period = f"from {shift_time(added.starts_at)} to {shift_time(added.ends_at)}"
+            period = f"from {format_shift_time(added.starts_at)} to {format_shift_time(added.ends_at)}"
             return f"{added.person} is on call for {added.schedule}{added.in_place_of} {period}."
 
         await apply_change(self, CONTROL, form, change)
@@ -174,7 +187,7 @@ class OnCallState(OperatorState):
     async def remove_override(self, form: Form) -> None:
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            removed = await operations.overrides.remove(by, form["id"], confirmed_warnings(self, form))
+            removed = await operations.overrides.remove(by, form["id"], read_confirmed_warnings(self, form))
             return f"The override for {removed.person} was removed."
 
         await apply_change(self, CONTROL, form, change)
@@ -208,11 +221,13 @@ class OnCallState(OperatorState):
     async def _read(self) -> None:
         try:
             query = self.router.url.query_parameters
-            with reading_in(zone_of(self)):  # an action also calls this method, and actions run in UTC
-                shown = await read_page(running().operations, CALLER.get().rights, server_url(self.router), query)
-                shown |= await read_absences(running().operations, CALLER.get())
+            with use_reader_zone(get_viewer_zone(self)):  # an action also calls this method, and actions run in UTC
+                shown = await read_page(
+                    get_running_services().operations, CALLER.get().rights, find_server_url(self.router), query
+                )
+                shown |= await read_absences(get_running_services().operations, CALLER.get())
         except NotRunning as error:
-            self.trouble = f"{sentence(str(error))}."
+            self.trouble = f"{capitalise_first_letter(str(error))}."
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
@@ -229,11 +244,11 @@ class OnCallState(OperatorState):
                 setattr(self, name, value)
 
 
-def shown_to(state: OnCallState, sentences: Iterable[str], operations: Operations) -> list[str]:
+def localise_schedule_sentences(state: OnCallState, sentences: Iterable[str], operations: Operations) -> list[str]:
     """Convert the times in sentences about schedules to the viewer's time zone."""
-    zones = schedule_zones(operations.notifications.routing)
-    with reading_in(zone_of(state)):
-        return [in_reader_zone(each, zones, utc_now()) for each in sentences]
+    zones = list_schedule_zones(operations.notifications.routing)
+    with use_reader_zone(get_viewer_zone(state)):
+        return [localise_shift_times(each, zones, get_utc_now()) for each in sentences]
 
 
 async def apply_change(
@@ -242,23 +257,23 @@ async def apply_change(
     """Make a change and reload the page, or ask the viewer to confirm the change's effects."""
 
     async def work(operations: Operations, by: str) -> str:
-        answers = answers_in(form)
+        answers = read_form_answers(form)
         try:
             notice = await change(operations, by, answers)
         except Unconfirmed as error:
             async with state:
                 state._unconfirmed = list(error.reasons)
-                state.override_warnings = shown_to(state, error.reasons, operations)
+                state.override_warnings = localise_schedule_sentences(state, error.reasons, operations)
             raise ValueError("nothing has changed yet. Confirm the effects above to continue.") from None
         async with state:
             state.override_warnings = []
             await state._read()
         return notice
 
-    await act(state, control, work)
+    await run_control(state, control, work)
 
 
-def confirmed_warnings(state: OnCallState, form: Form) -> list[str]:
+def read_confirmed_warnings(state: OnCallState, form: Form) -> list[str]:
     """Return the warnings that the viewer was shown, if they have ticked the box below them."""
     return list(state._unconfirmed) if form["confirm"] and state.override_warnings else []
 
@@ -266,7 +281,7 @@ def confirmed_warnings(state: OnCallState, form: Form) -> list[str]:
 def _test_row(recipient: str, result: Tested) -> TestRow:
     channel, failure = result.channel, result.failure
     owner = recipient if channel.startswith(f"{recipient}: ") else channel.partition(": ")[0]
-    service = service_of(channel.removeprefix(f"{owner}: "))
+    service = parse_channel_service(channel.removeprefix(f"{owner}: "))
     subject = f"The {service} channel" if owner in (recipient, channel) else f"The {service} channel of {owner}"
     text = f"{subject} failed: {failure}." if failure else f"{subject} {_TEST_RESULTS[result.report]}"
     return TestRow(recipient=recipient, text=text, failed=bool(failure))

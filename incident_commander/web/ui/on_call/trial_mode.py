@@ -4,14 +4,20 @@ from datetime import timedelta
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.oncall.trial_mode import MAX_DAYS
 from incident_commander.web.views.operations import Operations
 
-from ..components.dialogs import opener
-from ..components.operator import field, for_operators, form_dialog, may, reason
-from ..components.panels import muted, panel
-from ..operator import TOAST, OperatorState, act
+from ..components.dialogs import render_dialog_button
+from ..components.operator import (
+    has_viewer_right,
+    render_form_dialog,
+    render_operator_controls,
+    render_reason_field,
+    render_text_field,
+)
+from ..components.panels import render_muted_text, render_panel
+from ..operator import TOAST, OperatorState, run_control
 from ..ops.state import LiveState
 
 CONTROL = f"{TOAST}trial-mode"
@@ -24,42 +30,44 @@ class TrialModeState(OperatorState):
         """Start trial mode for a number of days, or move its end to that many days from now."""
 
         async def work(operations: Operations, by: str) -> str:
-            days, why = _days(str(form.get("days", ""))), reason_of(str(form.get("reason", "")), required=False)
+            days, why = _days(str(form.get("days", ""))), validate_reason(str(form.get("reason", "")), required=False)
             return (await operations.trial_mode.turn_on(days, by, why)).headline
 
-        await act(self, CONTROL, work)
+        await run_control(self, CONTROL, work)
 
     @rx.event(background=True)
     async def turn_off(self, form: dict[str, str]) -> None:
         """End trial mode now."""
 
         async def work(operations: Operations, by: str) -> str:
-            await operations.trial_mode.turn_off(by, reason_of(str(form.get("reason", "")), required=False))
+            await operations.trial_mode.turn_off(by, validate_reason(str(form.get("reason", "")), required=False))
             return "Trial mode has ended, and paging is on again."
 
-        await act(self, CONTROL, work)
+        await run_control(self, CONTROL, work)
 
 
-def trial_mode_button() -> rx.Component:
+def render_trial_mode_button() -> rx.Component:
     """Render the button that starts trial mode, for admins."""
-    return rx.cond(may("administer") & ~LiveState.trial_mode.on, opener("Trial mode", "start-trial", ""))
+    return rx.cond(
+        has_viewer_right("administer") & ~LiveState.trial_mode.on, render_dialog_button("Trial mode", "start-trial", "")
+    )
 
 
-def trial_mode_panel() -> rx.Component:
+def render_trial_mode_panel() -> rx.Component:
     """Render the controls for a running trial, and all dialogs of trial mode."""
     trial = LiveState.trial_mode
     buttons = rx.el.div(
-        opener("End trial mode", "end-trial"),
-        opener("Change the end", "extend-trial", "quiet-button"),
+        render_dialog_button("End trial mode", "end-trial"),
+        render_dialog_button("Change the end", "extend-trial", "quiet-button"),
         class_name="buttons",
     )
-    running = panel(
+    running = render_panel(
         "Trial mode",
         rx.el.p(
             "Each incident shows who would have been paged. Test pages, declared incidents and handovers still page."
         ),
-        muted("Set by ", trial.by, rx.cond(trial.reason != "", rx.fragment(": ", trial.reason), ".")),
-        for_operators(buttons, to="end trial mode", right="administer"),
+        render_muted_text("Set by ", trial.by, rx.cond(trial.reason != "", rx.fragment(": ", trial.reason), ".")),
+        render_operator_controls(buttons, to="end trial mode", right="administer"),
         name="trial-mode",
     )
     return rx.fragment(rx.cond(trial.on, running), *_dialogs())
@@ -67,13 +75,15 @@ def trial_mode_panel() -> rx.Component:
 
 def _dialogs() -> list[rx.Component]:
     def days(label: str) -> rx.Component:
-        return field(label, "days", type="number", min=1, max=MAX_DAYS, default_value=str(DEFAULT_DAYS), required=True)
+        return render_text_field(
+            label, "days", type="number", min=1, max=MAX_DAYS, default_value=str(DEFAULT_DAYS), required=True
+        )
 
     def explanation(*parts: rx.Var[str] | str) -> rx.Component:
         return rx.el.p(*parts, class_name="wide")
 
     return [
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "start-trial",
             "Start trial mode",
@@ -85,9 +95,9 @@ def _dialogs() -> list[rx.Component]:
             ),
             explanation("Everybody on call is notified now. When the trial ends, paging resumes automatically."),
             days(f"Length in days (at most {MAX_DAYS})"),
-            reason("Reason (optional)", required=False),
+            render_reason_field("Reason (optional)", required=False),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "extend-trial",
             "Change the end",
@@ -98,9 +108,9 @@ def _dialogs() -> list[rx.Component]:
                 ". Everybody on call is notified of the new end.",
             ),
             days("Days from now"),
-            reason("Reason (optional)", required=False),
+            render_reason_field("Reason (optional)", required=False),
         ),
-        form_dialog(
+        render_form_dialog(
             CONTROL,
             "end-trial",
             "End trial mode",
@@ -109,7 +119,7 @@ def _dialogs() -> list[rx.Component]:
                 "Paging resumes now, and actions may run automatically again. Alerts that are still firing page the "
                 "first step of their route, unless they are acknowledged."
             ),
-            reason("Reason (optional)", required=False),
+            render_reason_field("Reason (optional)", required=False),
         ),
     ]
 

@@ -6,18 +6,27 @@ import reflex as rx
 
 from incident_commander.web.views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
 
-from ..components.badges import chip, provenance
-from ..components.insights import insight
-from ..components.panels import columns, empty, folded_panel, muted, panel, rows
+from ..components.badges import render_chip, render_provenance
+from ..components.insights import render_insight
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_folded_panel,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
 from .model_record import MODEL_RECORD_HREF
 from .state import LiveState
 
 
-def ai() -> rx.Component:
+def render_ai_panel() -> rx.Component:
     """Render the eight services, then the models, the usage with its budget, and the guardrails."""
-    services = panel(
+    services = render_panel(
         "AI services",
-        muted("The agents work without these services. A model can suggest a cause, but it cannot start an action."),
+        render_muted_text(
+            "The agents work without these services. A model can suggest a cause, but it cannot start an action."
+        ),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
         name="ai-services",
         aside=rx.el.span(
@@ -31,22 +40,22 @@ def ai() -> rx.Component:
     usage = _part("Usage and budget", "usage", _usage(), LiveState.ai.models_how)
     interventions = rx.fragment(_per_world(lambda view: view.interventions))
     guardrails = _part("Guardrails", "guardrails", interventions, LiveState.ai.guardrails_how)
-    return rx.el.div(services, columns([models, guardrails], [usage]), id="ai", class_name="column")
+    return rx.el.div(services, render_columns([models, guardrails], [usage]), id="ai", class_name="column")
 
 
-def ai_of_incident() -> rx.Component:
+def render_incident_ai_answers() -> rx.Component:
     """Render the AI services' answers about the displayed incident, their cost, and any guardrail findings."""
     shown = LiveState.insights
-    return folded_panel(
+    return render_folded_panel(
         "AI services",
         insights(),
         rx.cond(shown.rows, _budget(shown.budget, shown.calls)),
-        rx.cond(shown.guarded, guarded()),
+        rx.cond(shown.guarded, render_guardrail_findings()),
         name="insights",
     )
 
 
-def memory_of_aws() -> rx.Component:
+def render_aws_memory() -> rx.Component:
     """Render the outcomes sent to an AWS memory service, for the memory panel."""
     return _part("Copies in AWS agent memory", "told", _per_world(lambda view: view.told), LiveState.ai.memory_how)
 
@@ -62,7 +71,7 @@ def _per_world(text_of: Callable[[AiWorldView], str]) -> rx.Component:
 def _part(title: str, name: str, content: rx.Component, how: str) -> rx.Component:
     off = rx.el.p(how, " ", rx.el.a("Open Setup", href="/ops/setup#ai"), class_name="ai-how")
     body = rx.el.div(rx.cond(how != "", off), content, class_name="ai-part", data_part=name)
-    return panel(title, body, name=f"ai-{name}")
+    return render_panel(title, body, name=f"ai-{name}")
 
 
 def _service(row: AiServiceRow) -> rx.Component:
@@ -80,7 +89,7 @@ def _service(row: AiServiceRow) -> rx.Component:
 
 
 def _worlds(shown: rx.Component) -> rx.Component:
-    return rx.cond(LiveState.ai.worlds, shown, empty("No calls have been made."))
+    return rx.cond(LiveState.ai.worlds, shown, render_empty_state("No calls have been made."))
 
 
 def _models() -> rx.Component:
@@ -90,20 +99,20 @@ def _models() -> rx.Component:
                 LiveState.ai.worlds,
                 lambda view: _world(
                     view,
-                    rows(view.models, _model, empty("No model was called.")),
+                    render_rows(view.models, _model, render_empty_state("No model was called.")),
                     rx.cond(
                         view.savings != "",
                         rx.el.p(
                             view.savings,
                             " ",
-                            provenance("assumed", ""),
+                            render_provenance("assumed", ""),
                             rx.el.span(" ", view.savings_basis, class_name="muted"),
                             class_name="ai-savings",
                         ),
                     ),
                 ),
             ),
-            muted(LiveState.ai.counted),
+            render_muted_text(LiveState.ai.counted),
         )
     )
 
@@ -112,7 +121,9 @@ def _model(row: ModelRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.strong(row.task), " ", rx.el.code(row.model)),
         rx.el.p(row.latency, rx.cond(row.goal != "", rx.el.span(": ", row.goal)), data_missed=row.missed),
-        rx.el.p(rx.el.span(row.calls), rx.el.span(row.cost), provenance("live", row.source), class_name="row-meta"),
+        rx.el.p(
+            rx.el.span(row.calls), rx.el.span(row.cost), render_provenance("live", row.source), class_name="row-meta"
+        ),
     )
 
 
@@ -153,7 +164,7 @@ def _line(row: UsageLine) -> rx.Component:
         rx.el.p(
             rx.cond(row.tokens != "", rx.el.span(row.tokens)),
             rx.cond(row.cost != "", rx.el.span(row.cost)),
-            provenance("live", row.source),
+            render_provenance("live", row.source),
             class_name="row-meta",
         ),
     )
@@ -162,7 +173,7 @@ def _line(row: UsageLine) -> rx.Component:
 def _world(view: AiWorldView, *content: rx.Component) -> rx.Component:
     return rx.el.div(
         rx.el.h3(view.label),
-        rx.cond(view.world == "practice", chip("Practice", "simulated", "clock")),
+        rx.cond(view.world == "practice", render_chip("Practice", "simulated", "clock")),
         *content,
         class_name="ai-world",
         data_world=view.world,
@@ -179,22 +190,22 @@ def insights() -> rx.Component:
         ),
         rx.cond(
             LiveState.insights.rows,
-            rx.el.div(rx.foreach(LiveState.insights.rows, insight)),
+            rx.el.div(rx.foreach(LiveState.insights.rows, render_insight)),
             rx.cond(
                 LiveState.suggestions.investigated,
-                empty("The model's investigation is on the Model tab. No other AI service answered."),
-                empty("No AI service was used for this incident."),
+                render_empty_state("The model's investigation is on the Model tab. No other AI service answered."),
+                render_empty_state("No AI service was used for this incident."),
             ),
         ),
     )
 
 
-def guarded() -> rx.Component:
+def render_guardrail_findings() -> rx.Component:
     """Show what a guardrail found in the questions and answers about the displayed incident."""
-    return rows(
+    return render_rows(
         LiveState.insights.guarded,
         rx.el.li,
-        empty("The guardrail flagged nothing in the questions and answers about this incident."),
+        render_empty_state("The guardrail flagged nothing in the questions and answers about this incident."),
         heading=rx.el.h3("In this incident"),
         class_name="ai-found",
     )

@@ -5,17 +5,36 @@ import reflex as rx
 from incident_commander.incidents.backtest.wording import NOT_KNOWN, Headline
 from incident_commander.web.views.backtest import EpisodeRow
 
-from ..components.badges import chip, source_note
-from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit, text_area
-from ..components.panels import columns, empty, event_button, muted, panel, rows
+from ..components.badges import render_chip, render_source_note
+from ..components.operator import (
+    render_choice_field,
+    render_control_form,
+    render_control_outcome,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+    render_text_area,
+    render_text_field,
+)
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_event_button,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
 from .backtest_state import BacktestState
 from .state import LiveState
 
 
-def backtest() -> rx.Component:
+def render_backtest_tab() -> rx.Component:
     """Render the newest backtest, with forms to import the actual outcomes, confirm the report and start a backtest."""
     finished = rx.fragment(
-        _figures("Your past, replayed"), _incidents("No alert fired in this period."), columns([_sheet()], [_confirm()])
+        _figures("Your past, replayed"),
+        _incidents("No alert fired in this period."),
+        render_columns([_sheet()], [_confirm()]),
     )
     shown = LiveState.backtest
     under_way = (shown.running != "") | (shown.stopped != "") | (shown.id == "")
@@ -27,9 +46,9 @@ def backtest() -> rx.Component:
     )
 
 
-def shadow() -> rx.Component:
+def render_shadow_tab() -> rx.Component:
     """Show what the agents would have done in the real incidents of the last seven days."""
-    about = muted(
+    about = render_muted_text(
         "If an action's trust level is Observe or Advise, the agents record their decision but do not run the "
         "action. Open an incident to say whether its plan was right. This report is also sent every Monday, if "
         "notifications are set up."
@@ -43,12 +62,12 @@ def shadow() -> rx.Component:
 
 def _figures(title: str, *about: rx.Component) -> rx.Component:
     report = LiveState.report
-    return panel(
+    return render_panel(
         title,
         *about,
         rx.el.dl(rx.foreach(report.figures, _figure), class_name="figures"),
-        source_note(report.kind, report.source, report.period),
-        rows(report.notes, rx.el.li, class_name="report-notes"),
+        render_source_note(report.kind, report.source, report.period),
+        render_rows(report.notes, rx.el.li, class_name="report-notes"),
         name="would-have",
     )
 
@@ -62,15 +81,17 @@ def _figure(figure: Headline) -> rx.Component:
 
 
 def _incidents(otherwise: str) -> rx.Component:
-    return panel("Incidents", rows(LiveState.report.rows, _incident, empty(otherwise)), name="episodes")
+    return render_panel(
+        "Incidents", render_rows(LiveState.report.rows, _incident, render_empty_state(otherwise)), name="episodes"
+    )
 
 
 def _incident(row: EpisodeRow) -> rx.Component:
     def part(name: str, said: str, note: str, *marks: rx.Component) -> rx.Component:
         return rx.el.div(rx.el.dt(name), rx.el.dd(said, " ", *marks), rx.el.dd(note, class_name="figure-note"))
 
-    naming = rx.cond(row.naming != "", chip(row.naming, row.naming_state, "status"))
-    judgement = rx.cond(row.judgement != "", chip(row.judgement, row.judgement_state, "status"))
+    naming = rx.cond(row.naming != "", render_chip(row.naming, row.naming_state, "status"))
+    judgement = rx.cond(row.judgement != "", render_chip(row.judgement, row.judgement_state, "status"))
     saved = rx.cond(row.saved != "", f"{row.action_note}; {row.saved} min saved", row.action_note)
     return rx.el.li(
         rx.el.div(rx.el.a(row.title, href=row.href), rx.el.p(rx.el.time(row.paged), class_name="figure-note")),
@@ -85,25 +106,25 @@ def _incident(row: EpisodeRow) -> rx.Component:
 
 def _start() -> rx.Component:
     shown = LiveState.backtest
-    form = control_form(
-        choice("Incidents to replay", "past", [("own", "your own"), ("practice", "simulated")]),
-        field("Days", "days", wide=False, default_value="90", input_mode="decimal", required=True),
-        submit("Start", "backtest", "secondary"),
+    form = render_control_form(
+        render_choice_field("Incidents to replay", "past", [("own", "your own"), ("practice", "simulated")]),
+        render_text_field("Days", "days", wide=False, default_value="90", input_mode="decimal", required=True),
+        render_submit_button("Start", "backtest", "secondary"),
         on_submit=BacktestState.start,
         reset=False,
     )
     running = rx.el.label(rx.el.span(shown.running, " "), rx.el.progress(value=shown.percent, max=100))
-    return panel(
+    return render_panel(
         "Run a backtest",
-        muted(
+        render_muted_text(
             "A backtest replays your past alerts and telemetry to show what the agents would have decided. It "
             "changes nothing and notifies nobody. To replay alerts exported from PagerDuty or Alertmanager, run ",
             rx.el.code("incident-commander backtest --alerts FILE"),
             ".",
         ),
         rx.cond(shown.stopped != "", rx.el.p("The last backtest stopped: ", shown.stopped, class_name="problem")),
-        rx.cond(shown.running != "", running, for_operators(form, to="start one", right="administer")),
-        outcome("backtest"),
+        rx.cond(shown.running != "", running, render_operator_controls(form, to="start one", right="administer")),
+        render_control_outcome("backtest"),
         name="run-backtest",
     )
 
@@ -111,46 +132,52 @@ def _start() -> rx.Component:
 def _sheet() -> rx.Component:
     shown = LiveState.backtest
     download = rx.download(data=shown.sheet, filename="backtest-" + shown.id + ".csv")
-    form = control_form(
-        hidden("backtest", shown.id),
-        text_area("Completed sheet (CSV, including the header row)", "sheet", rows=3, required=True),
-        submit("Use it", "sheet", "secondary"),
+    form = render_control_form(
+        render_hidden_field("backtest", shown.id),
+        render_text_area("Completed sheet (CSV, including the header row)", "sheet", rows=3, required=True),
+        render_submit_button("Use it", "sheet", "secondary"),
         on_submit=BacktestState.fill_in,
         reset=False,
     )
-    return panel(
+    return render_panel(
         "What really happened",
-        muted(
+        render_muted_text(
             "Download the sheet and enter the cause and the fix for each incident that you remember. Then paste the "
             "whole sheet here."
         ),
-        for_operators(form, to="submit a sheet", right="approve"),
-        outcome("sheet"),
+        render_operator_controls(form, to="submit a sheet", right="approve"),
+        render_control_outcome("sheet"),
         name="sheet",
-        aside=event_button("Download the sheet", style="quiet-button", on_click=download),
+        aside=render_event_button("Download the sheet", style="quiet-button", on_click=download),
     )
 
 
 def _confirm() -> rx.Component:
     shown = LiveState.backtest
-    form = control_form(
-        hidden("backtest", shown.id),
-        hidden("report", shown.fingerprint),
-        reason(),
-        submit("Confirm", "confirm-backtest"),
+    form = render_control_form(
+        render_hidden_field("backtest", shown.id),
+        render_hidden_field("report", shown.fingerprint),
+        render_reason_field(),
+        render_submit_button("Confirm", "confirm-backtest"),
         on_submit=BacktestState.confirm,
     )
-    return panel(
+    return render_panel(
         "Update trust levels from this backtest",
-        muted(
+        render_muted_text(
             "When the agents chose the same fix as your team, that counts towards a higher trust level for the "
             "action. A backtest can raise a level by one step at most. An action that would have caused harm gets a "
             "lower level."
         ),
-        rows(shown.evidence, rx.el.li, empty("The agents would not have acted, so the trust levels stay the same.")),
-        rx.cond(
-            shown.confirmed != "", rx.el.p(shown.confirmed), for_operators(form, to="confirm it", right="administer")
+        render_rows(
+            shown.evidence,
+            rx.el.li,
+            render_empty_state("The agents would not have acted, so the trust levels stay the same."),
         ),
-        outcome("confirm-backtest"),
+        rx.cond(
+            shown.confirmed != "",
+            rx.el.p(shown.confirmed),
+            render_operator_controls(form, to="confirm it", right="administer"),
+        ),
+        render_control_outcome("confirm-backtest"),
         name="confirm-backtest",
     )

@@ -4,13 +4,13 @@ import asyncio
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.access import validate_reason
+from incident_commander.core.texts.wording import format_count
 from incident_commander.incidents.backtest.service import fill_in
 from incident_commander.web.views.operations import Operations
 
-from ..operator import OperatorState, act
-from ..services import running
+from ..operator import OperatorState, run_control
+from ..services import get_running_services
 
 PRACTICE_INCIDENTS = 6
 
@@ -27,10 +27,10 @@ class BacktestState(OperatorState):
             except ValueError as error:
                 raise ValueError(f"{written!r} is not a number of days; enter a number, such as 90") from error
             await operations.backtesting.start(days, PRACTICE_INCIDENTS if form.get("past") == "practice" else 0)
-            running().live.notify(frozenset())
+            get_running_services().live.notify(frozenset())
             return ""
 
-        await act(self, "backtest", work)
+        await run_control(self, "backtest", work)
 
     @rx.event(background=True)
     async def fill_in(self, form: dict[str, str]) -> None:
@@ -39,10 +39,10 @@ class BacktestState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             folder = operations.backtesting.backtests.folder(str(form.get("backtest") or ""))
             rows = await asyncio.to_thread(fill_in, folder, str(form.get("sheet") or "").encode(errors="replace"))
-            running().live.notify(frozenset())
-            return f"Read {counted(rows, 'filled-in row')}."
+            get_running_services().live.notify(frozenset())
+            return f"Read {format_count(rows, 'filled-in row')}."
 
-        await act(self, "sheet", work)
+        await run_control(self, "sheet", work)
 
     @rx.event(background=True)
     async def confirm(self, form: dict[str, str]) -> None:
@@ -50,7 +50,7 @@ class BacktestState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             id, seen, reason = (str(form.get(name) or "") for name in ("backtest", "report", "reason"))
-            changes = (await operations.backtesting.confirm(id, seen, by, reason_of(reason))).changes
+            changes = (await operations.backtesting.confirm(id, seen, by, validate_reason(reason))).changes
             moved = (
                 f"The trust level of {each.action} changed from {each.before} to {each.after}."
                 for each in changes
@@ -58,4 +58,4 @@ class BacktestState(OperatorState):
             )
             return " ".join(moved) or "The backtest is confirmed. No trust level changed."
 
-        await act(self, "confirm-backtest", work)
+        await run_control(self, "confirm-backtest", work)

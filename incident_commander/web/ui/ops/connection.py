@@ -2,11 +2,11 @@
 
 import reflex as rx
 
-from ..reflex_internals import connection_error
+from ..reflex_internals import create_connection_error_var
 from .state import LinkState, LiveState, OpsState
 
 
-class Link(rx.Component):
+class ConnectionStatus(rx.Component):
     """Shows the status (`connecting`, `live`, `stale` or `error`), the reason for any error, and the ping latency.
 
     Attributes:
@@ -25,10 +25,10 @@ class Link(rx.Component):
     on_ping: rx.EventHandler[rx.event.passthrough_event_spec(float)]  # type: ignore[type-arg, valid-type]
 
 
-def connection() -> rx.Component:
+def render_connection_status() -> rx.Component:
     """Render the connection indicator in the bar of /ops."""
-    return Link.create(
-        failure=connection_error(),
+    return ConnectionStatus.create(
+        failure=create_connection_error_var(),
         loaded=LiveState.loaded,
         trouble=rx.cond(OpsState.waiting != "", OpsState.waiting, LiveState.trouble),
         answered=LinkState.answered,

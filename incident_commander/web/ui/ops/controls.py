@@ -5,7 +5,7 @@ from typing import get_args
 import reflex as rx
 
 from incident_commander.core.fixes.plan import ActionName
-from incident_commander.core.texts.wording import sentence
+from incident_commander.core.texts.wording import format_as_label
 from incident_commander.web.views.operator import (
     LEVELS,
     FaultRow,
@@ -15,16 +15,25 @@ from incident_commander.web.views.operator import (
     TrustClassRow,
 )
 
-from ..components.badges import chip
-from ..components.dialogs import dialog, opener
-from ..components.operator import choice, control_form, for_operators, hidden, outcome, problem, reason, submit
-from ..components.panels import empty, muted, panel, rows
-from ..reflex_internals import by_row
+from ..components.badges import render_chip
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.operator import (
+    render_choice_field,
+    render_control_error,
+    render_control_form,
+    render_control_outcome,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+)
+from ..components.panels import render_empty_state, render_muted_text, render_panel, render_rows
+from ..reflex_internals import create_row_list_var
 from .controls_state import KILL_SWITCH, ControlState
 from .state import LiveState
 
 
-def banner() -> rx.Component:
+def render_kill_switch_banner() -> rx.Component:
     """Render a banner across the page while the kill switch is on."""
     switch = LiveState.kill_switch
     return rx.el.div(
@@ -35,7 +44,7 @@ def banner() -> rx.Component:
                 rx.el.span("Turned on by ", switch.by, rx.cond(switch.at != "", rx.el.span(" at ", switch.at)), ": "),
                 rx.el.span(switch.reason),
                 " ",
-                opener("Turn it off", "kill-switch", "link-button"),
+                render_dialog_button("Turn it off", "kill-switch", "link-button"),
                 class_name="kill-banner",
                 id="kill-banner",
             ),
@@ -45,10 +54,10 @@ def banner() -> rx.Component:
     )
 
 
-def kill_switch() -> rx.Component:
+def render_kill_switch() -> rx.Component:
     """Render the state of the kill switch, the author and reason of the last change, and a form to toggle it."""
     switch = LiveState.kill_switch
-    return dialog(
+    return render_dialog(
         "kill-switch",
         "Kill switch",
         rx.el.p(
@@ -60,7 +69,7 @@ def kill_switch() -> rx.Component:
         ),
         rx.cond(
             switch.at != "",
-            muted(
+            render_muted_text(
                 rx.cond(switch.on, "Turned on by ", "Turned off by "),
                 switch.by,
                 " at ",
@@ -69,46 +78,50 @@ def kill_switch() -> rx.Component:
                 switch.reason,
             ),
         ),
-        for_operators(
+        render_operator_controls(
             rx.cond(
                 switch.on, _throw("off", "Allow actions again", "primary"), _throw("on", "Stop all actions", "danger")
             ),
             to="switch it",
         ),
-        problem(KILL_SWITCH),
+        render_control_error(KILL_SWITCH),
         id="kill-switch",
     )
 
 
 def _throw(turn: str, label: str, kind: str) -> rx.Component:
-    return control_form(
-        hidden("turn", turn),
-        reason(),
-        submit(label, KILL_SWITCH, kind),
+    return render_control_form(
+        render_hidden_field("turn", turn),
+        render_reason_field(),
+        render_submit_button(label, KILL_SWITCH, kind),
         on_submit=ControlState.throw_kill_switch,
         reset=False,
         key=turn,
     )
 
 
-def trust() -> rx.Component:
+def render_trust_levels() -> rx.Component:
     """Render the trust level and history of each class of actions, and the form for setting the level."""
-    return panel(
+    return render_panel(
         "Trust in actions",
-        muted(
+        render_muted_text(
             "An action runs only if both the policy and its trust level allow it. Repeated successes raise the "
             "level. The level drops immediately if an action fails or is rolled back."
         ),
-        rows(by_row(LiveState.trust), _class, empty("Loading."), class_name="trust"),
-        for_operators(
+        render_rows(create_row_list_var(LiveState.trust), _class, render_empty_state("Loading."), class_name="trust"),
+        render_operator_controls(
             rx.el.details(
                 rx.el.summary("Set a level"),
-                control_form(
-                    choice("Action", "action", [(name, sentence(name)) for name in get_args(ActionName)]),
-                    choice("Level", "level", list(LEVELS.items())),
-                    choice("Applies to", "world", [("live", "Real incidents"), ("practice", "Practice incidents")]),
-                    reason(),
-                    submit("Set the level", "trust", "secondary"),
+                render_control_form(
+                    render_choice_field(
+                        "Action", "action", [(name, format_as_label(name)) for name in get_args(ActionName)]
+                    ),
+                    render_choice_field("Level", "level", list(LEVELS.items())),
+                    render_choice_field(
+                        "Applies to", "world", [("live", "Real incidents"), ("practice", "Practice incidents")]
+                    ),
+                    render_reason_field(),
+                    render_submit_button("Set the level", "trust", "secondary"),
                     on_submit=ControlState.set_trust,
                     reset=False,
                 ),
@@ -116,7 +129,7 @@ def trust() -> rx.Component:
             to="set a level",
             right="administer",
         ),
-        outcome("trust"),
+        render_control_outcome("trust"),
         name="trust",
     )
 
@@ -131,7 +144,7 @@ def _class(row: TrustClassRow) -> rx.Component:
             ),
             _standing("Real incidents", row.live),
             _standing("Practice incidents", row.practice),
-            rows(row.history, _change, muted("No changes yet."), ordered=True),
+            render_rows(row.history, _change, render_muted_text("No changes yet."), ordered=True),
         ),
         data_action=row.action,
         key=row.action,
@@ -145,64 +158,64 @@ def _standing(incidents: str, cell: TrustCell) -> rx.Component:
 
 def _level(cell: TrustCell) -> rx.Component:
     steps = (
-        rx.cond(cell.level == level, chip(word, level, "trust-level"), rx.el.span(word, aria_hidden="true"))
+        rx.cond(cell.level == level, render_chip(word, level, "trust-level"), rx.el.span(word, aria_hidden="true"))
         for level, word in LEVELS.items()
     )
     return rx.el.span(*steps, class_name="trust-steps")
 
 
 def _change(row: TrustChangeRow) -> rx.Component:
-    return rx.el.li(rx.el.time(row.at, class_name="muted"), rx.el.p(row.text), muted(row.reason))
+    return rx.el.li(rx.el.time(row.at, class_name="muted"), rx.el.p(row.text), render_muted_text(row.reason))
 
 
-def advice(incident: rx.Var[str] | str) -> rx.Component:
+def render_plan_feedback_form(incident: rx.Var[str] | str) -> rx.Component:
     """Render the form in which a person says whether a plan was right.
 
     The form is for plans that were recorded or recommended but not run. The answer affects the trust level.
     """
     return rx.el.div(
         rx.el.h3("The agents chose this action but did not run it. Was it the right fix?"),
-        for_operators(
-            control_form(
-                hidden("incident", incident),
-                choice("The action was", "right", [("yes", "right"), ("no", "wrong")]),
-                reason(),
-                submit("Send", "advice", "secondary"),
+        render_operator_controls(
+            render_control_form(
+                render_hidden_field("incident", incident),
+                render_choice_field("The action was", "right", [("yes", "right"), ("no", "wrong")]),
+                render_reason_field(),
+                render_submit_button("Send", "advice", "secondary"),
                 on_submit=ControlState.report_advice,
             ),
             to="answer",
             right="approve",
         ),
-        outcome("advice"),
+        render_control_outcome("advice"),
     )
 
 
-def quarantined() -> rx.Component:
+def render_quarantined_voters() -> rx.Component:
     """Render the quarantined voters, with the form to release them. Render nothing if there are none."""
     return rx.cond(
         LiveState.quarantined,
-        panel(
+        render_panel(
             "Quarantined agents",
-            muted(
+            render_muted_text(
                 "The votes of quarantined agents do not count in real incidents. A decision still needs 4 of 5 votes."
             ),
-            rx.el.ul(rx.foreach(LiveState.quarantined, _quarantined), class_name="rows"),
-            outcome("quarantined"),
+            rx.el.ul(rx.foreach(LiveState.quarantined, _render_quarantined_voter), class_name="rows"),
+            render_control_outcome("quarantined"),
             name="quarantined",
-            aside=chip("Not counted", "unmet", "status"),
+            aside=render_chip("Not counted", "unmet", "status"),
         ),
     )
 
 
-def _quarantined(row: QuarantineRow) -> rx.Component:
+def _render_quarantined_voter(row: QuarantineRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.strong(row.label), " in ", rx.el.code(row.incident)),
         rx.el.p(row.reason),
-        for_operators(
-            control_form(
-                hidden("voter", row.voter),
-                reason(),
-                submit("Release", "quarantined", "secondary"),
+        render_operator_controls(
+            render_control_form(
+                render_hidden_field("voter", row.voter),
+                render_reason_field(),
+                render_submit_button("Release", "quarantined", "secondary"),
                 on_submit=ControlState.release_agent,
             ),
             to="release it",
@@ -213,14 +226,14 @@ def _quarantined(row: QuarantineRow) -> rx.Component:
     )
 
 
-def faults() -> rx.Component:
+def render_fault_warning() -> rx.Component:
     """Render a warning while a fault is injected into a live voter."""
     return rx.cond(
         LiveState.faults,
-        panel(
+        render_panel(
             "Injected faults",
             rx.el.ul(rx.foreach(LiveState.faults, _fault), class_name="rows"),
-            outcome("faults"),
+            render_control_outcome("faults"),
             name="faults",
         ),
     )
@@ -231,14 +244,14 @@ def _fault(row: FaultRow) -> rx.Component:
         rx.el.p(
             rx.el.strong(row.label),
             " ",
-            chip(row.fault, "unmet", "status"),
+            render_chip(row.fault, "unmet", "status"),
             (" (injected on purpose; it also affects real incidents)"),
         ),
-        for_operators(
-            control_form(
-                hidden("voter", row.voter),
-                reason(),
-                submit("Remove the fault", "faults", "secondary"),
+        render_operator_controls(
+            render_control_form(
+                render_hidden_field("voter", row.voter),
+                render_reason_field(),
+                render_submit_button("Remove the fault", "faults", "secondary"),
                 on_submit=ControlState.end_fault,
             ),
             to="remove it",

@@ -5,19 +5,19 @@ from typing import Literal, TypeVar, get_args
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.operator import WORLDS
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName, Argument, TrustLevel
 from incident_commander.core.traits import World
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
-from incident_commander.incidents.people.assignment import acknowledge
+from incident_commander.incidents.people.assignment import acknowledge_own_share
 from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.operator import change_text
+from incident_commander.web.views.operator import describe_trust_change
 
-from ..operator import CALLER, TOAST, OperatorState, act
+from ..operator import CALLER, TOAST, OperatorState, run_control
 
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 ARGUMENT = "argument:"
@@ -38,9 +38,9 @@ class ControlState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             incident, plan = IncidentId(_field(form, "incident")), Digest(_field(form, "plan"))
-            reason = reason_of(_field(form, "reason"), required=False)
+            reason = validate_reason(_field(form, "reason"), required=False)
             asked = await _request(self, operations, incident, plan)
-            arguments = changed(asked, form) if asked else {}
+            arguments = read_changed_arguments(asked, form) if asked else {}
             scope: Literal["plan", "class"] = "class" if _field(form, "class") else "plan"
             shown, responder = _field(form, "shown"), _responder(operations, by)
             await operations.approvals.answer(
@@ -48,23 +48,25 @@ class ControlState(OperatorState):
             )
             return f"Approved by {by}." + (" The agents vote again on the changed plan." if arguments else "")
 
-        await act(self, APPROVALS, work)
+        await run_control(self, APPROVALS, work)
 
     @rx.event(background=True)
     async def deny(self, form: Form) -> None:
         """Deny a plan with a reason. If the form field `take` is set, the operator will fix the incident manually."""
 
         async def work(operations: Operations, by: str) -> str:
-            reason = reason_of(_field(form, "reason"))
+            reason = validate_reason(_field(form, "reason"))
             incident, plan = IncidentId(_field(form, "incident")), Digest(_field(form, "plan"))
             await _request(self, operations, incident, plan)
             await operations.approvals.answer(incident, plan, "denied", by, reason)
             if _field(form, "take"):
                 routing = operations.notifications.routing
-                await acknowledge(operations.database, routing, incident, _responder(operations, by), takes_over=True)
+                await acknowledge_own_share(
+                    operations.database, routing, incident, _responder(operations, by), takes_over=True
+                )
             return f"Denied by {by}. The agents will not run this plan."
 
-        await act(self, APPROVALS, work)
+        await run_control(self, APPROVALS, work)
 
     @rx.event(background=True)
     async def throw_kill_switch(self, form: Form) -> None:
@@ -72,10 +74,10 @@ class ControlState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             on = _choice({"on": True, "off": False}, form, "turn")
-            switch = await operations.trust.throw_kill_switch(on, by, reason_of(_field(form, "reason")))
+            switch = await operations.trust.throw_kill_switch(on, by, validate_reason(_field(form, "reason")))
             return "The kill switch is on." if switch.on else "The kill switch is off."
 
-        await act(self, KILL_SWITCH, work)
+        await run_control(self, KILL_SWITCH, work)
 
     @rx.event(background=True)
     async def set_trust(self, form: Form) -> None:
@@ -84,20 +86,20 @@ class ControlState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             action, level = _choice(CLASSES, form, "action"), _choice(LEVELS, form, "level")
             world = _choice(BY_NAME, form, "world")
-            change = await operations.trust.put(action, world, level, by, reason_of(_field(form, "reason")))
-            return change_text(change)
+            change = await operations.trust.put(action, world, level, by, validate_reason(_field(form, "reason")))
+            return describe_trust_change(change)
 
-        await act(self, "trust", work)
+        await run_control(self, "trust", work)
 
     @rx.event(background=True)
     async def release_agent(self, form: Form) -> None:
 
         async def work(operations: Operations, by: str) -> str:
             voter = _choice(BY_VOTER, form, "voter")
-            await operations.quarantine.release(voter, by, reason_of(_field(form, "reason")))
+            await operations.quarantine.release(voter, by, validate_reason(_field(form, "reason")))
             return f"The {voter} agent is released, and its votes count again."
 
-        await act(self, "quarantined", work)
+        await run_control(self, "quarantined", work)
 
     @rx.event(background=True)
     async def end_fault(self, form: Form) -> None:
@@ -105,10 +107,10 @@ class ControlState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             voter = _choice(BY_VOTER, form, "voter")
-            await operations.faults.inject(voter, None, by, reason_of(_field(form, "reason")))
+            await operations.faults.inject(voter, None, by, validate_reason(_field(form, "reason")))
             return f"The injected fault was removed from the {voter} agent."
 
-        await act(self, "faults", work)
+        await run_control(self, "faults", work)
 
     @rx.event(background=True)
     async def report_advice(self, form: Form) -> None:
@@ -116,11 +118,11 @@ class ControlState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             incident, right = IncidentId(_field(form, "incident")), _choice({"yes": True, "no": False}, form, "right")
-            change = await operations.trust.report(incident, right, by, reason_of(_field(form, "reason")))
+            change = await operations.trust.report(incident, right, by, validate_reason(_field(form, "reason")))
             unchanged = "Nothing changed. This action was already rated, or ratings do not count at its trust level."
-            return unchanged if change is None else change_text(change)
+            return unchanged if change is None else describe_trust_change(change)
 
-        await act(self, "advice", work)
+        await run_control(self, "advice", work)
 
     @rx.event(background=True)
     async def reset_practice(self) -> None:
@@ -130,7 +132,7 @@ class ControlState(OperatorState):
             await operations.company.reset()
             return "All practice runs are ended. Their events stay in the ledger."
 
-        await act(self, "practice", work)
+        await run_control(self, "practice", work)
 
 
 def _responder(operations: Operations, by: str) -> Responder:
@@ -152,7 +154,7 @@ async def _request(
     return asked
 
 
-def changed(asked: PendingApproval, form: Form) -> dict[str, Argument]:
+def read_changed_arguments(asked: PendingApproval, form: Form) -> dict[str, Argument]:
     """Return the arguments that the form changes.
 
     Raises:

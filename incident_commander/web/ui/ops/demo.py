@@ -4,18 +4,18 @@ import reflex as rx
 
 from incident_commander.web.views.pages.demo import DemoStep
 
-from ..components.badges import chip
-from ..components.charts import plot
-from ..components.icons import icon
-from ..components.panels import event_button
+from ..components.badges import render_chip
+from ..components.charts import render_plot
+from ..components.icons import render_icon
+from ..components.panels import render_event_button
 from .state import LiveState, OpsState
 
 
-def demo_button(style: str = "primary") -> rx.Component:
+def render_demo_button(style: str = "primary") -> rx.Component:
     """Render the button that starts or joins the demo and navigates to /ops. `style` is the button's CSS class."""
     return rx.el.span(
-        event_button(
-            icon("play"),
+        render_event_button(
+            render_icon("play"),
             rx.cond(OpsState.demo_starting, "Starting the demo…", "Run a demo incident"),
             style=style,
             aria_busy=OpsState.demo_starting,
@@ -26,7 +26,7 @@ def demo_button(style: str = "primary") -> rx.Component:
     )
 
 
-def demo_panel() -> rx.Component:
+def render_demo_panel() -> rx.Component:
     """Render the current or recent demo. Render nothing if there is none."""
     demo = LiveState.demo
     return rx.cond(
@@ -34,12 +34,14 @@ def demo_panel() -> rx.Component:
         rx.el.section(
             rx.el.header(
                 rx.el.h2(rx.cond(demo.href != "", rx.el.a(demo.title, href=demo.href), demo.title), id="demo-title"),
-                chip("Practice", "simulated", "clock"),
-                rx.cond(demo.state == "resolved", chip("Resolved in the simulation", "simulated", "clock")),
+                render_chip("Practice", "simulated", "clock"),
+                rx.cond(demo.state == "resolved", render_chip("Resolved in the simulation", "simulated", "clock")),
             ),
             rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Stages"),
             rx.el.p(demo.sentence, class_name="demo-sentence", role="status"),
-            rx.el.div(rx.cond(LiveState.demo_plot.title != "", plot(LiveState.demo_plot)), class_name="demo-plot"),
+            rx.el.div(
+                rx.cond(LiveState.demo_plot.title != "", render_plot(LiveState.demo_plot)), class_name="demo-plot"
+            ),
             id="demo-incident",
             class_name="panel demo-incident",
             data_state=demo.state,
@@ -51,7 +53,7 @@ def demo_panel() -> rx.Component:
 def _step(step: DemoStep) -> rx.Component:
     return rx.el.li(
         step.label,
-        rx.cond(step.state == "done", rx.el.span(icon("check"), role="img", aria_label="done")),
+        rx.cond(step.state == "done", rx.el.span(render_icon("check"), role="img", aria_label="done")),
         data_state=step.state,
         aria_current=rx.cond(step.state == "active", "step", "false"),
     )

@@ -3,18 +3,18 @@
 import reflex as rx
 
 from ..components.browser import IfCurrent
-from ..components.chrome import page
-from ..components.panels import placeholder
-from .connection import connection
+from ..components.chrome import render_page
+from ..components.panels import render_placeholder
+from .connection import render_connection_status
 from .state import LiveState, OpsState
 
 
-def live_page(current: str, *content: object) -> rx.Component:
+def render_live_page(current: str, *content: object) -> rx.Component:
     """Render a live page with its content, or with a message if the page is loading or cannot be read.
 
     The navigation bar shows whether the content is out of date.
     """
-    not_running = message(
+    not_running = render_page_message(
         rx.el.h1("The incident response is not running"),
         rx.el.p(OpsState.waiting, class_name="problem", role="alert"),
         rx.el.p(
@@ -26,26 +26,28 @@ def live_page(current: str, *content: object) -> rx.Component:
             " work without it.",
         ),
     )
-    unreadable = message(rx.el.h1("This page cannot be shown"), rx.el.p(LiveState.trouble, class_name="problem"))
+    unreadable = render_page_message(
+        rx.el.h1("This page cannot be shown"), rx.el.p(LiveState.trouble, class_name="problem")
+    )
     shown = IfCurrent.create(
         rx.el.div(rx.cond(LiveState.readable, rx.fragment(*content), unreadable), class_name="console", data_ready=""),
-        rx.el.div(rx.cond(OpsState.waiting != "", not_running, placeholder(8)), class_name="console"),
+        rx.el.div(rx.cond(OpsState.waiting != "", not_running, render_placeholder(8)), class_name="console"),
         path=rx.cond(OpsState.waiting == "", LiveState.path, ""),
     )
-    return page(shown, current=current, status=connection())
+    return render_page(shown, current=current, status=render_connection_status())
 
 
-def page_title(title: str, *aside: rx.Component) -> rx.Component:
+def render_page_title(title: str, *aside: rx.Component) -> rx.Component:
     """Render the heading of a page, and the components that are shown next to the heading."""
     return rx.el.header(rx.el.h1(title), *aside, class_name="page-title")
 
 
-def message(*content: rx.Component) -> rx.Component:
+def render_page_message(*content: rx.Component) -> rx.Component:
     """Render a message that is shown in place of a page's content."""
     return rx.el.section(*content, id="nothing-shown", class_name="panel nothing")
 
 
-def hidden_notice() -> rx.Component:
+def render_hidden_notice() -> rx.Component:
     """Render the sentence that says what the viewer may not see, if anything is hidden."""
     notice = rx.el.p(LiveState.hidden_notice, id="hidden-notice", class_name="muted")
     return rx.cond(LiveState.hidden_notice != "", notice)

@@ -8,17 +8,17 @@ from incident_commander.web.views.charts import ChartView
 from incident_commander.web.views.dashboard.situation import OutageView
 from incident_commander.web.views.pages.address import INCIDENTS
 from incident_commander.web.views.pages.incident_list import SectionRow
-from incident_commander.web.views.pages.incident_row import STEPS, IncidentRow
+from incident_commander.web.views.pages.incident_row import STEPS, IncidentSummaryRow
 
-from ..components.badges import chip
+from ..components.badges import render_chip
 from ..components.browser import Age
-from ..components.charts import chart
-from ..components.icons import icon
-from ..components.panels import empty
-from ..reflex_internals import by_row
-from .bulk.controls import selection_controls
-from .incident.people import command
-from .list_hooks import hook
+from ..components.charts import render_chart
+from ..components.icons import render_icon
+from ..components.panels import render_empty_state
+from ..reflex_internals import create_row_list_var
+from .bulk.controls import render_selection_controls
+from .incident.people import render_command_button
+from .list_hooks import create_hook_var
 from .list_search import list_search
 from .state import LiveState
 
@@ -28,7 +28,7 @@ _ICONS = {
 }  # fmt: skip
 
 
-class ShownRow(IncidentRow):
+class ShownRow(IncidentSummaryRow):
     """A row of the incident list, with the fields that assets/incident-list.js adds in the browser.
 
     Attributes:
@@ -59,11 +59,17 @@ class ShownSection(SectionRow):
     selected: str
 
 
-def incident_list(path: str, nothing: rx.Component) -> rx.Component:
+def render_incident_list(path: str, nothing: rx.Component) -> rx.Component:
     """Render the incident list of the page at `path`. The component `nothing` is shown if there are no incidents."""
     listing = LiveState.listing
-    given = LiveState.sections, by_row(LiveState.incidents), listing.href, LiveState.outage, LiveState.outage_plot
-    sections = hook("useSections", tuple[ShownSection, ...], *given)
+    given = (
+        LiveState.sections,
+        create_row_list_var(LiveState.incidents),
+        listing.href,
+        LiveState.outage,
+        LiveState.outage_plot,
+    )
+    sections = create_hook_var("useSections", tuple[ShownSection, ...], *given)
     has_any = rx.Var.create(LiveState.incidents).bool()
     return rx.el.div(
         rx.cond(has_any | (listing.href != path), list_search(path), nothing),
@@ -79,22 +85,24 @@ def incident_list(path: str, nothing: rx.Component) -> rx.Component:
                 aria_label="Pages of the list",
             ),
         ),
-        selection_controls(),
+        render_selection_controls(),
         id="incidents",
         class_name="column",
     )
 
 
-def when(row: IncidentRow) -> rx.Component:
+def render_incident_time(row: IncidentSummaryRow) -> rx.Component:
     """Render an incident's duration, or the time at which it occurred."""
     return rx.cond(row.since != "", Age.create(since=row.since), rx.el.span(row.when))
 
 
 def _no_match(path: str) -> rx.Component:
     return rx.el.div(
-        icon("search-x"),
+        render_icon("search-x"),
         rx.el.strong("No incident matches"),
-        empty("The search covers titles, services, alerts, labels and notes. Archived incidents are not included."),
+        render_empty_state(
+            "The search covers titles, services, alerts, labels and notes. Archived incidents are not included."
+        ),
         rx.el.a("Show all incidents", href=path, class_name="secondary"),
         class_name="no-match",
     )
@@ -104,7 +112,7 @@ def _section(section: ShownSection) -> rx.Component:
     return rx.el.section(
         rx.el.header(
             rx.cond(section.selected != "", _checkbox(section.selected, f"Select all in {section.label}")),
-            rx.match(section.group, *((name, icon(sign)) for name, sign in _ICONS.items()), rx.fragment()),
+            rx.match(section.group, *((name, render_icon(sign)) for name, sign in _ICONS.items()), rx.fragment()),
             rx.el.h2(section.label),
             rx.el.span(section.total),
             rx.cond(section.href != "", rx.el.a("Show all", href=section.href)),
@@ -137,9 +145,9 @@ def _row(row: ShownRow) -> rx.Component:
             rx.el.p(rx.cond(row.found_in != "", rx.el.mark(row.found_in)), row.summary, class_name="incident-summary"),
         ),
         rx.el.p(
-            rx.cond(row.practice, chip("Practice", "simulated", "clock")),
+            rx.cond(row.practice, render_chip("Practice", "simulated", "clock")),
             rx.el.span(row.severity, class_name="severity-word", data_severity=row.severity),
-            when(row),
+            render_incident_time(row),
             rx.cond(row.firing > 0, rx.el.span(row.firing, " firing")),
             rx.cond(row.other_services != "", rx.el.span(row.other_services)),
             rx.cond((row.environment != "") & (row.environment != "production"), rx.el.span(row.environment)),
@@ -164,7 +172,7 @@ def _outage(row: ShownRow) -> rx.Component:
         rx.el.p(row.outage.cause, class_name="outage-cause"),
         rx.cond(row.outage.missing != "", rx.el.p(row.outage.missing, class_name="outage-missing")),
         rx.cond(row.step > 0, rx.el.p(*steps, class_name="outage-steps"), rx.el.p(row.outage.next_step)),
-        rx.cond(row.plot.title != "", rx.el.div(chart(row.plot, legend=rx.fragment()), class_name="demo-plot")),
+        rx.cond(row.plot.title != "", rx.el.div(render_chart(row.plot, legend=rx.fragment()), class_name="demo-plot")),
         class_name="outage",
     )
 
@@ -194,6 +202,6 @@ def _next(row: ShownRow) -> rx.Component:
     return rx.match(
         row.action,
         ("review", rx.el.a("Review", href=f"{INCIDENTS}{row.id}", class_name="primary")),
-        ("acknowledge", command("Acknowledge", "take", "secondary", incident=row.id)),
+        ("acknowledge", render_command_button("Acknowledge", "take", "secondary", incident=row.id)),
         rx.cond(row.step > 0, progress, state),
     )

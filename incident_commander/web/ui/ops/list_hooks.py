@@ -3,10 +3,10 @@
 import reflex as rx
 from reflex.vars import VarData
 
-from ..reflex_internals import dependencies_of
+from ..reflex_internals import get_var_dependencies
 
 
-def hook(name: str, kind: object, *arguments: object) -> object:
+def create_hook_var(name: str, kind: object, *arguments: object) -> object:
     """Return a var of the type `kind` that holds the result of a React hook.
 
     Reflex calls the hook in each component that uses the var.
@@ -16,4 +16,4 @@ def hook(name: str, kind: object, *arguments: object) -> object:
         imports={"$/public/incident-list.js": [name]},
         hooks={f"const {result} = {name}({', '.join(map(str, given))});": None},
     )
-    return rx.Var(result, kind, VarData.merge(*map(dependencies_of, given), call)).guess_type()
+    return rx.Var(result, kind, VarData.merge(*map(get_var_dependencies, given), call)).guess_type()

@@ -3,14 +3,14 @@
 import reflex as rx
 
 from incident_commander.core.alert import SEVERITIES
-from incident_commander.web.views.pages.address import LONGEST, PATHS, PERIODS
-from incident_commander.web.views.pages.incident_list import AppliedFilter, GroupRow
+from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, PATHS, PERIODS
+from incident_commander.web.views.pages.incident_list import AppliedFilter, IncidentGroupRow
 from incident_commander.web.views.pages.risks import RISKS_TAB
 
-from ..components.dialogs import opener
-from ..components.icons import icon
-from ..components.operator import SIGNED_IN, choice, field, hidden
-from ..reflex_internals import by_row
+from ..components.dialogs import render_dialog_button
+from ..components.icons import render_icon
+from ..components.operator import SIGNED_IN, render_choice_field, render_hidden_field, render_text_field
+from ..reflex_internals import create_row_list_var
 from .state import LiveState, OpsState
 
 
@@ -19,7 +19,9 @@ def list_search(path: str) -> rx.Component:
     listing = LiveState.listing
     return rx.fragment(
         _form(path),
-        rx.cond(listing.applied, rx.el.p(rx.foreach(listing.applied, _applied), class_name="applied-filters")),
+        rx.cond(
+            listing.applied, rx.el.p(rx.foreach(listing.applied, _render_applied_filter), class_name="applied-filters")
+        ),
         list_tabs(path),
     )
 
@@ -39,7 +41,7 @@ def list_tabs(path: str) -> rx.Component:
     )
     return rx.el.nav(
         rx.el.a("All", href=listing.all_href, aria_current=(listing.filters["status"] == "") & shows_incidents),
-        rx.foreach(by_row(LiveState.groups), _tab),
+        rx.foreach(create_row_list_var(LiveState.groups), _tab),
         of_risks if has_risks else rx.fragment(),
         class_name="list-tabs",
         aria_label="Status",
@@ -54,10 +56,10 @@ def _form(path: str) -> rx.Component:
         ("Order", "sort"): [("", "Most urgent first"), ("newest", "Newest first"), ("oldest", "Oldest first")],
     }
     return rx.el.form(
-        hidden("status", chosen["status"]),
-        hidden("mine", chosen["mine"]),
+        render_hidden_field("status", chosen["status"]),
+        render_hidden_field("mine", chosen["mine"]),
         rx.el.div(
-            rx.el.button(icon("search"), type="submit", class_name="icon-button", aria_label="Search"),
+            rx.el.button(render_icon("search"), type="submit", class_name="icon-button", aria_label="Search"),
             rx.el.input(
                 name="q",
                 type="search",
@@ -65,18 +67,21 @@ def _form(path: str) -> rx.Component:
                 placeholder="Search alerts, notes, label=value",
                 aria_label="Search incidents",
                 auto_complete="off",
-                max_length=LONGEST,
+                max_length=MAX_PARAMETER_LENGTH,
             ),
             rx.el.kbd("/", aria_hidden="true"),
             class_name="search-field",
         ),
         _mine() if path == PATHS["list"] else rx.fragment(),
         rx.el.details(
-            rx.el.summary(icon("list-filter"), "Filters", class_name="secondary"),
+            rx.el.summary(render_icon("list-filter"), "Filters", class_name="secondary"),
             rx.el.div(
-                field("Service", "service", wide=False, default_value=chosen["service"]),
-                field("Environment", "environment", wide=False, default_value=chosen["environment"]),
-                *(choice(label, name, each, default_value=chosen[name]) for (label, name), each in options.items()),
+                render_text_field("Service", "service", wide=False, default_value=chosen["service"]),
+                render_text_field("Environment", "environment", wide=False, default_value=chosen["environment"]),
+                *(
+                    render_choice_field(label, name, each, default_value=chosen[name])
+                    for (label, name), each in options.items()
+                ),
                 rx.el.div(
                     rx.el.a("Clear", href=path, class_name="quiet-button"),
                     rx.el.button("Apply", type="submit", class_name="primary"),
@@ -97,23 +102,23 @@ def _mine() -> rx.Component:
     """Render the switch for the viewer's own incidents. A visitor is asked to sign in."""
     is_on = LiveState.listing.filters["mine"] != ""
     switch = rx.el.a(
-        rx.cond(is_on, icon("check")),
+        rx.cond(is_on, render_icon("check")),
         "Mine",
         href=LiveState.listing.mine_href,
         title="Incidents that you have acknowledged or were notified of",
         aria_current=is_on,
         class_name="secondary mine",
     )
-    return rx.cond(SIGNED_IN | is_on, switch, opener("Mine", "operator", "secondary mine"))
+    return rx.cond(SIGNED_IN | is_on, switch, render_dialog_button("Mine", "operator", "secondary mine"))
 
 
-def _applied(applied: AppliedFilter) -> rx.Component:
+def _render_applied_filter(applied: AppliedFilter) -> rx.Component:
     return rx.el.a(
-        rx.el.span(applied.label), icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
+        rx.el.span(applied.label), render_icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
     )
 
 
-def _tab(group: GroupRow) -> rx.Component:
+def _tab(group: IncidentGroupRow) -> rx.Component:
     current = LiveState.listing.filters["status"] == group.name
     return rx.el.a(
         group.label, rx.el.span(group.total), href=group.href, aria_current=current, prevent_scroll_reset=True

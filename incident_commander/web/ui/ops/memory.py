@@ -5,28 +5,37 @@ import reflex as rx
 from incident_commander.web.views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, ReliabilityRow
 from incident_commander.web.views.pages.address import INCIDENTS
 
-from ..components.badges import chip
-from ..components.operator import choice, control_form, for_operators, hidden, may, outcome, reason, submit
-from ..components.panels import muted, placeholder, table
-from .ai import memory_of_aws
-from .incident.learning import learned_weights
+from ..components.badges import render_chip
+from ..components.operator import (
+    has_viewer_right,
+    render_choice_field,
+    render_control_form,
+    render_control_outcome,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+)
+from ..components.panels import render_muted_text, render_placeholder, render_table
+from .ai import render_aws_memory
+from .incident.learning import render_learned_weights
 from .memory_state import CAUSES, MemoryState
 from .state import LiveState
 
 
-def memory() -> rx.Component:
+def render_memory_panels() -> rx.Component:
     """Show what was learned, in separate panels for real and practice incidents."""
     return rx.el.div(
-        muted(
+        render_muted_text(
             "The agents remember how each incident ended. In a similar incident, they give more weight to the "
             "earlier cause, and less weight to a fix that failed. Memory alone never confirms a "
             "cause or starts an action."
         ),
-        rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), placeholder(4)),
-        for_operators(to="correct or remove incidents", right="administer"),
-        outcome("memory"),
-        learned_weights(),
-        memory_of_aws(),
+        rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), render_placeholder(4)),
+        render_operator_controls(to="correct or remove incidents", right="administer"),
+        render_control_outcome("memory"),
+        render_learned_weights(),
+        render_aws_memory(),
         id="memory",
         class_name="column",
     )
@@ -36,7 +45,7 @@ def _world(view: MemoryView) -> rx.Component:
     return rx.el.section(
         rx.el.header(
             rx.el.h2(view.label),
-            rx.cond(view.world == "practice", chip("Practice", "simulated", "clock")),
+            rx.cond(view.world == "practice", render_chip("Practice", "simulated", "clock")),
             class_name="panel-head",
         ),
         rx.el.p(view.summary, class_name="memory-summary"),
@@ -58,14 +67,16 @@ def _world(view: MemoryView) -> rx.Component:
                 "This table shows how often each agent voted correctly. The Brier score measures how well an "
                 "agent's confidence matched the outcomes (lower is better).",
                 view.agents,
-                table(("Agent", "Right", "95% interval", "Brier"), view.agents, _agent, class_name="memory-table"),
+                render_table(
+                    ("Agent", "Right", "95% interval", "Brier"), view.agents, _agent, class_name="memory-table"
+                ),
             ),
             _part(
                 "Calibration over time",
                 "This table compares the confidence of diagnoses with how often they were right. The baseline is "
                 "the Brier score that you would get if every diagnosis had the same confidence.",
                 view.calibration,
-                table(
+                render_table(
                     ("Incidents", "Confidence", "Right", "Brier", "Baseline"),
                     view.calibration,
                     _calibration,
@@ -87,7 +98,7 @@ def _part(title: str, meaning: str, shown: rx.Var[list[object]] | object, conten
 def _pattern(row: PatternRow) -> rx.Component:
     return rx.el.li(
         rx.el.strong(row.cause, " (", row.count, ")"),
-        muted(row.answer, rx.cond(row.acted, f": {row.success}", "")),
+        render_muted_text(row.answer, rx.cond(row.acted, f": {row.success}", "")),
     )
 
 
@@ -104,26 +115,26 @@ def _calibration(row: CalibrationRow) -> rx.Component:
 def _incident(row: MemoryRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.a(row.title, href=f"{INCIDENTS}{row.incident}")),
-        muted(row.cause, ". ", row.answer, "."),
+        render_muted_text(row.cause, ". ", row.answer, "."),
         rx.cond(row.correction != "", rx.el.p("Corrected: ", row.correction, class_name="memory-correction")),
         rx.cond(
-            may("administer"),
+            has_viewer_right("administer"),
             rx.el.details(
                 rx.el.summary("Correct or remove"),
-                control_form(
-                    hidden("incident", row.incident),
-                    choice("Cause", "fault", CAUSES),
+                render_control_form(
+                    render_hidden_field("incident", row.incident),
+                    render_choice_field("Cause", "fault", CAUSES),
                     rx.el.label(
                         rx.el.span("Service"), rx.el.input(name="service", max_length=128, auto_complete="off")
                     ),
-                    reason(),
-                    submit("Correct", "memory", "secondary"),
+                    render_reason_field(),
+                    render_submit_button("Correct", "memory", "secondary"),
                     on_submit=MemoryState.correct,
                 ),
-                control_form(
-                    hidden("incident", row.incident),
-                    reason("Reason to remove it"),
-                    submit("Remove", "memory", "danger"),
+                render_control_form(
+                    render_hidden_field("incident", row.incident),
+                    render_reason_field("Reason to remove it"),
+                    render_submit_button("Remove", "memory", "danger"),
                     on_submit=MemoryState.forget,
                 ),
             ),

@@ -4,21 +4,21 @@ from typing import get_args
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.base import IncidentId, ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.diagnosis.memory import Cause
-from incident_commander.core.texts.wording import sentence
+from incident_commander.core.texts.wording import format_as_label
 from incident_commander.web.views.incident.learning import NOTHING
-from incident_commander.web.views.memory import cause_text
+from incident_commander.web.views.memory import describe_remembered_cause
 from incident_commander.web.views.operations import Operations
 
-from ..operator import OperatorState, act
+from ..operator import OperatorState, run_control
 
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
-KINDS = tuple((kind, sentence(kind)) for kind in FAULTS)
+KINDS = tuple((kind, format_as_label(kind)) for kind in FAULTS)
 CAUSES = ((NOTHING, "Nothing was wrong"), *KINDS)
-LONGEST_NAME = 128
+MAX_NAME_LENGTH = 128
 
 
 class MemoryState(OperatorState):
@@ -27,24 +27,24 @@ class MemoryState(OperatorState):
         """Correct the cause of an incident."""
 
         async def work(operations: Operations, by: str) -> str:
-            cause, reason = cause_of(form), reason_of(str(form.get("reason", "")))
+            cause, reason = read_form_cause(form), validate_reason(str(form.get("reason", "")))
             said = await operations.memory.correct(_incident(form), cause, by, reason)
-            return f"Corrected: {cause_text(said.cause)}."
+            return f"Corrected: {describe_remembered_cause(said.cause)}."
 
-        await act(self, "memory", work)
+        await run_control(self, "memory", work)
 
     @rx.event(background=True)
     async def forget(self, form: dict[str, str]) -> None:
 
         async def work(operations: Operations, by: str) -> str:
             incident = _incident(form)
-            await operations.memory.forget(incident, by, reason_of(str(form.get("reason", ""))))
+            await operations.memory.forget(incident, by, validate_reason(str(form.get("reason", ""))))
             return f"{incident} is removed. The ledger records who removed it and why."
 
-        await act(self, "memory", work)
+        await run_control(self, "memory", work)
 
 
-def cause_of(form: dict[str, str]) -> Cause | None:
+def read_form_cause(form: dict[str, str]) -> Cause | None:
     """Return the cause in the form, or None if nothing was wrong.
 
     Raises:
@@ -58,23 +58,23 @@ def cause_of(form: dict[str, str]) -> Cause | None:
     return Cause(service=_service(service), fault=FAULTS[fault])
 
 
-def link_of(form: dict[str, str]) -> ServiceName | None:
+def read_faulty_link(form: dict[str, str]) -> ServiceName | None:
     """Return the other end of the faulty link in the form, if it has one. Raises ValueError for an invalid name."""
     name = form.get("link_to", "").strip()
     return _service(name) if name else None
 
 
-def second_cause_of(form: dict[str, str]) -> Cause | None:
-    """Return the second fault in the form, if it names a service for one. Raises ValueError like `cause_of`."""
+def read_second_cause(form: dict[str, str]) -> Cause | None:
+    """Return the second fault in the form, if it names a service for one. Raises ValueError like `read_form_cause`."""
     name = form.get("second_service", "").strip()
-    return cause_of({"service": name, "fault": form.get("second_fault", "")}) if name else None
+    return read_form_cause({"service": name, "fault": form.get("second_fault", "")}) if name else None
 
 
 def _service(name: str) -> ServiceName:
-    if not name or len(name) > LONGEST_NAME or not name.isprintable():
+    if not name or len(name) > MAX_NAME_LENGTH or not name.isprintable():
         raise ValueError("enter the name of the service that was at fault, as it appears in your alerts")
     return ServiceName(name)
 
 
 def _incident(form: dict[str, str]) -> IncidentId:
-    return IncidentId(str(form.get("incident", ""))[:LONGEST_NAME])
+    return IncidentId(str(form.get("incident", ""))[:MAX_NAME_LENGTH])

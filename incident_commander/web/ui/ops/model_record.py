@@ -10,23 +10,23 @@ from incident_commander.web.views.model.record import (
     RecordFigure,
 )
 
-from ..components.badges import provenance
-from ..components.panels import empty, expandable, muted, panel, rows
+from ..components.badges import render_provenance
+from ..components.panels import render_empty_state, render_expandable, render_muted_text, render_panel, render_rows
 from .state import LiveState
 
 MODEL_RECORD_HREF = "/ops/automation?tab=results#model-record"
 
 
-def model_record() -> rx.Component:
+def render_model_record() -> rx.Component:
     """Render each model's conclusions, fixes, speed and cost in the selected period."""
-    nothing = empty(
+    nothing = render_empty_state(
         "No model investigated a real incident in this period. Once one does, this panel shows how often people "
         "confirmed its conclusions, whether its fixes held, how fast it answered and what it cost. ",
         rx.el.a("Set up a model", href="/ops/setup#ai"),
     )
-    return panel(
+    return render_panel(
         RECORD_TITLE,
-        rows(LiveState.model_records, _model, nothing, heading=muted(WHAT_COUNTS)),
+        render_rows(LiveState.model_records, _model, nothing, heading=render_muted_text(WHAT_COUNTS)),
         name="model-record",
         aside=rx.el.span(LiveState.period.text, class_name="muted"),
     )
@@ -34,9 +34,12 @@ def model_record() -> rx.Component:
 
 def _model(row: ModelRecordRow) -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.h3(row.model), provenance("live", row.source), class_name="row-line"),
+        rx.el.div(rx.el.h3(row.model), render_provenance("live", row.source), class_name="row-line"),
         rx.el.dl(rx.foreach(row.figures, _figure), class_name="figures results"),
-        rx.cond(row.corrected, expandable(row.corrected_title, rows(row.corrected, _corrected))),
+        rx.cond(
+            row.corrected,
+            render_expandable(row.corrected_title, render_rows(row.corrected, _render_corrected_incident)),
+        ),
     )
 
 
@@ -48,5 +51,5 @@ def _figure(figure: RecordFigure) -> rx.Component:
     )
 
 
-def _corrected(row: CorrectedRow) -> rx.Component:
+def _render_corrected_incident(row: CorrectedRow) -> rx.Component:
     return rx.el.li(rx.el.a(row.title, href=row.href), rx.el.p(row.opened, class_name="row-meta"))

@@ -4,75 +4,77 @@ import reflex as rx
 
 from incident_commander.web.views.pages.address import PATHS, TABS
 
-from ..components.badges import chip
-from ..components.panels import empty, tabs
-from ..dashboard.agents import agents_tab
-from ..dashboard.band import status_band
-from ..dashboard.layout import dashboard, dashboard_buttons, introduction
+from ..components.badges import render_chip
+from ..components.panels import render_empty_state, render_tabs
+from ..dashboard.agents import render_agents_tab
+from ..dashboard.band import render_status_band
+from ..dashboard.layout import render_dashboard, render_dashboard_buttons, render_introduction
 from . import controls
-from .ai import ai
-from .backtest import backtest, shadow
-from .declaring import declare_dialog
-from .frame import hidden_notice, live_page, page_title
-from .incident_list import incident_list
-from .memory import memory
-from .practice import scenario_form
-from .results import report, results
-from .silences import silences
+from .ai import render_ai_panel
+from .backtest import render_backtest_tab, render_shadow_tab
+from .declaring import render_declare_dialog
+from .frame import render_hidden_notice, render_live_page, render_page_title
+from .incident_list import render_incident_list
+from .memory import render_memory_panels
+from .practice import render_scenario_form
+from .results import render_report_tab, render_results_tab
+from .silences import render_silences_tab
 from .state import LiveState
 
 
-def ops() -> rx.Component:
+def render_dashboard_page() -> rx.Component:
     """Render the dashboard: the incidents, and the agents at work."""
-    return live_page(
+    return render_live_page(
         PATHS["list"],
-        status_band(),
-        page_title("Operations", introduction(), dashboard_buttons()),
-        rx.cond(~LiveState.only_practice, hidden_notice()),
-        dashboard(),
-        declare_dialog(),
+        render_status_band(),
+        render_page_title("Operations", render_introduction(), render_dashboard_buttons()),
+        rx.cond(~LiveState.only_practice, render_hidden_notice()),
+        render_dashboard(),
+        render_declare_dialog(),
     )
 
 
-def automation() -> rx.Component:
+def render_automation_page() -> rx.Component:
     """Render the Automation page, which shows what the agents may do and how well they perform."""
     real = LiveState.real_actions
     blocked = rx.el.p(
-        chip("No actions on real systems"),
+        render_chip("No actions on real systems"),
         rx.el.span(real.blocked, " ", rx.el.a("Change this", href=real.href), class_name="muted"),
         class_name="row-line",
     )
     state = rx.cond(
         LiveState.kill_switch.on,
-        chip("Actions stopped", "unmet", "status"),
-        rx.cond(real.blocked != "", blocked, chip("Actions may run", "met", "status")),
+        render_chip("Actions stopped", "unmet", "status"),
+        rx.cond(real.blocked != "", blocked, render_chip("Actions may run", "met", "status")),
     )
-    return live_page(
+    return render_live_page(
         PATHS["automation"],
-        page_title("Automation", state),
-        controls.faults(),
-        controls.quarantined(),
-        tabs(TABS["automation"], LiveState.tab, "?tab=", "Parts of the automation"),
+        render_page_title("Automation", state),
+        controls.render_fault_warning(),
+        controls.render_quarantined_voters(),
+        render_tabs(TABS["automation"], LiveState.tab, "?tab=", "Parts of the automation"),
         rx.match(
             LiveState.tab,
-            ("backtest", backtest()),
-            ("shadow", shadow()),
-            ("silences", silences()),
-            ("agents", agents_tab()),
-            ("memory", memory()),
-            ("ai", ai()),
-            ("results", results()),
-            ("report", report()),
-            controls.trust(),
+            ("backtest", render_backtest_tab()),
+            ("shadow", render_shadow_tab()),
+            ("silences", render_silences_tab()),
+            ("agents", render_agents_tab()),
+            ("memory", render_memory_panels()),
+            ("ai", render_ai_panel()),
+            ("results", render_results_tab()),
+            ("report", render_report_tab()),
+            controls.render_trust_levels(),
         ),
     )
 
 
-def practice() -> rx.Component:
+def render_practice_page() -> rx.Component:
     """Render the practice company and its incidents."""
-    listed = incident_list(
-        PATHS["practice"], empty("There are no practice incidents yet. Start a scenario to create one.")
+    listed = render_incident_list(
+        PATHS["practice"], render_empty_state("There are no practice incidents yet. Start a scenario to create one.")
     )
-    return live_page(
-        PATHS["practice"], page_title("Practice"), rx.el.div(scenario_form(), listed, class_name="side-and-main")
+    return render_live_page(
+        PATHS["practice"],
+        render_page_title("Practice"),
+        rx.el.div(render_scenario_form(), listed, class_name="side-and-main"),
     )

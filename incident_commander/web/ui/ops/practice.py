@@ -4,26 +4,34 @@ import reflex as rx
 
 from incident_commander.demo.simulator.scenarios import load_scenarios
 
-from ..components.operator import checkbox, choice, field, for_operators, outcome
-from ..components.panels import event_button, muted, panel
+from ..components.operator import (
+    render_checkbox,
+    render_choice_field,
+    render_control_outcome,
+    render_operator_controls,
+    render_text_field,
+)
+from ..components.panels import render_event_button, render_muted_text, render_panel
 from .controls_state import ControlState
 from .state import OpsState
 
 
-def scenario_form() -> rx.Component:
+def render_scenario_form() -> rx.Component:
     """Render the panel to start a scenario."""
     scenarios = [("", "A random scenario"), *((each.name, each.title) for each in load_scenarios())]
-    return panel(
+    return render_panel(
         "Start a practice incident",
-        muted(
+        render_muted_text(
             "Practice incidents happen in a simulated online shop. They do not affect your systems and are not "
             "included in the results for real incidents."
         ),
         rx.el.form(
-            choice("Scenario", "scenario", scenarios, id="scenario"),
-            field("Case number", "seed", id="seed", input_mode="numeric", placeholder="Random", max_length=10),
-            muted("The same scenario and case number always give the same incident."),
-            checkbox("Ask me to approve actions", name="approver", value="person"),
+            render_choice_field("Scenario", "scenario", scenarios, id="scenario"),
+            render_text_field(
+                "Case number", "seed", id="seed", input_mode="numeric", placeholder="Random", max_length=10
+            ),
+            render_muted_text("The same scenario and case number always give the same incident."),
+            render_checkbox("Ask me to approve actions", name="approver", value="person"),
             rx.el.button(
                 rx.cond(OpsState.busy != "", OpsState.busy, "Start scenario"),
                 type="submit",
@@ -48,9 +56,9 @@ def scenario_form() -> rx.Component:
 def _reset() -> rx.Component:
     return rx.el.details(
         rx.el.summary("Reset the practice data"),
-        muted("This ends all practice runs. Their incidents stay in the list."),
-        for_operators(
-            event_button(
+        render_muted_text("This ends all practice runs. Their incidents stay in the list."),
+        render_operator_controls(
+            render_event_button(
                 "End all practice runs",
                 style="danger",
                 disabled=ControlState.busy != "",
@@ -59,5 +67,5 @@ def _reset() -> rx.Component:
             to="end them",
             right="administer",
         ),
-        outcome("practice"),
+        render_control_outcome("practice"),
     )

@@ -5,22 +5,37 @@ from datetime import UTC, datetime
 
 import reflex as rx
 
-from incident_commander.incidents.impact.periods import period_of
-from incident_commander.incidents.people.requests import LONGEST_POSTMORTEM, PostmortemAsked
+from incident_commander.incidents.impact.periods import parse_reporting_period
+from incident_commander.incidents.people.requests import MAX_POSTMORTEM_LENGTH, PostmortemAsked
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.pages.address import LONGEST
+from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 from incident_commander.web.views.reports.executive import edit_executive_report
 from incident_commander.web.views.results import BUDGETS_COUNT, BudgetRow, TrendRow, VersionLink
 
-from ..components.badges import chip, provenance
-from ..components.bars import bar_plots
-from ..components.dialogs import dialog, opener
-from ..components.icons import icon
-from ..components.operator import control_form, for_operators, hidden, problem, submit, text_area
-from ..components.panels import empty, expandable, fact, muted, panel, scrollable, table
-from ..hosting.links import server_link
-from ..operator import TOAST, OperatorState, act
-from .model_record import model_record
+from ..components.badges import render_chip, render_provenance
+from ..components.bars import render_bar_plots
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.icons import render_icon
+from ..components.operator import (
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_submit_button,
+    render_text_area,
+)
+from ..components.panels import (
+    render_empty_state,
+    render_expandable,
+    render_fact,
+    render_muted_text,
+    render_panel,
+    render_scrollable,
+    render_table,
+)
+from ..hosting.links import render_server_link
+from ..operator import TOAST, OperatorState, run_control
+from .model_record import render_model_record
 from .state import LiveState, OpsState
 
 _SAVING = f"{TOAST}report"
@@ -36,17 +51,17 @@ class ReportState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             asked = PostmortemAsked.model_validate({name: form.get(name) for name in ("markdown", "revision")})
-            period = period_of(str(form.get("window")), datetime.now(UTC))
+            period = parse_reporting_period(str(form.get("window")), datetime.now(UTC))
             await edit_executive_report(operations.database, period, by, asked)
             return "The report is saved as a new version."
 
-        await act(self, _SAVING, work)
+        await run_control(self, _SAVING, work)
 
 
-def results() -> rx.Component:
+def render_results_tab() -> rx.Component:
     """Render the figures of real and of practice incidents, the record of each model, and the error budgets."""
     choices = {"all": "All time", "7d": "7 days", "30d": "30 days", "month": "This month", "quarter": "This quarter"}
-    budgets = table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
+    budgets = render_table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
     return _of_period(
         "results",
         choices,
@@ -54,16 +69,20 @@ def results() -> rx.Component:
             "Real incidents",
             "figures",
             LiveState.figures,
-            empty("No incident was opened in this period. ", rx.el.a("Connect your alerts", href="/ops/setup#alerts")),
+            render_empty_state(
+                "No incident was opened in this period. ", rx.el.a("Connect your alerts", href="/ops/setup#alerts")
+            ),
         ),
-        rx.cond(LiveState.trend_plots, panel("Trend", bar_plots(LiveState.trend_plots), name="trend")),
-        model_record(),
-        panel(
+        rx.cond(LiveState.trend_plots, render_panel("Trend", render_bar_plots(LiveState.trend_plots), name="trend")),
+        render_model_record(),
+        render_panel(
             "Error budgets",
             rx.cond(
                 LiveState.budgets,
-                rx.fragment(scrollable(budgets, panel_name="budgets"), rx.el.p(BUDGETS_COUNT, class_name="row-meta")),
-                empty(
+                rx.fragment(
+                    render_scrollable(budgets, panel_name="budgets"), rx.el.p(BUDGETS_COUNT, class_name="row-meta")
+                ),
+                render_empty_state(
                     "No service has a service level objective (SLO). To add one, set ",
                     rx.el.code("IC_COST_FILE"),
                     " to a cost file with an ",
@@ -77,18 +96,20 @@ def results() -> rx.Component:
             "Practice incidents",
             "practice-figures",
             LiveState.practice_figures,
-            empty("No practice incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")),
+            render_empty_state(
+                "No practice incident was run in this period. ", rx.el.a("Run one", href="/ops/practice")
+            ),
         ),
     )
 
 
-def report() -> rx.Component:
+def render_report_tab() -> rx.Component:
     """Render the executive report, with controls to edit and download it."""
     choices = {f"{when}{kind}": f"{word} {kind}" for kind in ("week", "month", "quarter") for when, word in _WHEN}
     shown = LiveState.executive
     download = f"/api/reports/executive?{shown.query}&format="
     buttons = rx.el.div(
-        opener(
+        render_dialog_button(
             "Edit",
             "report",
             "quiet-button",
@@ -96,13 +117,13 @@ def report() -> rx.Component:
             window=LiveState.period.name,
             markdown=shown.markdown,
         ),
-        server_link("Markdown", f"{download}md", "quiet-button"),
-        server_link("Download PDF", f"{download}pdf", "primary"),
+        render_server_link("Markdown", f"{download}md", "quiet-button"),
+        render_server_link("Download PDF", f"{download}pdf", "primary"),
         class_name="buttons",
     )
     text = rx.el.div(
         rx.html(shown.html),
-        rx.cond(shown.plots, bar_plots(shown.plots)),
+        rx.cond(shown.plots, render_bar_plots(shown.plots)),
         rx.html(shown.html_below),
         class_name="prose report",
     )
@@ -111,7 +132,7 @@ def report() -> rx.Component:
         "report",
         choices,
         rx.cond(shown.versions, versions),
-        panel("Report", text, name="report", aside=buttons),
+        render_panel("Report", text, name="report", aside=buttons),
         _editor(),
     )
 
@@ -130,13 +151,13 @@ def _of_period(tab: str, choices: Mapping[str, str], *content: rx.Component) -> 
         for name, label in choices.items()
     )
     other = rx.el.form(
-        hidden("tab", tab),
-        hidden("estimate", period.estimate),
+        render_hidden_field("tab", tab),
+        render_hidden_field("estimate", period.estimate),
         rx.el.input(
             name="window",
             placeholder="2026-11-01..2026-11-15",
             aria_label="Another period",
-            max_length=LONGEST,
+            max_length=MAX_PARAMETER_LENGTH,
         ),
         rx.el.button("Show", type="submit", class_name="secondary"),
         on_submit=OpsState.search,
@@ -168,23 +189,24 @@ def _estimate() -> rx.Component:
     link = rx.el.a(
         rx.cond(asked, "Hide the estimate", "Show an estimate"), href=period.estimate_href, prevent_scroll_reset=True
     )
-    return rx.cond(period.estimate_href != "", rx.el.p(icon("info"), note, " ", link, id="estimate"))
+    return rx.cond(period.estimate_href != "", rx.el.p(render_icon("info"), note, " ", link, id="estimate"))
 
 
 def _figures(title: str, name: str, shown: tuple[TrendRow, ...], otherwise: rx.Component) -> rx.Component:
     """Render the figures that have a value, and list the others in a collapsed section."""
     known = rx.el.dl(rx.foreach(shown, lambda row: rx.cond(row.known, _figure(row))), class_name="figures results")
     unknown = rx.el.dl(
-        rx.foreach(shown, lambda row: rx.cond(~row.known, fact(row.name, row.note))), class_name="unknown-figures"
+        rx.foreach(shown, lambda row: rx.cond(~row.known, render_fact(row.name, row.note))),
+        class_name="unknown-figures",
     )
-    listed = rx.fragment(known, expandable("Figures without data", unknown))
-    return panel(title, rx.cond(shown, listed, otherwise), name=name)
+    listed = rx.fragment(known, render_expandable("Figures without data", unknown))
+    return render_panel(title, rx.cond(shown, listed, otherwise), name=name)
 
 
 def _figure(row: TrendRow) -> rx.Component:
     change = rx.el.dd(rx.el.strong(row.change), " from ", row.before, class_name="figure-change", data_tone=row.tone)
     return rx.el.div(
-        rx.el.dt(row.name, rx.cond(row.kind != "live", provenance(row.kind, ""))),
+        rx.el.dt(row.name, rx.cond(row.kind != "live", render_provenance(row.kind, ""))),
         rx.el.dd(row.text, class_name="figure-value"),
         rx.cond(row.change != "", change),
         rx.el.dd(row.note, class_name="figure-note"),
@@ -195,7 +217,7 @@ def _budget(row: BudgetRow) -> rx.Component:
     return rx.el.tr(
         rx.el.th(row.service, scope="row"),
         *(rx.el.td(cell) for cell in (row.objective, row.allowed, row.lost, row.used)),
-        rx.el.td(chip(row.state_text, row.state, "status")),
+        rx.el.td(render_chip(row.state_text, row.state, "status")),
     )
 
 
@@ -204,17 +226,17 @@ def _version(link: VersionLink) -> rx.Component:
 
 
 def _editor() -> rx.Component:
-    form = control_form(
+    form = render_control_form(
         *(rx.el.input(name=name, hidden=True, read_only=True) for name in ("window", "revision")),
-        text_area(
+        render_text_area(
             "Markdown (leave it empty to restore the generated report)",
             "markdown",
             rows=22,
-            max_length=LONGEST_POSTMORTEM,
+            max_length=MAX_POSTMORTEM_LENGTH,
         ),
-        muted("Figures are not updated after an edit. The plots are drawn from the Trend table."),
-        for_operators(submit("Save the report", _SAVING), to="do this"),
+        render_muted_text("Figures are not updated after an edit. The plots are drawn from the Trend table."),
+        render_operator_controls(render_submit_button("Save the report", _SAVING), to="do this"),
         on_submit=ReportState.save,
         reset=False,
     )
-    return dialog("report", "Edit the report", form, problem(_SAVING))
+    return render_dialog("report", "Edit the report", form, render_control_error(_SAVING))

@@ -6,12 +6,12 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.pages.address import incident_href
-from incident_commander.web.views.pages.risks import snooze_notice
+from incident_commander.web.views.pages.address import build_incident_href
+from incident_commander.web.views.pages.risks import format_snooze_notice
 
-from ..operator import TOAST, OperatorState, act
-from ..services import running
-from .incident.commands import Form, after
+from ..operator import TOAST, OperatorState, run_control
+from ..services import get_running_services
+from .incident.commands import Form, compute_end_time
 
 
 class RiskState(OperatorState):
@@ -23,8 +23,10 @@ class RiskState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             match do:
                 case "snooze-risk":
-                    until = after(str(form.get("lasts")), datetime.now(UTC))
-                    notice = snooze_notice(await operations.risks.snooze(risk, until, by), until, datetime.now(UTC))
+                    until = compute_end_time(str(form.get("lasts")), datetime.now(UTC))
+                    notice = format_snooze_notice(
+                        await operations.risks.snooze(risk, until, by), until, datetime.now(UTC)
+                    )
                 case "dismiss-risk":
                     await operations.risks.dismiss(risk, by)
                     notice = "The risk is dismissed. You can restore it under “Snoozed and dismissed”."
@@ -42,8 +44,8 @@ class RiskState(OperatorState):
             _show_at_once()
             return notice
 
-        await act(self, TOAST + do, work)
-        return rx.redirect(incident_href(started[0])) if started else None
+        await run_control(self, TOAST + do, work)
+        return rx.redirect(build_incident_href(started[0])) if started else None
 
     @rx.event(background=True)
     async def switch(self, form: Form) -> None:
@@ -55,9 +57,9 @@ class RiskState(OperatorState):
             _show_at_once()
             return f"Scans of {name} are switched {'on' if on else 'off'}."
 
-        await act(self, f"{TOAST}switch", work)
+        await run_control(self, f"{TOAST}switch", work)
 
 
 def _show_at_once() -> None:
-    running().live.pages.risks.expire()
-    running().live.notify(frozenset())
+    get_running_services().live.pages.risks.expire()
+    get_running_services().live.notify(frozenset())

@@ -3,11 +3,11 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from incident_commander.core.oncall.matchers import LONGEST_MATCHER
-from incident_commander.web.views.pages.silence_preview import preview
+from incident_commander.core.oncall.matchers import MAX_MATCHER_LENGTH
+from incident_commander.web.views.pages.silence_preview import preview_silence
 
-from ..operator import CALLER, OperatorState, sentence
-from ..services import NotRunning, running
+from ..operator import CALLER, OperatorState, capitalise_first_letter
+from ..services import NotRunning, get_running_services
 
 FIELDS = ("alert", "service", "environment", "matchers")
 _TYPED: rx.Var[dict[str, str]] = rx.Var(
@@ -26,24 +26,26 @@ class SilencePreviewState(OperatorState):
     @rx.event(background=True)
     async def look(self, form: dict[str, str]) -> None:
         """Find the alerts that the form's values cover, among those that the caller may read."""
-        typed = {name: str(form.get(name) or "")[: LONGEST_MATCHER + 1] for name in FIELDS}
+        typed = {name: str(form.get(name) or "")[: MAX_MATCHER_LENGTH + 1] for name in FIELDS}
         async with self:
             self._typed = typed
         try:
-            summary, covered = await preview(running().operations.database, typed, CALLER.get().rights.within("read"))
+            summary, covered = await preview_silence(
+                get_running_services().operations.database, typed, CALLER.get().rights.within("read")
+            )
         except NotRunning as error:
-            summary, covered = sentence(str(error)), []
+            summary, covered = capitalise_first_letter(str(error)), []
         async with self:
             if self._typed == typed:  # the answer for newer values may have arrived first
                 self.summary, self.covered = summary, covered
 
 
-def look_again() -> EventSpec:
+def create_preview_refresh_event() -> EventSpec:
     """Return the event that updates the preview once the person has stopped typing."""
     return SilencePreviewState.look(_TYPED).debounce(250)  # type: ignore[misc]
 
 
-def silence_preview() -> rx.Component:
+def render_silence_preview() -> rx.Component:
     return rx.el.div(
         rx.el.strong(SilencePreviewState.summary),
         rx.el.ul(rx.foreach(SilencePreviewState.covered, lambda line: rx.el.li(line))),

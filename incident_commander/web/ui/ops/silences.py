@@ -4,36 +4,36 @@ import reflex as rx
 
 from incident_commander.web.views.ops import SilenceRow
 
-from ..components.badges import chip
-from ..components.dialogs import opener
-from ..components.icons import icon
-from ..components.panels import empty, panel, rows
-from .incident.people import command, silence
+from ..components.badges import render_chip
+from ..components.dialogs import render_dialog_button
+from ..components.icons import render_icon
+from ..components.panels import render_empty_state, render_panel, render_rows
+from .incident.people import render_command_button, render_silence_dialog
 from .state import LiveState
 
 
-def silences() -> rx.Component:
+def render_silences_tab() -> rx.Component:
     """Render the silences and maintenance windows that are active or planned."""
-    nothing = empty(
+    nothing = render_empty_state(
         "Nothing is silenced. To silence an incident, select it on ",
         rx.el.a("the Operations page", href="/ops"),
         ". To silence an alert, a service or a label, or to plan maintenance, create a new silence.",
     )
-    return panel(
+    return render_panel(
         "Silences and maintenance windows",
-        rows(LiveState.silences, _silence, nothing),
-        silence(),
+        render_rows(LiveState.silences, _silence, nothing),
+        render_silence_dialog(),
         name="silences",
-        aside=opener(rx.fragment(icon("plus"), "New silence"), "silence"),
+        aside=render_dialog_button(rx.fragment(render_icon("plus"), "New silence"), "silence"),
     )
 
 
 def _silence(row: SilenceRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
-            rx.cond(row.planned, chip("Planned"), chip("Active", "degraded", "status")),
+            rx.cond(row.planned, render_chip("Planned"), render_chip("Active", "degraded", "status")),
             rx.cond(row.href != "", rx.el.a(row.subject, href=row.href), rx.el.strong(row.subject)),
-            command("End", "end-silence", silence=row.id),
+            render_command_button("End", "end-silence", silence=row.id),
             class_name="row-line",
         ),
         rx.el.p(rx.el.span(row.period), rx.el.span(row.by, ": ", row.reason), class_name="row-meta"),

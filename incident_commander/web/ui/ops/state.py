@@ -12,21 +12,21 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.core.practice import ApproverKind
-from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.people.permission import TooManyRuns
 from incident_commander.web.views.ops import OpsView
-from incident_commander.web.views.pages.address import Address, incident_href
+from incident_commander.web.views.pages.address import PageAddress, build_incident_href
 
 from ..demo.address import parse_case
-from ..hosting.links import server_url
-from ..operator import CALLER, allowed_address
-from ..reflex_internals import browser_state
-from ..services import NotRunning, access, running
+from ..hosting.links import find_server_url
+from ..operator import CALLER, build_allowed_address
+from ..reflex_internals import create_browser_state
+from ..services import NotRunning, get_access_service, get_running_services
 
 log = logging.getLogger(__name__)
 
 PATH = "/ops"
-LONGEST_WAIT_SECONDS = 3600
+MAX_WAIT_SECONDS = 3600
 """The maximum time for which an open page waits for the incident response to start."""
 _SHOW_DEMO = "setTimeout(() => document.getElementById('demo-incident')?.scrollIntoView({block: 'nearest'}), 500)"
 """The script that scrolls to the demo panel. The panel appears with the next live update."""
@@ -48,7 +48,7 @@ class _Live(OpsView):
     readable: bool = False
 
 
-LIVE_STATE = browser_state("LiveState", __name__, _Live())
+LIVE_STATE = create_browser_state("LiveState", __name__, _Live())
 """The state with a var for each field of `_Live`. `ui.live` sets the vars in the browser. No event handler uses it."""
 LiveState = cast(_Live, LIVE_STATE)
 
@@ -80,16 +80,16 @@ class OpsState(rx.State):
     async def enter(self) -> EventSpec | None:
         """Subscribe to page updates. This handler runs on page load, after a reconnect and when the URL changes."""
         url = self.router.url
-        address = allowed_address(url.path, url.query_parameters) or Address("other", within=())
+        address = build_allowed_address(url.path, url.query_parameters) or PageAddress("other", within=())
         if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
-            return rx.redirect(incident_href(incident), replace=True)
-        address = replace(address, zone=reader_zone())
+            return rx.redirect(build_incident_href(incident), replace=True)
+        address = replace(address, zone=get_reader_zone())
         if address.get("mine"):
             address = replace(address, viewer=CALLER.get().name)
-        self.busy, self.origin = "", server_url(self.router)
+        self.busy, self.origin = "", find_server_url(self.router)
         self.demo_starting, self.demo_problem = False, ""
         try:
-            services = running()
+            services = get_running_services()
         except NotRunning as error:
             self.waiting = str(error) if address.within is None else "See the server's log for details."
             return OpsState.enter_when_running
@@ -100,9 +100,9 @@ class OpsState(rx.State):
     @rx.event(background=True)
     async def enter_when_running(self) -> EventSpec | None:
         """Wait until the incident response has started, then subscribe to live updates."""
-        for _ in range(LONGEST_WAIT_SECONDS):
+        for _ in range(MAX_WAIT_SECONDS):
             try:
-                running()
+                get_running_services()
             except NotRunning:
                 await asyncio.sleep(1)
             else:
@@ -112,7 +112,7 @@ class OpsState(rx.State):
     @rx.event()
     def search(self, form: dict[str, str]) -> EventSpec | None:
         """Navigate to the filtered incident list or to the results for a period, as specified in the form."""
-        address = Address.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
+        address = PageAddress.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
         return rx.redirect(address.href) if address.page in ("list", "practice", "automation") else None
 
     @rx.event(background=True)
@@ -123,9 +123,9 @@ class OpsState(rx.State):
             elsewhere = self.router.url.path.rstrip("/") != PATH
         problem = ""
         try:
-            demos = running().operations.demos
+            demos = get_running_services().operations.demos
             if await demos.running() is None:
-                async with access().place_for_a_run(CALLER.get()):
+                async with get_access_service().place_for_a_run(CALLER.get()):
                     await demos.start(quiet=True)
         except (TooManyRuns, NotRunning) as error:
             problem = f"The demo did not start: {error}."
@@ -153,8 +153,8 @@ class OpsState(rx.State):
             self.busy, self.notice, self.problem = "Starting…", "", ""
         notice, problem, incident = "", "", None
         try:
-            operations = running().operations
-            async with access().place_for_a_run(CALLER.get()):
+            operations = get_running_services().operations
+            async with get_access_service().place_for_a_run(CALLER.get()):
                 run = await operations.start_scenario(scenario, seed, approver=approver, watched=True)
             if (incident := await operations.first_incident(run.id)) is None:
                 notice = f"No alert fired in case {run.seed}, so there is no incident. Try another case number."
@@ -166,7 +166,7 @@ class OpsState(rx.State):
         async with self:
             stayed = bool(self.busy)  # `enter` clears it when the viewer goes to another page
             self.busy, self.notice, self.problem = "", notice, problem
-        return rx.redirect(incident_href(incident.id)) if incident and stayed else None
+        return rx.redirect(build_incident_href(incident.id)) if incident and stayed else None
 
 
 def parse_seed(written: str) -> int | None:

@@ -6,13 +6,13 @@ from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.oncall.trial_mode.rehearsal import MAX_RECORDED_ROUNDS
 from incident_commander.web.views.trial_mode import WithheldRow
 
-from ..components.panels import first_rows, muted, panel
+from ..components.panels import render_first_rows, render_muted_text, render_panel
 from .state import LiveState
 
 SHOWN_PAGES = 4
 
 
-def trial_mode_banner() -> rx.Component:
+def render_trial_mode_banner() -> rx.Component:
     """Render a banner across the page while trial mode is on."""
     trial = LiveState.trial_mode
     banner = rx.el.p(
@@ -25,14 +25,14 @@ def trial_mode_banner() -> rx.Component:
     return rx.el.div(rx.cond(trial.on, banner), role="status", class_name="kill-banner-place")
 
 
-def withheld_pages() -> rx.Component:
+def render_withheld_pages() -> rx.Component:
     """Render who would have been paged for an incident. The panel is left out if no page was withheld."""
     return rx.cond(
         LiveState.withheld,
-        panel(
+        render_panel(
             "Who would have been paged",
-            first_rows(LiveState.withheld, _withheld, SHOWN_PAGES),
-            muted(
+            render_first_rows(LiveState.withheld, _withheld, SHOWN_PAGES),
+            render_muted_text(
                 "Trial mode was on, so none of these pages was sent. "
                 f"Each step appears when it would have paged, for up to {MAX_RECORDED_ROUNDS} rounds."
             ),
@@ -42,4 +42,6 @@ def withheld_pages() -> rx.Component:
 
 
 def _withheld(row: WithheldRow) -> rx.Component:
-    return rx.el.li(rx.el.div(rx.el.p(rx.el.strong(row.who), " by ", row.how), muted(row.at, " · ", row.why)))
+    return rx.el.li(
+        rx.el.div(rx.el.p(rx.el.strong(row.who), " by ", row.how), render_muted_text(row.at, " · ", row.why))
+    )

@@ -7,12 +7,20 @@ from incident_commander.web.setup.saved import Provider
 from incident_commander.web.views.setup.model import ProviderView
 
 from ..components.browser import ScrollIntoView
-from ..components.commands import command
-from ..components.dialogs import dialog, opener
-from ..components.operator import choice, control_form, field, for_operators, hidden, problem, submit
-from ..components.panels import expandable, fact, muted, rows
+from ..components.commands import render_command
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.operator import (
+    render_choice_field,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_submit_button,
+    render_text_field,
+)
+from ..components.panels import render_expandable, render_fact, render_muted_text, render_rows
 from ..operator import OperatorState
-from .parts import IS_ADMIN, SECRET, button, result, step, trial
+from .parts import IS_ADMIN, SECRET, render_setup_step, render_step_button, render_step_result, render_step_test_form
 from .state import SetupState
 
 _VIEW = SetupState.view.model
@@ -22,71 +30,74 @@ _ANSWERS = (("", "Choose an answer"), ("yes", "Yes, include its text"), ("no", "
 _VARIABLES = "IC_AI=anthropic  # or aws, or openai\nIC_AI_MODEL=your-model\nIC_AI_API_KEY=your-key"
 
 
-def model() -> rx.Component:
+def render_model_step() -> rx.Component:
     """Render what a model is sent and what it costs, the form for each provider, and the test."""
     tests = (
-        trial("ai", "Test the model"),
-        rx.cond(_VIEW.uses_bedrock, trial("ai", "Test all AWS AI services", name="aws")),
+        render_step_test_form("ai", "Test the model"),
+        rx.cond(_VIEW.uses_bedrock, render_step_test_form("ai", "Test all AWS AI services", name="aws")),
     )
     buttons = rx.el.div(
         rx.cond(_VIEW.is_connected, rx.fragment(*tests)),
-        rx.cond(_VIEW.is_saved, opener("Disconnect", "disconnect-model", "quiet-button")),
+        rx.cond(_VIEW.is_saved, render_dialog_button("Disconnect", "disconnect-model", "quiet-button")),
         class_name="buttons",
     )
-    return step(
+    return render_setup_step(
         "ai",
         "A language model investigates every real incident, explains it, proposes a fix and answers your questions.",
-        rx.cond(_VIEW.is_connected, _connected(), _unconnected()),
+        rx.cond(_VIEW.is_connected, _render_connected_model(), _render_unconnected_model()),
         rx.cond(IS_ADMIN & (_VIEW.is_connected | _VIEW.is_saved), buttons),
-        muted(terms.WHAT_THE_TEST_DOES),
-        rx.el.div(rows(SetupState.progress, rx.el.li, ordered=True, class_name="test-progress"), role="log"),
-        result("ai"),
+        render_muted_text(terms.WHAT_THE_TEST_DOES),
+        rx.el.div(render_rows(SetupState.progress, rx.el.li, ordered=True, class_name="test-progress"), role="log"),
+        render_step_result("ai"),
         rx.cond(
             _HAS_NEWS, ScrollIntoView.create(key=f"{rx.Var.create(SetupState.progress).length()} {OperatorState.busy}")
         ),
-        expandable(
+        render_expandable(
             "Use environment variables instead",
             rx.el.p("Add this to ", rx.el.code(".env"), " and restart. It overrides what is saved here."),
-            command(_VARIABLES, label="Variables for a language model"),
+            render_command(_VARIABLES, label="Variables for a language model"),
         ),
     )
 
 
-def disconnect_dialog() -> rx.Component:
+def render_disconnect_dialog() -> rx.Component:
     """Render the dialog that asks for confirmation before the model is disconnected."""
-    return dialog(
+    return render_dialog(
         "disconnect-model",
         "Disconnect the model?",
         rx.el.p("Nothing more will be sent to the model, and its key will be deleted. The built-in diagnosis goes on."),
-        control_form(
-            problem("toast:disconnect model"),
-            submit("Disconnect", "toast:disconnect model", "danger"),
+        render_control_form(
+            render_control_error("toast:disconnect model"),
+            render_submit_button("Disconnect", "toast:disconnect model", "danger"),
             on_submit=SetupState.disconnect_model,
         ),
     )
 
 
-def _unconnected() -> rx.Component:
+def _render_unconnected_model() -> rx.Component:
     choose = rx.el.div(rx.el.h3("Choose a provider"), _providers())
     return rx.fragment(
         _terms(),
-        rx.cond(SetupState.ready & ~_VIEW.is_locked, for_operators(choose, to="connect a model", right="administer")),
+        rx.cond(
+            SetupState.ready & ~_VIEW.is_locked,
+            render_operator_controls(choose, to="connect a model", right="administer"),
+        ),
     )
 
 
-def _connected() -> rx.Component:
-    text_form = expandable("The model's text in messages", _text_form(), open=_VIEW.text_answer == "")
+def _render_connected_model() -> rx.Component:
+    text_form = render_expandable("The model's text in messages", _text_form(), open=_VIEW.text_answer == "")
     return rx.el.div(
-        expandable("What is sent, and what it costs", _terms(" ", _VIEW.price)),
+        render_expandable("What is sent, and what it costs", _terms(" ", _VIEW.price)),
         rx.cond(IS_ADMIN & ~_VIEW.is_text_locked, text_form),
-        rx.cond(IS_ADMIN & ~_VIEW.is_locked, expandable("Change the model", _providers())),
+        rx.cond(IS_ADMIN & ~_VIEW.is_locked, render_expandable("Change the model", _providers())),
     )
 
 
 def _terms(*price: str) -> rx.Component:
     return rx.el.dl(
-        fact("What is sent", terms.WHAT_IS_SENT),
-        fact("What it costs", rx.fragment(_VIEW.usage, *price)),
+        render_fact("What is sent", terms.WHAT_IS_SENT),
+        render_fact("What it costs", rx.fragment(_VIEW.usage, *price)),
         class_name="facts stacked",
     )
 
@@ -99,8 +110,8 @@ def _bedrock() -> rx.Component:
     return _provider(
         "aws",
         _VIEW.aws,
-        field("AWS region", "region", required=True, default_value=_VIEW.region),
-        muted("The server's own AWS credentials are used. They need the permission bedrock:InvokeModel."),
+        render_text_field("AWS region", "region", required=True, default_value=_VIEW.region),
+        render_muted_text("The server's own AWS credentials are used. They need the permission bedrock:InvokeModel."),
     )
 
 
@@ -110,8 +121,8 @@ def _anthropic() -> rx.Component:
         "anthropic",
         shown,
         _key_field("API key", shown),
-        field("Model", "model", required=True, default_value=shown.model, spell_check=False),
-        field("API URL", "url", required=True, default_value=shown.url, spell_check=False),
+        render_text_field("Model", "model", required=True, default_value=shown.model, spell_check=False),
+        render_text_field("API URL", "url", required=True, default_value=shown.url, spell_check=False),
     )
 
 
@@ -120,31 +131,33 @@ def _compatible() -> rx.Component:
     return _provider(
         "openai",
         shown,
-        field("API URL", "url", required=True, default_value=shown.url, placeholder=example, spell_check=False),
-        field("Model", "model", required=True, default_value=shown.model, spell_check=False),
+        render_text_field(
+            "API URL", "url", required=True, default_value=shown.url, placeholder=example, spell_check=False
+        ),
+        render_text_field("Model", "model", required=True, default_value=shown.model, spell_check=False),
         _key_field("API key (if the server needs one)", shown),
     )
 
 
 def _key_field(label: str, shown: ProviderView) -> rx.Component:
     kept = rx.cond(shown.has_key, "Leave empty to keep the key for the same URL", "")
-    return field(label, "key", wide=True, placeholder=kept, **SECRET)
+    return render_text_field(label, "key", wide=True, placeholder=kept, **SECRET)
 
 
 def _provider(provider: Provider, shown: ProviderView, *fields: rx.Component) -> rx.Component:
     """Render a provider's own form, so that a key that was typed for one provider is never submitted for another."""
     form = rx.el.form(
-        hidden("provider", provider),
+        render_hidden_field("provider", provider),
         *fields,
         rx.cond(~_VIEW.is_text_locked, _text_question()),
-        rx.el.div(button("Test and save", "save ai"), class_name="buttons wide"),
+        rx.el.div(render_step_button("Test and save", "save ai"), class_name="buttons wide"),
         on_submit=SetupState.connect_model,
         class_name="control-form",
         key=f"{SetupState.saves} {shown.url} {shown.model}",
     )
-    return expandable(
+    return render_expandable(
         terms.PROVIDERS[provider],
-        muted(shown.price),
+        render_muted_text(shown.price),
         rx.cond(shown.missing != "", rx.el.p(shown.missing, class_name="problem"), form),
         custom_attrs={"name": "provider"},
         data_provider=provider,
@@ -154,7 +167,7 @@ def _provider(provider: Provider, shown: ProviderView, *fields: rx.Component) ->
 def _text_form() -> rx.Component:
     return rx.el.form(
         _text_question(),
-        rx.el.div(submit("Save this answer", "save ai text", "secondary"), class_name="buttons wide"),
+        rx.el.div(render_submit_button("Save this answer", "save ai text", "secondary"), class_name="buttons wide"),
         on_submit=SetupState.choose_message_text,
         class_name="control-form",
     )
@@ -163,6 +176,6 @@ def _text_form() -> rx.Component:
 def _text_question() -> rx.Component:
     answer = _VIEW.text_answer
     return rx.fragment(
-        choice(terms.TEXT_QUESTION, "text", _ANSWERS, required=True, default_value=answer, key=answer),
-        muted(terms.TEXT_EXPLANATION),
+        render_choice_field(terms.TEXT_QUESTION, "text", _ANSWERS, required=True, default_value=answer, key=answer),
+        render_muted_text(terms.TEXT_EXPLANATION),
     )

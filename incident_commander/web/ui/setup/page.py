@@ -6,40 +6,40 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.views.setup.checklist import REQUIRED
 
 from ..components.browser import Every, OpenSection
-from ..components.chrome import page
-from ..components.commands import command
-from ..components.dialogs import opener
-from ..components.icons import icon
+from ..components.chrome import render_page
+from ..components.commands import render_command
+from ..components.dialogs import render_dialog_button
+from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN
-from ..components.panels import expandable
-from ..ops.connection import connection
+from ..components.panels import render_expandable
+from ..ops.connection import render_connection_status
 from . import connections, files, model, services
-from .parts import IS_ADMIN, STEPS, mark
+from .parts import IS_ADMIN, STEPS, render_step_icon
 from .state import SetupState
 
 LOOK_SECONDS = 2
 
 
-def setup() -> rx.Component:
+def render_setup_page() -> rx.Component:
     steps = rx.el.div(
         rx.el.p(SetupState.trouble, class_name="problem", role="alert"),
         rx.cond(SetupState.access_warning != "", _access_warning()),
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
-        connections.alerts(),
-        connections.metrics(),
-        model.model(),
-        connections.notifications(),
-        services.services(),
-        files.infrastructure(),
-        files.actions(),
+        connections.render_alerts_step(),
+        connections.render_metrics_step(),
+        model.render_model_step(),
+        connections.render_notifications_step(),
+        services.render_services_step(),
+        files.render_infrastructure_step(),
+        files.render_actions_step(),
         class_name="column",
     )
     content = rx.el.div(
         _checklist(),
         steps,
-        connections.dialogs(),
-        model.disconnect_dialog(),
-        services.correction_dialog(),
+        connections.render_delete_secret_dialogs(),
+        model.render_disconnect_dialog(),
+        services.render_correct_service_dialog(),
         rx.cond(
             SetupState.ready,
             rx.el.span(OpenSection.create(otherwise=SetupState.view.next_step), data_ready="", class_name="sr-only"),
@@ -48,7 +48,7 @@ def setup() -> rx.Component:
     )
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=SetupState.look.temporal)  # type: ignore[attr-defined]
-    return page(content, looking, current=SETUP_PATH, status=connection())
+    return render_page(content, looking, current=SETUP_PATH, status=render_connection_status())
 
 
 def _checklist() -> rx.Component:
@@ -58,14 +58,19 @@ def _checklist() -> rx.Component:
         rx.el.h1("Setup"),
         rx.el.p(progress, id="setup-progress", class_name="muted"),
         rx.el.progress(value=done, max=len(REQUIRED), aria_labelledby="setup-progress"),
-        rx.el.nav(*(rx.el.a(mark(name), title, href=f"#{name}") for name, title in STEPS.items()), aria_label="Steps"),
+        rx.el.nav(
+            *(rx.el.a(render_step_icon(name), title, href=f"#{name}") for name, title in STEPS.items()),
+            aria_label="Steps",
+        ),
         class_name="checklist",
     )
 
 
 def _access_warning() -> rx.Component:
     warning = rx.el.p(SetupState.access_warning)
-    return rx.el.div(icon("triangle-alert"), warning, id="access-warning", class_name="callout", data_tone="warn")
+    return rx.el.div(
+        render_icon("triangle-alert"), warning, id="access-warning", class_name="callout", data_tone="warn"
+    )
 
 
 def _sign_in() -> rx.Component:
@@ -75,23 +80,25 @@ def _sign_in() -> rx.Component:
             rx.el.code("Operator token:"),
             " in the terminal in which you first started the server. Sign in with your name and that token.",
         ),
-        expandable(
+        render_expandable(
             "I cannot find the token",
             rx.el.p("Run this in the folder in which the server runs. The new token replaces the old one."),
-            command(SetupState.program, " operator-token --new", label="Command that creates a new operator token"),
+            render_command(
+                SetupState.program, " operator-token --new", label="Command that creates a new operator token"
+            ),
         ),
     )
     configured = rx.el.p(
         "Sign in with an admin account, or with your name and the value of ", SetupState.token_origin, " of the server."
     )
     return rx.el.section(
-        rx.el.h2(icon("key-round"), "Sign in as an admin to test and save"),
+        rx.el.h2(render_icon("key-round"), "Sign in as an admin to test and save"),
         rx.cond(
             SIGNED_IN,
             rx.el.p("With your role, you can only view the status of each step. Ask an admin to make changes."),
             rx.fragment(
                 rx.cond(SetupState.token_origin != "", configured, created),
-                rx.el.div(opener("Sign in as an admin", "operator", "primary")),
+                rx.el.div(render_dialog_button("Sign in as an admin", "operator", "primary")),
             ),
         ),
         id="become-admin",

@@ -2,13 +2,13 @@
 
 import reflex as rx
 
-from incident_commander.web.views.setup.checklist import Configured, Step
+from incident_commander.web.views.setup.checklist import ChecklistStep, Configured
 
-from ..components.health import health_rows
-from ..components.help import help_link
-from ..components.icons import icon
-from ..components.operator import hidden, may, submit
-from ..components.panels import muted, rows
+from ..components.health import render_health_rows
+from ..components.help import render_help_link
+from ..components.icons import render_icon
+from ..components.operator import has_viewer_right, render_hidden_field, render_submit_button
+from ..components.panels import render_muted_text, render_rows
 from ..operator import OperatorState
 from .state import SetupState
 
@@ -30,36 +30,41 @@ _GUIDES = {
     "actions": "Read the policy guide.",
     "ai": "Read the model guide.",
 }
-IS_ADMIN = may("administer")
+IS_ADMIN = has_viewer_right("administer")
 SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
 """The attributes of a field for a secret."""
 
 
-def status_of(name: str) -> Step:
+def status_of(name: str) -> ChecklistStep:
     """Return the var with the status of a step."""
-    step: Step = getattr(SetupState.view, name)
+    step: ChecklistStep = getattr(SetupState.view, name)
     return step
 
 
-def mark(name: str) -> rx.Component:
+def render_step_icon(name: str) -> rx.Component:
     """Render the icon for a step's state, with a text alternative for screen readers."""
     state = status_of(name).state
-    sign = rx.match(state, ("done", icon("circle-check")), ("problem", icon("circle-alert")), icon("circle-dashed"))
+    sign = rx.match(
+        state,
+        ("done", render_icon("circle-check")),
+        ("problem", render_icon("circle-alert")),
+        render_icon("circle-dashed"),
+    )
     words = rx.match(state, ("done", "Done: "), ("problem", "Needs attention: "), "To do: ")
     return rx.el.span(sign, rx.el.span(words, class_name="sr-only"), class_name="step-mark", data_state=state)
 
 
-def step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
+def render_setup_step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
     """Render a step that shows its live status, and its content on request. Opening a step closes the others."""
     found = status_of(name)
     head = rx.el.summary(
-        rx.el.h2(mark(name), STEPS[name], id=f"{name}-title"),
+        rx.el.h2(render_step_icon(name), STEPS[name], id=f"{name}-title"),
         rx.cond(SetupState.ready, rx.el.span(found.status, class_name="step-status", data_state=found.state)),
     )
     body = rx.el.div(
-        muted(purpose, " ", help_link(_GUIDES[name], name)),
-        health_rows(found.rows),
-        rows(found.configured, _configured, class_name="configured"),
+        render_muted_text(purpose, " ", render_help_link(_GUIDES[name], name)),
+        render_health_rows(found.rows),
+        render_rows(found.configured, _render_read_only_setting, class_name="configured"),
         *content,
         class_name="step-body",
     )
@@ -71,31 +76,33 @@ def step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
     )
 
 
-def button(label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "secondary") -> rx.Component:
+def render_step_button(label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "secondary") -> rx.Component:
     """Render the button that submits a form of a step."""
-    return submit(label, control, kind, busy="Testing…")
+    return render_submit_button(label, control, kind, busy="Testing…")
 
 
-def trial(step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] | str = "") -> rx.Component:
+def render_step_test_form(
+    step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] | str = ""
+) -> rx.Component:
     """Render the form that runs a step's test, for admins."""
     form = rx.el.form(
-        hidden("step", step_name),
-        hidden("name", name),
+        render_hidden_field("step", step_name),
+        render_hidden_field("name", name),
         *fields,
-        button(label, f"test {step_name} {name}"),
+        render_step_button(label, f"test {step_name} {name}"),
         on_submit=SetupState.test,
         class_name="step-test",
     )
     return rx.cond(IS_ADMIN, form)
 
 
-def result(name: str) -> rx.Component:
+def render_step_result(name: str) -> rx.Component:
     """Render the result of a step's last test or change."""
     outcome, control = SetupState.outcome, OperatorState.told_by
     failed = (control.startswith(f"test {name} ") | control.startswith(f"save {name}")) & (OperatorState.problem != "")
     passed = rx.el.div(
         rx.el.p(outcome.summary, " ", rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href))),
-        health_rows(outcome.rows, with_state=name != "actions"),
+        render_health_rows(outcome.rows, with_state=name != "actions"),
     )
     return rx.el.div(
         rx.cond(failed, rx.el.p(OperatorState.problem, class_name="problem"), rx.cond(outcome.step == name, passed)),
@@ -104,6 +111,6 @@ def result(name: str) -> rx.Component:
     )
 
 
-def _configured(setting: Configured) -> rx.Component:
+def _render_read_only_setting(setting: Configured) -> rx.Component:
     value = rx.cond(setting.value != "", rx.fragment(": ", rx.el.code(setting.value)))
-    return rx.el.li(icon("lock"), rx.el.span("Read-only, set by ", setting.origin, value))
+    return rx.el.li(render_icon("lock"), rx.el.span("Read-only, set by ", setting.origin, value))

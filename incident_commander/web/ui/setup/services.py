@@ -4,13 +4,20 @@ import reflex as rx
 
 from incident_commander.web.setup.corrections import KINDS
 from incident_commander.web.views.setup.coverage import CONFIRMING
-from incident_commander.web.views.setup.services import ServiceRow
+from incident_commander.web.views.setup.services import SetupServiceRow
 
-from ..components.dialogs import dialog, opener
-from ..components.graph import service_graph
-from ..components.operator import choice, control_form, field, hidden, problem, submit
-from ..components.panels import expandable, muted, rows
-from .parts import IS_ADMIN, result, step
+from ..components.dialogs import render_dialog, render_dialog_button
+from ..components.graph import render_service_graph
+from ..components.operator import (
+    render_choice_field,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_submit_button,
+    render_text_field,
+)
+from ..components.panels import render_expandable, render_muted_text, render_rows
+from .parts import IS_ADMIN, render_setup_step, render_step_result
 from .state import SetupState
 
 _VIEW = SetupState.services
@@ -20,52 +27,56 @@ _CORRECTIONS = {
 }  # fmt: skip
 
 
-def services() -> rx.Component:
+def render_services_step() -> rx.Component:
     """Render the graph, the services, and the forms that confirm them and undo corrections."""
-    legend = muted("Calls go from left to right. A dashed line is an assumed call.")
+    legend = render_muted_text("Calls go from left to right. A dashed line is an assumed call.")
     assumed = (rx.el.input(type="checkbox", name="assumed"), "Also confirm the assumed calls, which were not observed")
-    confirm = control_form(
-        hidden("shown", _VIEW.shown),
+    confirm = render_control_form(
+        render_hidden_field("shown", _VIEW.shown),
         rx.cond(_VIEW.assumed > 0, rx.el.label(*assumed, class_name="tick")),
-        muted(CONFIRMING),
-        rx.el.div(submit("Confirm everything shown", "save services", "secondary"), class_name="wide"),
+        render_muted_text(CONFIRMING),
+        rx.el.div(render_submit_button("Confirm everything shown", "save services", "secondary"), class_name="wide"),
         on_submit=SetupState.change_services,
     )
-    saved = rx.el.ul(_saved("All items", ""), rx.foreach(_VIEW.saved, lambda c: _saved(c, c)), class_name="channels")
-    return step(
+    saved = rx.el.ul(
+        _render_saved_correction("All items", ""),
+        rx.foreach(_VIEW.saved, lambda c: _render_saved_correction(c, c)),
+        class_name="channels",
+    )
+    return render_setup_step(
         "services",
         "The agents follow the calls between your services to find the root cause. Check that they are right.",
-        rx.cond(_VIEW.graph.nodes, rx.el.div(service_graph(_VIEW.graph), legend, class_name="drawing")),
-        rows(_VIEW.services, _service, class_name="rows service-rows"),
-        rows(_VIEW.others, rx.el.li, class_name="service-facts"),
+        rx.cond(_VIEW.graph.nodes, rx.el.div(render_service_graph(_VIEW.graph), legend, class_name="drawing")),
+        render_rows(_VIEW.services, _service, class_name="rows service-rows"),
+        render_rows(_VIEW.others, rx.el.li, class_name="service-facts"),
         _reasons("Why these names are ignored", _VIEW.ignored),
         rx.cond(IS_ADMIN & (_VIEW.shown != ""), confirm),
-        rx.cond(_VIEW.saved, expandable("Saved corrections and confirmed items", saved)),
-        result("services"),
+        rx.cond(_VIEW.saved, render_expandable("Saved corrections and confirmed items", saved)),
+        render_step_result("services"),
     )
 
 
-def correction_dialog() -> rx.Component:
+def render_correct_service_dialog() -> rx.Component:
     names = rx.foreach(_VIEW.services, lambda row: rx.el.option(value=row.name))
-    form = control_form(
-        field("Service", "service", required=True),
-        choice("Correction", "about", _CORRECTIONS.items()),
-        field("Other service, machine or kind", "value", list="names"),
+    form = render_control_form(
+        render_text_field("Service", "service", required=True),
+        render_choice_field("Correction", "about", _CORRECTIONS.items()),
+        render_text_field("Other service, machine or kind", "value", list="names"),
         rx.el.datalist(names, *(rx.el.option(value=kind) for kind in KINDS), id="names"),
-        muted(CONFIRMING),
-        problem("toast:correct"),
-        submit("Save", "toast:correct"),
+        render_muted_text(CONFIRMING),
+        render_control_error("toast:correct"),
+        render_submit_button("Save", "toast:correct"),
         on_submit=SetupState.change_services,
         reset=False,
     )
-    return dialog("correct", "Correct a service", form, kind="correction")
+    return render_dialog("correct", "Correct a service", form, kind="correction")
 
 
-def _service(row: ServiceRow) -> rx.Component:
+def _service(row: SetupServiceRow) -> rx.Component:
     return rx.el.li(
-        rx.cond(IS_ADMIN, opener("Edit", "correct", "quiet-button", service=row.name, value="")),
+        rx.cond(IS_ADMIN, render_dialog_button("Edit", "correct", "quiet-button", service=row.name, value="")),
         rx.el.p(rx.el.strong(row.name), " ", rx.el.span(row.kind, class_name="muted")),
-        rows(row.facts, rx.el.li, class_name="service-facts"),
+        render_rows(row.facts, rx.el.li, class_name="service-facts"),
         _reasons("Reasons", row.reasons),
         data_service=row.name,
         key=row.name,
@@ -73,10 +84,10 @@ def _service(row: ServiceRow) -> rx.Component:
 
 
 def _reasons(title: str, reasons: tuple[str, ...]) -> rx.Component:
-    return rx.cond(reasons, expandable(title, rows(reasons, rx.el.li, class_name="service-facts")))
+    return rx.cond(reasons, render_expandable(title, render_rows(reasons, rx.el.li, class_name="service-facts")))
 
 
-def _saved(sentence: str, correction: str) -> rx.Component:
+def _render_saved_correction(sentence: str, correction: str) -> rx.Component:
     undo = rx.el.button("Undo", type="submit", class_name="quiet-button", aria_label=f"Undo: {sentence}")
-    form = rx.el.form(hidden("undo", correction), undo, on_submit=SetupState.change_services)
+    form = rx.el.form(render_hidden_field("undo", correction), undo, on_submit=SetupState.change_services)
     return rx.el.li(rx.el.div(sentence), rx.cond(IS_ADMIN, form))

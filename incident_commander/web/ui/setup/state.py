@@ -9,28 +9,28 @@ import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.core.access.bind import is_loopback
-from incident_commander.core.access.open_reading import is_open_by_default, reading_row
+from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
 from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import DatabaseClosed
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.pager_testing import Tested
 from incident_commander.web.setup import snippets
-from incident_commander.web.setup.checks import Discovery
-from incident_commander.web.setup.corrections import digest_of, file_of, unconfirmed
-from incident_commander.web.setup.entries import correction_entry
+from incident_commander.web.setup.checks import SourceDiscovery
+from incident_commander.web.setup.corrections import get_file_topology, hash_unconfirmed_claims, list_unconfirmed_claims
+from incident_commander.web.setup.entries import validate_correction_entry
 from incident_commander.web.setup.model_entry import ModelForm
-from incident_commander.web.setup.model_terms import text_choice
-from incident_commander.web.setup.origins import origin_of, program
+from incident_commander.web.setup.model_terms import describe_model_text_choice
+from incident_commander.web.setup.origins import describe_setting_origin, find_program_command
 from incident_commander.web.setup.service import Setup
 from incident_commander.web.views.operations import Operations
-from incident_commander.web.views.pages.address import LONGEST, incident_href
-from incident_commander.web.views.setup.checklist import SetupView, setup_view
-from incident_commander.web.views.setup.services import ServicesView, services_view
+from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH, build_incident_href
+from incident_commander.web.views.setup.checklist import SetupView, build_setup_view
+from incident_commander.web.views.setup.services import SetupServicesView, build_services_step_view
 
-from ..hosting.links import server_url
-from ..operator import OperatorState, act, for_viewer, sentence
-from ..services import NotRunning, access, running
+from ..hosting.links import find_server_url
+from ..operator import OperatorState, capitalise_first_letter, localise_for_viewer, run_control
+from ..services import NotRunning, get_access_service, get_running_services
 
 Form = dict[str, str]
 _DECISIONS = {
@@ -64,7 +64,7 @@ class SetupState(OperatorState):
     ready: bool = False
     trouble: str = ""
     view: SetupView = SetupView()
-    services: ServicesView = ServicesView()
+    services: SetupServicesView = SetupServicesView()
     outcome: SetupResult = SetupResult()
     saves: int = 0
     progress: list[str] = []
@@ -80,17 +80,17 @@ class SetupState(OperatorState):
     @rx.event()
     def enter(self) -> None:
         """Generate the configuration snippets, and determine how an admin signs in."""
-        settings = access().identity.settings
-        self.origin, self.program, self.outcome = server_url(self.router), program(), SetupResult()
+        settings = get_access_service().identity.settings
+        self.origin, self.program, self.outcome = find_server_url(self.router), find_program_command(), SetupResult()
         self.progress = []
-        self.token_origin = origin_of("operator_token") if settings.operator_token else ""
+        self.token_origin = describe_setting_origin("operator_token") if settings.operator_token else ""
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
-        warning = sentence(reading_row(settings).detail).replace("`", '"')
+        warning = capitalise_first_letter(check_visitor_access(settings).detail).replace("`", '"')
         self.access_warning = f"{warning}." if is_open_by_default(settings) else ""
         with_secret = bool(settings.alert_secrets)
-        self.alertmanager = snippets.alertmanager_config(self.origin, with_secret=with_secret)
-        self.prometheus = snippets.prometheus_config(self.origin, with_secret=with_secret)
-        self.curl = snippets.curl_command(self.origin, with_secret=with_secret)
+        self.alertmanager = snippets.build_alertmanager_snippet(self.origin, with_secret=with_secret)
+        self.prometheus = snippets.build_prometheus_snippet(self.origin, with_secret=with_secret)
+        self.curl = snippets.build_curl_command(self.origin, with_secret=with_secret)
 
     @rx.event()
     async def look(self) -> None:
@@ -99,8 +99,8 @@ class SetupState(OperatorState):
 
     @rx.event(background=True)
     async def test(self, form: Form) -> None:
-        step = _field(form, "step")[:LONGEST]
-        control = f"test {step} {_field(form, 'name')[:LONGEST]}"
+        step = _field(form, "step")[:MAX_PARAMETER_LENGTH]
+        control = f"test {step} {_field(form, 'name')[:MAX_PARAMETER_LENGTH]}"
         await _apply(self, step, control, partial(_test, step, form, partial(_report, self)))
 
     @rx.event(background=True)
@@ -130,7 +130,7 @@ class SetupState(OperatorState):
 
         async def change(setup: Setup, by: str) -> SetupResult:
             await setup.changes.choose_message_text(by, _text_answer(form))
-            return SetupResult(summary=text_choice(_text_answer(form)))
+            return SetupResult(summary=describe_model_text_choice(_text_answer(form)))
 
         await _apply(self, "ai", "save ai text", change)
 
@@ -182,10 +182,10 @@ class SetupState(OperatorState):
 
     async def _read(self) -> None:
         try:
-            view = for_viewer(self, await setup_view(running().operations))
-            services = await asyncio.to_thread(services_view, running().operations.setup)
+            view = localise_for_viewer(self, await build_setup_view(get_running_services().operations))
+            services = await asyncio.to_thread(build_services_step_view, get_running_services().operations.setup)
         except NotRunning as error:
-            self.trouble = text.as_sentence(str(error))
+            self.trouble = text.format_clause_as_sentence(str(error))
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
@@ -204,12 +204,12 @@ async def _apply(
         outcome = await work(operations.setup, by)
         await operations.setup.connections.reload()
         async with state:
-            state.outcome = for_viewer(state, outcome.updated({"step": step}))
+            state.outcome = localise_for_viewer(state, outcome.updated({"step": step}))
             state.saves += control.startswith("save")
             await state._read()
         return ""
 
-    await act(state, control, run)
+    await run_control(state, control, run)
 
 
 async def _report(state: SetupState, progress: str) -> None:
@@ -225,7 +225,7 @@ def _text_answer(form: Form) -> bool:
 
 def _notification_row(result: Tested) -> HealthRow:
     if result.failure:
-        return HealthRow(name=result.channel, state="down", detail=text.as_sentence(result.failure))
+        return HealthRow(name=result.channel, state="down", detail=text.format_clause_as_sentence(result.failure))
     detail = result.notice if result.report else "It accepted the test notification."
     return HealthRow(name=result.channel, state="degraded" if result.report == "missing" else "ok", detail=detail)
 
@@ -234,18 +234,18 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
     match step:
         case "alerts":
             summary = "The test alert opened an incident, which was closed again. Nobody was notified."
-            return SetupResult(summary=summary, href=incident_href(await setup.test_alerts(by)))
+            return SetupResult(summary=summary, href=build_incident_href(await setup.test_alerts(by)))
         case "metrics":
-            return _discovered(await setup.test_metrics())
+            return _summarise_discovery(await setup.test_metrics())
         case "notifications":
             rows = tuple(map(_notification_row, await setup.test_notifications(by, _field(form, "name"))))
-            return _checked(rows, "No channel is set up to receive all notifications.")
+            return _summarise_tests(rows, "No channel is set up to receive all notifications.")
         case "infrastructure":
-            return _checked(await setup.test_infrastructure(), "No cluster or AWS account is configured yet.")
+            return _summarise_tests(await setup.test_infrastructure(), "No cluster or AWS account is configured yet.")
         case "actions":
             return await _decisions(setup, _field(form, "service").strip())
         case "ai" if _field(form, "name") == "aws":
-            return _checked(await setup.test_aws_ai_services(), "Amazon Bedrock is not connected.")
+            return _summarise_tests(await setup.test_aws_ai_services(), "Amazon Bedrock is not connected.")
         case "ai":
             checked = await setup.test_model(report)
             if checked.state == "down":
@@ -258,25 +258,25 @@ async def _change_services(form: Form, setup: Setup, by: str) -> SetupResult:
     coverage = setup.latest.coverage
     if "about" in form:
         name, about, value = (_field(form, name) for name in ("service", "about", "value"))
-        claims = [correction_entry(name, about, value, coverage, file_of(setup.connections.sources))]
+        claims = [validate_correction_entry(name, about, value, coverage, get_file_topology(setup.connections.sources))]
     elif "undo" in form:
         await setup.changes.undo(by, _field(form, "undo"))
         return SetupResult(summary="The change is undone.")
-    elif _field(form, "shown") != digest_of(coverage):
+    elif _field(form, "shown") != hash_unconfirmed_claims(coverage):
         raise ValueError("The services have changed since they were shown. Review them and confirm again.")
-    elif not (claims := unconfirmed(coverage, assumed=bool(form.get("assumed")))):
+    elif not (claims := list_unconfirmed_claims(coverage, assumed=bool(form.get("assumed")))):
         raise ValueError("Only assumed calls are left. To confirm them, select the checkbox.")
     await setup.changes.state(by, claims)
     return SetupResult(summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.")
 
 
-def _discovered(found: Discovery) -> SetupResult:
+def _summarise_discovery(found: SourceDiscovery) -> SetupResult:
     if not found.rows:
         raise ValueError("No metrics are connected yet.")
     return SetupResult(summary=found.summary, rows=tuple(row for row in found.rows if row.state != "ok"))
 
 
-def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
+def _summarise_tests(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
     if not rows:
         raise ValueError(if_empty)
     tested = [row for row in rows if not row.unproven]
@@ -288,11 +288,15 @@ def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
 
 
 async def _decisions(setup: Setup, service: str) -> SetupResult:
-    if not 0 < len(service) <= LONGEST:
-        raise ValueError(f"Enter the name of a service, with at most {LONGEST} characters.")
+    if not 0 < len(service) <= MAX_PARAMETER_LENGTH:
+        raise ValueError(f"Enter the name of a service, with at most {MAX_PARAMETER_LENGTH} characters.")
     decided = await setup.test_actions(ServiceName(service))
     rows = tuple(
-        HealthRow(name=name, state="off", detail=f"{sentence(', '.join(map(text.words, decided[key])))}. {note}")
+        HealthRow(
+            name=name,
+            state="off",
+            detail=f"{capitalise_first_letter(', '.join(map(text.format_identifier, decided[key])))}. {note}",
+        )
         for key, (name, note) in _DECISIONS.items()
         if key in decided
     )

@@ -14,7 +14,7 @@ Place = Literal["recording", "own", "live"]
 """What the page shows: a recording, the viewer's own run with injected faults, or the faults in the live agents."""
 
 
-def tab_label(tab: Tab) -> str:
+def format_tab_label(tab: Tab) -> str:
     """Return the title of a tab. For example, `what-if` becomes `What if`."""
     if tab == "services":
         return "AI services"

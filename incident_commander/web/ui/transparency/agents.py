@@ -8,17 +8,17 @@ from reflex.event import EventSpec
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
-from incident_commander.core.texts.wording import sentence
+from incident_commander.core.texts.wording import format_as_label
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS, FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.web.views.incident.rounds import tolerance_text
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.web.views.incident.rounds import describe_fault_tolerance
 
 HONEST, ABSENT = "honest", "absent"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)
 """The options for an agent."""
 
 
-class AgentRow(Value):
+class AgentFaultRow(Value):
     """One agent and its fault. `fault` is HONEST or the name of a fault, and `does` describes that choice."""
 
     voter: str
@@ -31,10 +31,12 @@ class NoSuchFault(ValueError):
     """Raised when an agent or fault does not exist. The message lists the valid names."""
 
 
-def agent_rows(chosen: Mapping[Voter, str]) -> list[AgentRow]:
+def build_agent_fault_rows(chosen: Mapping[Voter, str]) -> list[AgentFaultRow]:
     """Return the five agents with the options chosen for them."""
     return [
-        AgentRow(voter=voter, label=sentence(voter), fault=chosen.get(voter, HONEST), does=_does(chosen.get(voter)))
+        AgentFaultRow(
+            voter=voter, label=format_as_label(voter), fault=chosen.get(voter, HONEST), does=_does(chosen.get(voter))
+        )
         for voter in VOTERS
     ]
 
@@ -45,8 +47,8 @@ def _does(chosen: str | None) -> str:
     return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes on its own evidence")
 
 
-def agent_fields(
-    agents: Sequence[AgentRow],
+def render_agent_fault_fields(
+    agents: Sequence[AgentFaultRow],
     options: Iterable[tuple[str, str]],
     choose: Callable[[str, str], EventSpec],
     *,
@@ -64,7 +66,7 @@ def agent_fields(
             show the new values.
     """
 
-    def field(row: AgentRow) -> rx.Component:
+    def field(row: AgentFaultRow) -> rx.Component:
         field_id = f"{prefix}-{row.voter}"
         return rx.el.li(
             rx.el.label(row.label, html_for=field_id),
@@ -87,7 +89,7 @@ def agent_fields(
     )
 
 
-def voter_named(name: object) -> Voter:
+def parse_voter_name(name: object) -> Voter:
     """Return the voter with that name.
 
     Raises:
@@ -99,7 +101,7 @@ def voter_named(name: object) -> Voter:
     return found
 
 
-def fault_named(name: object) -> VoterFault | None:
+def parse_voter_fault(name: object) -> VoterFault | None:
     """Return the fault with that name, or None for HONEST.
 
     Raises:
@@ -113,12 +115,12 @@ def fault_named(name: object) -> VoterFault | None:
     return found
 
 
-def bearing(faulty: int, counted_by: QuorumRule | None = None) -> str:
+def describe_faulty_agents_effect(faulty: int, counted_by: QuorumRule | None = None) -> str:
     """Describe how the given number of faulty agents affects a decision."""
-    line = counted_by or rule()
+    line = counted_by or load_quorum_rule()
     if not faulty:
         return f"All {line.n} agents are honest. A plan needs {line.required} votes."
-    said, honest = tolerance_text(line, faulty), line.n - faulty
+    said, honest = describe_fault_tolerance(line, faulty), line.n - faulty
     if faulty <= line.f:
         return f"{said} The {honest} honest agents can still decide."
     return (

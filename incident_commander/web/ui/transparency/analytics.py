@@ -7,49 +7,61 @@ from incident_commander.web.views.recording.analytics import (
     AgreementRow,
     CurveView,
     DurationRow,
-    FigureRow,
+    RunFigureRow,
     SignalRow,
 )
 
-from ..components.badges import provenance, source_note
-from ..components.charts import chart
-from ..components.panels import columns, empty, expandable, fact, folded_panel, panel, scrollable, table
+from ..components.badges import render_provenance, render_source_note
+from ..components.charts import render_chart
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_expandable,
+    render_fact,
+    render_folded_panel,
+    render_panel,
+    render_scrollable,
+    render_table,
+)
 from .evidence import HOW_CHECKED, WEIGHTS
 from .state import TransparencyState
 
 
-def analytics() -> rx.Component:
+def render_analytics_tab() -> rx.Component:
     return rx.fragment(
         rx.el.dl(rx.foreach(TransparencyState.analytics.figures, _figure), class_name="figures run-figures"),
-        columns([_impact(), _signals()], [_durations(), _agreement(), _predictions()]),
+        render_columns([_impact(), _signals()], [_durations(), _agreement(), _predictions()]),
     )
 
 
-def _figure(row: FigureRow) -> rx.Component:
+def _figure(row: RunFigureRow) -> rx.Component:
     return rx.el.div(
         rx.el.dt(row.name),
         rx.el.dd(row.text, class_name="figure-value"),
-        rx.el.dd(expandable("Basis", rx.el.p(row.note), provenance(row.kind, row.source)), class_name="figure-note"),
+        rx.el.dd(
+            render_expandable("Basis", rx.el.p(row.note), render_provenance(row.kind, row.source)),
+            class_name="figure-note",
+        ),
     )
 
 
 def _impact() -> rx.Component:
     shown = TransparencyState.analytics.impact
-    return panel(
+    return render_panel(
         "Impact",
         rx.cond(
             shown.curves,
             rx.el.div(
-                chart(TransparencyState.impact),
+                render_chart(TransparencyState.impact),
                 rx.el.dl(rx.foreach(shown.curves, _curve), class_name="facts"),
                 rx.el.p("Saved compared with the simulated engineer: ", rx.el.strong(shown.saved), class_name="saved"),
-                expandable(
+                render_expandable(
                     "Assumed prices",
                     rx.el.ul(rx.foreach(shown.prices, rx.el.li), class_name="why"),
-                    provenance("assumed", "demo/simulator/assumptions.toml"),
+                    render_provenance("assumed", "demo/simulator/assumptions.toml"),
                 ),
             ),
-            empty("The recording has no prices, so no cost can be shown."),
+            render_empty_state("The recording has no prices, so no cost can be shown."),
         ),
         name="impact",
     )
@@ -61,12 +73,12 @@ def _curve(row: CurveView) -> rx.Component:
 
 def _durations() -> rx.Component:
     shown = TransparencyState.analytics
-    return folded_panel(
+    return render_folded_panel(
         "Time by stage",
         rx.cond(
             shown.durations,
-            scrollable(
-                table(
+            render_scrollable(
+                render_table(
                     ("Stage", "Simulated time", "Computing time"),
                     shown.durations,
                     _duration,
@@ -81,9 +93,9 @@ def _durations() -> rx.Component:
                 panel_name="durations",
                 class_name="table bars",
             ),
-            empty("No stage ran."),
+            render_empty_state("No stage ran."),
         ),
-        source_note(
+        render_source_note(
             "assumed",
             "demo/simulator/assumptions.toml",
             "The simulated durations are assumptions, except for execution and verification.",
@@ -107,7 +119,7 @@ def _bar(share: float, tone: str) -> rx.Component:
 
 def _signals() -> rx.Component:
     shown = TransparencyState.analytics
-    return folded_panel(
+    return render_folded_panel(
         "Evidence by kind of telemetry",
         rx.cond(
             shown.signals,
@@ -120,7 +132,7 @@ def _signals() -> rx.Component:
                 rx.el.p(WEIGHTS, class_name="read"),
                 rx.el.ul(rx.foreach(shown.signals, _signal), class_name="signals"),
             ),
-            empty("There was no evidence."),
+            render_empty_state("There was no evidence."),
         ),
         name="signals",
     )
@@ -149,7 +161,7 @@ def _signal(row: SignalRow) -> rx.Component:
 
 def _agreement() -> rx.Component:
     shown = TransparencyState.analytics
-    return folded_panel(
+    return render_folded_panel(
         "Agreement between agents",
         rx.cond(
             shown.agreement,
@@ -157,8 +169,8 @@ def _agreement() -> rx.Component:
                 rx.el.p(
                     rx.el.strong(shown.agreed), ". A value of 1 means that two agents gave every plan the same score."
                 ),
-                scrollable(
-                    table(
+                render_scrollable(
+                    render_table(
                         (rx.el.td(), rx.foreach(shown.voters, lambda voter: rx.el.th(rx.el.span(voter), scope="col"))),
                         shown.agreement,
                         _voter,
@@ -168,7 +180,7 @@ def _agreement() -> rx.Component:
                 ),
                 rx.el.p("Underlined pairs voted for the same plan.", class_name="note"),
             ),
-            empty("There was no vote."),
+            render_empty_state("There was no vote."),
         ),
         name="agreement",
     )
@@ -190,12 +202,12 @@ def _cell(cell: AgreementCell) -> rx.Component:
 
 def _predictions() -> rx.Component:
     shown = TransparencyState.analytics
-    return folded_panel(
+    return render_folded_panel(
         "Predictions",
         rx.el.dl(
-            fact("Came true", rx.el.strong(shown.hits)),
-            fact("Did not come true", rx.el.strong(shown.misses)),
-            fact("Could not be checked", rx.el.strong(shown.unscored)),
+            render_fact("Came true", rx.el.strong(shown.hits)),
+            render_fact("Did not come true", rx.el.strong(shown.misses)),
+            render_fact("Could not be checked", rx.el.strong(shown.unscored)),
             class_name="facts",
         ),
         rx.el.p(HOW_CHECKED, class_name="note"),

@@ -1,12 +1,12 @@
 """Builds the charts of /transparency from a recording's data."""
 
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.web.views.recording.analytics import ImpactView
 from incident_commander.web.views.recording.calibration import HeldView
 from incident_commander.web.views.recording.traces import TraceView
 
-from ..components.charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, Tone, draw
+from ..components.charts import HEIGHT, WIDTH, ChartRow, ChartSeries, ChartView, SvgCurve, Tick, Tone, draw_line_chart
 
 _TONES: dict[str, Tone] = {"ours": "ours", "human": "human", "nobody": "nobody"}
 
@@ -15,18 +15,18 @@ def draw_trace(claim: str, trace: TraceView) -> ChartView:
     """Build the chart of a metric, including the reference level that the metric is compared with."""
     known = [value for value in trace.values if value is not None]
     extremes = ", ".join(
-        f"{name} {text.quantity(value, trace.unit)}"
+        f"{name} {text.format_quantity(value, trace.unit)}"
         for name, value in (("lowest", min(known)), ("highest", max(known)))
         if known
     )
-    level = text.quantity(trace.level, trace.unit)
-    return draw(
+    level = text.format_quantity(trace.level, trace.unit)
+    return draw_line_chart(
         f"trace-{claim.replace('.', '-')}",
-        f"{trace.title}, from {local_time(trace.start)}",
+        f"{trace.title}, from {format_local_time(trace.start)}",
         f"{trace.title}: {extremes or 'no sample'}; {trace.level_name} {level}",
         (
-            Series(name=trace.title, tone="ours", values=trace.values),
-            Series(name=f"{trace.level_name}: {level}", tone="limit", values=(trace.level,) * len(trace.values)),
+            ChartSeries(name=trace.title, tone="ours", values=trace.values),
+            ChartSeries(name=f"{trace.level_name}: {level}", tone="limit", values=(trace.level,) * len(trace.values)),
         ),
         interval_seconds=trace.interval_seconds,
         unit=trace.unit,
@@ -43,12 +43,12 @@ def draw_impact(impact: ImpactView) -> ChartView:
         moments.append((impact.alerted_seconds, "first alert", "plain"))
     if impact.acted_seconds is not None:
         moments.append((impact.acted_seconds, "action", "ours"))
-    since = f"since {local_time(impact.start)}" if impact.start else ""
-    return draw(
+    since = f"since {format_local_time(impact.start)}" if impact.start else ""
+    return draw_line_chart(
         "impact",
         f"Cost to customers {since}",
         "; ".join(f"{curve.name} {curve.total}, {curve.well}" for curve in impact.curves),
-        tuple(Series(name=curve.name, tone=_TONES[curve.tone], values=curve.usd) for curve in impact.curves),
+        tuple(ChartSeries(name=curve.name, tone=_TONES[curve.tone], values=curve.usd) for curve in impact.curves),
         interval_seconds=impact.interval_seconds,
         unit="USD",
         marks=moments,
@@ -67,10 +67,10 @@ def draw_reliability(held: HeldView) -> ChartView:
         summary="; ".join(f"stated {band.stated_text}, came true {band.true_text}" for band in held.bands),
         axis="Stated",
         curves=(
-            Curve(name="came true", tone="ours", path="M" + "L".join(points), area=""),
-            Curve(name="perfect calibration", tone="limit", path=f"M0 {HEIGHT:g}L{WIDTH:g} 0", area=""),
+            SvgCurve(name="came true", tone="ours", path="M" + "L".join(points), area=""),
+            SvgCurve(name="perfect calibration", tone="limit", path=f"M0 {HEIGHT:g}L{WIDTH:g} 0", area=""),
         ),
         time_ticks=ticks,
         value_ticks=ticks,
-        rows=tuple(Row(time=band.text, cells=(band.true_text, band.stated_text)) for band in held.bands),
+        rows=tuple(ChartRow(time=band.text, cells=(band.true_text, band.stated_text)) for band in held.bands),
     )

@@ -4,30 +4,38 @@ import reflex as rx
 
 from incident_commander.web.views.recording.communication import MessageRow
 
-from ..components.badges import chip
-from ..components.panels import columns, empty, expandable, folded_panel, line, panel, rows
-from ..components.postmortem import document
-from .evidence import produced_by
+from ..components.badges import render_chip
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_expandable,
+    render_expandable_line,
+    render_folded_panel,
+    render_panel,
+    render_rows,
+)
+from ..components.postmortem import render_postmortem_document
+from .evidence import render_claim_producer
 from .state import TransparencyState
 
 
-def communication() -> rx.Component:
+def render_communication_tab() -> rx.Component:
     """Render the messages in order, with the postmortem next to them."""
-    return columns([_messages()], [_postmortem()])
+    return render_columns([_messages()], [_postmortem()])
 
 
 def _messages() -> rx.Component:
     shown = TransparencyState.communication
-    return panel(
+    return render_panel(
         "Messages",
-        rows(
+        render_rows(
             shown.messages,
             _message,
-            empty("No alert fired, so there are no messages."),
+            render_empty_state("No alert fired, so there are no messages."),
             ordered=True,
             class_name="rows messages",
         ),
-        expandable("How the messages are written", produced_by(shown.producer)),
+        render_expandable("How the messages are written", render_claim_producer(shown.producer)),
         name="messages",
         aside=rx.el.span(shown.summary, class_name="muted"),
     )
@@ -35,7 +43,7 @@ def _messages() -> rx.Component:
 
 def _message(row: MessageRow) -> rx.Component:
     return rx.el.li(
-        line(
+        render_expandable_line(
             [rx.el.time(row.at, class_name="muted"), rx.el.strong(row.subject)],
             rx.el.p(
                 rx.el.span(row.after, " after detection"),
@@ -45,7 +53,7 @@ def _message(row: MessageRow) -> rx.Component:
             ),
             rx.el.p(row.body, class_name="message-body"),
             rx.el.p(
-                chip(rx.cond(row.sent, "Sent", rx.cond(row.failed, "Not delivered", "Timeline only"))),
+                render_chip(rx.cond(row.sent, "Sent", rx.cond(row.failed, "Not delivered", "Timeline only"))),
                 rx.el.span(row.channel),
                 class_name="row-meta",
                 data_bad=row.failed,
@@ -55,12 +63,14 @@ def _message(row: MessageRow) -> rx.Component:
 
 
 def _postmortem() -> rx.Component:
-    return folded_panel(
+    return render_folded_panel(
         "Postmortem",
         rx.cond(
             TransparencyState.postmortem != "",
-            document(TransparencyState.postmortem, TransparencyState.figure, TransparencyState.postmortem_after),
-            empty("No postmortem was written for this run."),
+            render_postmortem_document(
+                TransparencyState.postmortem, TransparencyState.figure, TransparencyState.postmortem_after
+            ),
+            render_empty_state("No postmortem was written for this run."),
         ),
         name="postmortem",
         note="Generated from the ledger",

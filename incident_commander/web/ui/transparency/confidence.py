@@ -5,29 +5,45 @@ import reflex as rx
 from incident_commander.web.views.recording.calibration import HeldRow
 from incident_commander.web.views.recording.confidence import ForecastRow, LikelihoodRow, SurenessRow
 
-from ..components.badges import chip
-from ..components.charts import chart
-from ..components.decision import gap, prediction
-from ..components.panels import columns, empty, expandable, fact, folded_panel, muted, panel, rows, scrollable, table
+from ..components.badges import render_chip
+from ..components.charts import render_chart
+from ..components.decision import render_gap, render_prediction
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_expandable,
+    render_fact,
+    render_folded_panel,
+    render_muted_text,
+    render_panel,
+    render_rows,
+    render_scrollable,
+    render_table,
+)
 from .evidence import HOW_CHECKED
 from .state import TransparencyState
 
 
-def confidence() -> rx.Component:
-    return columns([_causes(), _doubts(), _gaps(), _held()], [_truth(), _agents(), _forecasts()])
+def render_confidence_tab() -> rx.Component:
+    return render_columns([_causes(), _doubts(), _gaps(), _held()], [_truth(), _agents(), _forecasts()])
 
 
 def _causes() -> rx.Component:
     shown = TransparencyState.confidence
-    return panel(
+    return render_panel(
         "Probability of each cause",
-        rows(shown.hypotheses, _likelihood, empty("The agents found no possible cause."), class_name="likelihoods"),
+        render_rows(
+            shown.hypotheses,
+            _likelihood,
+            render_empty_state("The agents found no possible cause."),
+            class_name="likelihoods",
+        ),
         rx.el.dl(
-            fact("Another cause, or none", shown.rest),
-            rx.cond(shown.margin != "", fact("Leading cause", shown.margin)),
+            render_fact("Another cause, or none", shown.rest),
+            rx.cond(shown.margin != "", render_fact("Leading cause", shown.margin)),
             class_name="facts stacked",
         ),
-        expandable(
+        render_expandable(
             "How the probabilities are computed and judged",
             rx.el.p("These are posterior probabilities, computed from the weights of the evidence. ", shown.rule),
         ),
@@ -40,8 +56,8 @@ def _likelihood(row: LikelihoodRow) -> rx.Component:
     return rx.el.li(
         rx.el.span(
             row.text,
-            rx.cond(row.leading, chip("Diagnosed")),
-            rx.cond(row.true, chip("True cause", "met", "status")),
+            rx.cond(row.leading, render_chip("Diagnosed")),
+            rx.cond(row.true, render_chip("True cause", "met", "status")),
             class_name="likelihood-text",
         ),
         rx.el.span(class_name="share-bar", style={"--share": f"{row.probability}"}, aria_hidden="true"),
@@ -51,7 +67,7 @@ def _likelihood(row: LikelihoodRow) -> rx.Component:
 
 
 def _agents() -> rx.Component:
-    return folded_panel(
+    return render_folded_panel(
         "Confidence of each agent",
         rx.el.ul(rx.foreach(TransparencyState.confidence.agents, _sureness), class_name="sureness"),
         name="sureness",
@@ -70,16 +86,16 @@ def _sureness(row: SurenessRow) -> rx.Component:
 def _forecasts() -> rx.Component:
     shown = TransparencyState.confidence
     scored = shown.calibration
-    return folded_panel(
+    return render_folded_panel(
         "Predictions and results",
-        rows(shown.forecasts, _forecast, empty("There were no predictions.")),
+        render_rows(shown.forecasts, _forecast, render_empty_state("There were no predictions.")),
         rx.cond(
             scored.scored > 0,
             rx.el.dl(
-                fact("Came true", rx.fragment(scored.hits, " of ", scored.scored, " (", scored.share, ")")),
-                fact("Average stated probability", scored.stated),
-                fact("95% confidence interval", scored.interval),
-                fact("Brier score", rx.fragment(scored.brier, " (0 is perfect, guessing scores 0.25)")),
+                render_fact("Came true", rx.fragment(scored.hits, " of ", scored.scored, " (", scored.share, ")")),
+                render_fact("Average stated probability", scored.stated),
+                render_fact("95% confidence interval", scored.interval),
+                render_fact("Brier score", rx.fragment(scored.brier, " (0 is perfect, guessing scores 0.25)")),
                 class_name="facts calibration",
             ),
         ),
@@ -89,19 +105,19 @@ def _forecasts() -> rx.Component:
 
 
 def _forecast(forecast: ForecastRow) -> rx.Component:
-    return prediction(forecast.row, rx.cond(forecast.interval != "", muted(forecast.interval)))
+    return render_prediction(forecast.row, rx.cond(forecast.interval != "", render_muted_text(forecast.interval)))
 
 
 def _held() -> rx.Component:
     held = TransparencyState.held
-    return folded_panel(
+    return render_folded_panel(
         "Accuracy of stated probabilities",
         rx.cond(
             held.missing == "",
             rx.fragment(
-                chart(TransparencyState.reliability),
-                scrollable(
-                    table(("Statement", "Came true", "Brier score", "Baseline", "Error"), held.rows, _held_row),
+                render_chart(TransparencyState.reliability),
+                render_scrollable(
+                    render_table(("Statement", "Came true", "Brier score", "Baseline", "Error"), held.rows, _held_row),
                     panel_name="held",
                 ),
                 rx.el.p(
@@ -118,7 +134,7 @@ def _held() -> rx.Component:
                     class_name="row-meta",
                 ),
             ),
-            empty(held.missing),
+            render_empty_state(held.missing),
         ),
         name="held",
     )
@@ -136,19 +152,19 @@ def _held_row(row: HeldRow) -> rx.Component:
 
 def _truth() -> rx.Component:
     truth = TransparencyState.confidence.truth
-    return panel(
+    return render_panel(
         "True cause",
         rx.el.p(truth.cause, class_name="action-text"),
         rx.el.p(truth.right_text, class_name="truth", data_right=truth.right),
-        expandable(
+        render_expandable(
             "What happened, and what would have fixed it",
             rx.el.p(truth.explanation),
             rx.el.dl(
-                rx.cond(truth.given != "", fact("Probability that the agents gave this service", truth.given)),
-                rx.cond(truth.onset != "", fact("Started", truth.onset)),
-                rx.cond(truth.seen != "", fact("First abnormal metric", truth.seen)),
-                fact("Would have fixed it", truth.remedies),
-                fact("Would have made it worse", truth.harmful),
+                rx.cond(truth.given != "", render_fact("Probability that the agents gave this service", truth.given)),
+                rx.cond(truth.onset != "", render_fact("Started", truth.onset)),
+                rx.cond(truth.seen != "", render_fact("First abnormal metric", truth.seen)),
+                render_fact("Would have fixed it", truth.remedies),
+                render_fact("Would have made it worse", truth.harmful),
                 class_name="facts stacked",
             ),
         ),
@@ -159,7 +175,7 @@ def _truth() -> rx.Component:
 
 def _doubts() -> rx.Component:
     shown = TransparencyState.confidence
-    return folded_panel(
+    return render_folded_panel(
         "What could have changed the result",
         rx.cond(shown.next_question != "", rx.el.p(rx.el.strong("Next step: "), shown.next_question)),
         rx.el.ul(rx.foreach(shown.doubts, rx.el.li), class_name="why"),
@@ -168,12 +184,12 @@ def _doubts() -> rx.Component:
 
 
 def _gaps() -> rx.Component:
-    return folded_panel(
+    return render_folded_panel(
         "Missing telemetry",
-        rows(
+        render_rows(
             TransparencyState.confidence.gaps,
-            gap,
-            empty("No data is missing."),
+            render_gap,
+            render_empty_state("No data is missing."),
         ),
         name="gaps",
     )

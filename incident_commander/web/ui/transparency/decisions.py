@@ -8,12 +8,22 @@ from incident_commander.web.views.recording.proof import ProofStep
 from incident_commander.web.views.recording.tampering import Tampering
 
 from ..components import decision
-from ..components.icons import icon
-from ..components.panels import columns, empty, event_button, expandable, fact, folded_panel, muted, panel, rows
-from ..components.timeline import event
-from ..components.votes import vote, votes_panel
+from ..components.icons import render_icon
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_event_button,
+    render_expandable,
+    render_fact,
+    render_folded_panel,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
+from ..components.timeline import render_timeline_event
+from ..components.votes import render_vote, render_vote_round
 from ..operator import OperatorState
-from .evidence import ask_for, produced_by, what_is_there
+from .evidence import ask_for, render_claim_evidence, render_claim_producer
 from .state import TransparencyState
 
 _TAMPERINGS: tuple[tuple[Tampering, str], ...] = (
@@ -23,21 +33,27 @@ _TAMPERINGS: tuple[tuple[Tampering, str], ...] = (
 )
 
 
-def decisions() -> rx.Component:
-    return columns([_alternatives(), _ballots()], [_certificate(), _carried_out(), _course()])
+def render_decisions_tab() -> rx.Component:
+    return render_columns([_alternatives(), _ballots()], [_certificate(), _carried_out(), _course()])
 
 
 def _alternatives() -> rx.Component:
     shown = TransparencyState.decisions
-    return panel(
+    return render_panel(
         "Candidate plans",
-        rows(shown.alternatives, _alternative, empty("No plan was proposed."), ordered=True, class_name="rows plans"),
+        render_rows(
+            shown.alternatives,
+            _alternative,
+            render_empty_state("No plan was proposed."),
+            ordered=True,
+            class_name="rows plans",
+        ),
         name="alternatives",
     )
 
 
 def _alternative(row: AlternativeRow) -> rx.Component:
-    return decision.plan(
+    return decision.render_plan(
         row,
         rx.el.h3("Each agent's score, from 0 to 1"),
         rx.el.ul(rx.foreach(row.scores, _score), class_name="scores"),
@@ -47,7 +63,7 @@ def _alternative(row: AlternativeRow) -> rx.Component:
         ),
         rx.el.h3(rx.cond(row.chosen, "Why it was chosen", "Why it was not chosen")),
         rx.el.ul(rx.foreach(row.why, rx.el.li), class_name="why"),
-        rows(row.checks, rx.el.li, heading=rx.el.h3("Checks"), class_name="why"),
+        render_rows(row.checks, rx.el.li, heading=rx.el.h3("Checks"), class_name="why"),
         rx.el.p("SHA-256: ", rx.el.code(row.digest), class_name="note"),
     )
 
@@ -64,38 +80,40 @@ def _score(cell: ScoreCell) -> rx.Component:
 
 def _ballots() -> rx.Component:
     shown = TransparencyState.decisions
-    method = expandable("How the votes are counted", produced_by(shown.producer))
-    return votes_panel(shown.quorum, rx.foreach(shown.ballots, _ballot), method, none="There was no vote.")
+    method = render_expandable("How the votes are counted", render_claim_producer(shown.producer))
+    return render_vote_round(shown.quorum, rx.foreach(shown.ballots, _ballot), method, none="There was no vote.")
 
 
 def _ballot(row: BallotRow) -> rx.Component:
-    evidence = rx.cond(row.claim != "", rx.el.div(rx.el.h3("Evidence: ", row.evidence), what_is_there(row.claim)))
-    return vote(row.vote, evidence, on_click=ask_for(row.claim))
+    evidence = rx.cond(
+        row.claim != "", rx.el.div(rx.el.h3("Evidence: ", row.evidence), render_claim_evidence(row.claim))
+    )
+    return render_vote(row.vote, evidence, on_click=ask_for(row.claim))
 
 
 def _certificate() -> rx.Component:
     shown, proof = TransparencyState.decisions.certificate, TransparencyState.proof
-    return panel(
+    return render_panel(
         "Certificate",
-        muted("The agents can run a plan only with a certificate: its signed votes."),
+        render_muted_text("The agents can run a plan only with a certificate: its signed votes."),
         rx.cond(
             shown.there,
-            expandable(
+            render_expandable(
                 "Show the certificate",
                 rx.el.dl(
-                    fact("Plan", shown.plan),
-                    fact("SHA-256", rx.el.code(shown.plan_digest)),
-                    fact("Rule", shown.rule),
-                    fact("Votes", shown.ballots),
-                    fact("Issued", shown.issued),
+                    render_fact("Plan", shown.plan),
+                    render_fact("SHA-256", rx.el.code(shown.plan_digest)),
+                    render_fact("Rule", shown.rule),
+                    render_fact("Votes", shown.ballots),
+                    render_fact("Issued", shown.issued),
                     class_name="facts stacked",
                 ),
             ),
-            empty("There is no certificate. ", shown.reason),
+            render_empty_state("There is no certificate. ", shown.reason),
         ),
         rx.el.div(
-            event_button(
-                icon("shield-check"), "Verify", style="primary", id="verify", on_click=TransparencyState.verify
+            render_event_button(
+                render_icon("shield-check"), "Verify", style="primary", id="verify", on_click=TransparencyState.verify
             ),
             rx.el.span("Checks every signature, hash and vote count."),
             class_name="verify",
@@ -122,7 +140,7 @@ def _certificate() -> rx.Component:
                     rx.el.ul(rx.foreach(proof.steps, _proof_step), class_name="proof"),
                     rx.cond(
                         proof.limits,
-                        expandable(
+                        render_expandable(
                             "What this does not prove", rx.el.ul(rx.foreach(proof.limits, rx.el.li), class_name="why")
                         ),
                     ),
@@ -134,7 +152,7 @@ def _certificate() -> rx.Component:
         rx.el.div(
             rx.el.p("To see the checks fail, alter a copy:"),
             *(
-                event_button(words, disabled=~shown.there if what != "event" else False, on_click=_tamper(what))
+                render_event_button(words, disabled=~shown.there if what != "event" else False, on_click=_tamper(what))
                 for what, words in _TAMPERINGS
             ),
             class_name="tamper",
@@ -158,14 +176,14 @@ def _proof_step(row: ProofStep) -> rx.Component:
 
 def _carried_out() -> rx.Component:
     shown = TransparencyState.decisions
-    done = decision.action(shown.action, "No plan was chosen, so no action ran.")
-    return panel("Action", done, decision.checks(shown.checks), name="carried-out")
+    done = decision.render_action(shown.action, "No plan was chosen, so no action ran.")
+    return render_panel("Action", done, decision.render_action_checks(shown.checks), name="carried-out")
 
 
 def _course() -> rx.Component:
-    return folded_panel(
+    return render_folded_panel(
         "Events in order",
-        rx.el.ol(rx.foreach(TransparencyState.decisions.course, event), class_name="timeline whole"),
+        rx.el.ol(rx.foreach(TransparencyState.decisions.course, render_timeline_event), class_name="timeline whole"),
         name="course",
         note=OperatorState.time_zone,
     )

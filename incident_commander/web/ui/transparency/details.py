@@ -13,7 +13,7 @@ class RevealDetails(rx.Component):
     tag = "RevealDetails"
 
 
-def details_link(label: str, *, tab: str, anchor: str, class_name: str) -> rx.Component:
+def render_details_link(label: str, *, tab: str, anchor: str, class_name: str) -> rx.Component:
     """Render a link to the element with the ID `anchor` in a tab of the displayed recording."""
     href = f"{PATH}?recording={TransparencyState.name}&tab={tab}#{anchor}"
     return rx.el.a(label, href=href, class_name=class_name, prevent_scroll_reset=True)

@@ -7,9 +7,9 @@ from incident_commander.web.views.recording.claims import ClaimRow
 from incident_commander.web.views.recording.evidence import ObservationRow
 from incident_commander.web.views.recording.producers import ProducerRow
 
-from ..components.badges import chip, provenance
-from ..components.charts import chart, sparkline
-from ..components.panels import fact, placeholder
+from ..components.badges import render_chip, render_provenance
+from ..components.charts import render_chart, render_sparkline
+from ..components.panels import render_fact, render_placeholder
 from .state import OpenedClaim, TransparencyState
 
 WEIGHTS = (
@@ -19,14 +19,14 @@ WEIGHTS = (
 HOW_CHECKED = "To check the predictions, the same incident is simulated again with nobody responding."
 
 
-def claim(row: ClaimRow) -> rx.Component:
+def render_claim(row: ClaimRow) -> rx.Component:
     """Render a statement that can be expanded."""
     return rx.el.li(
         rx.el.details(
             rx.el.summary(
                 rx.el.span(
                     rx.el.span(row.text, class_name="claim-text"),
-                    rx.cond(row.state_text != "", chip(row.state_text, row.state, "status")),
+                    rx.cond(row.state_text != "", render_chip(row.state_text, row.state, "status")),
                     rx.cond(row.detail != "", rx.el.span(row.detail, class_name="claim-detail")),
                     class_name="claim-words",
                 ),
@@ -43,7 +43,7 @@ def claim(row: ClaimRow) -> rx.Component:
                 rx.el.span(row.opens, class_name="claim-opens"),
                 on_click=ask_for(row.id),
             ),
-            what_is_there(row.id),
+            render_claim_evidence(row.id),
         ),
         id="claim-" + row.id,
         class_name="claim",
@@ -57,26 +57,26 @@ def ask_for(claim_id: rx.Var[str] | str) -> EventSpec:
     return TransparencyState.open_claim(claim_id)  # type: ignore[misc]  # mypy cannot read a handler with arguments
 
 
-def what_is_there(claim_id: rx.Var[str] | str) -> rx.Component:
+def render_claim_evidence(claim_id: rx.Var[str] | str) -> rx.Component:
     """Render the evidence of a statement, or a placeholder until it is loaded."""
     return rx.el.div(
         rx.cond(
             TransparencyState.opened.contains(claim_id),  # type: ignore[attr-defined]  # a Var, on the class
-            _opened(TransparencyState.opened[claim_id]),  # type: ignore[index]
-            placeholder(2),
+            _render_loaded_evidence(TransparencyState.opened[claim_id]),  # type: ignore[index]
+            render_placeholder(2),
         ),
         class_name="opened",
     )
 
 
-def _opened(opened: OpenedClaim) -> rx.Component:
+def _render_loaded_evidence(opened: OpenedClaim) -> rx.Component:
     evidence = opened.evidence
     return rx.fragment(
         rx.cond(
             evidence.facts,
-            rx.el.dl(rx.foreach(evidence.facts, lambda row: fact(row.name, row.text)), class_name="fact-list"),
+            rx.el.dl(rx.foreach(evidence.facts, lambda row: render_fact(row.name, row.text)), class_name="fact-list"),
         ),
-        rx.cond(opened.drawn, rx.el.div(chart(opened.chart), class_name="metric")),
+        rx.cond(opened.drawn, rx.el.div(render_chart(opened.chart), class_name="metric")),
         rx.cond(
             evidence.balance != "",
             rx.el.div(
@@ -90,7 +90,7 @@ def _opened(opened: OpenedClaim) -> rx.Component:
             ),
         ),
         rx.cond(evidence.note != "", rx.el.p(evidence.note, class_name="note")),
-        produced_by(evidence.producer),
+        render_claim_producer(evidence.producer),
     )
 
 
@@ -103,7 +103,7 @@ def _observation(row: ObservationRow) -> rx.Component:
             class_name="weight",
         ),
         rx.el.div(
-            rx.el.p(rx.el.span(row.what), sparkline(row.plot), class_name="row-line"),
+            rx.el.p(rx.el.span(row.what), render_sparkline(row.plot), class_name="row-line"),
             rx.el.p(
                 rx.el.strong(rx.cond(against, "against", "for")),
                 rx.el.span(row.signal),
@@ -120,7 +120,7 @@ def _observation(row: ObservationRow) -> rx.Component:
     )
 
 
-def produced_by(row: ProducerRow) -> rx.Component:
+def render_claim_producer(row: ProducerRow) -> rx.Component:
     """Render the method that produced a statement, and whether a language model was involved."""
     return rx.el.p(
         rx.el.span(rx.el.strong(row.label), ": ", row.what),
@@ -132,4 +132,4 @@ def produced_by(row: ProducerRow) -> rx.Component:
 
 def _other_source(kind: str, source: str) -> rx.Component:
     """Render a source, unless the top of the page already states it."""
-    return rx.cond((kind != "") & (source != "local") & (source != "practice company"), provenance(kind, source))
+    return rx.cond((kind != "") & (source != "local") & (source != "practice company"), render_provenance(kind, source))

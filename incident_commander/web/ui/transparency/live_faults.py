@@ -3,22 +3,29 @@
 import reflex as rx
 
 from incident_commander.core.fixes.ballot import VOTERS
-from incident_commander.core.texts.wording import sentence
+from incident_commander.core.texts.wording import format_as_label
 
-from ..components.badges import chip, provenance
-from ..components.operator import choice, control_form, for_operators, outcome, reason, submit
-from ..components.panels import columns, empty, muted, panel, rows
-from .agents import CHOICES, HONEST, AgentRow
-from .live_faults_state import CONTROL, ChangeRow, LiveFaultsState
-from .rounds import rounds
+from ..components.badges import render_chip, render_provenance
+from ..components.operator import (
+    render_choice_field,
+    render_control_form,
+    render_control_outcome,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+)
+from ..components.panels import render_columns, render_empty_state, render_muted_text, render_panel, render_rows
+from .agents import CHOICES, HONEST, AgentFaultRow
+from .live_faults_state import CONTROL, FaultChangeRow, LiveFaultsState
+from .rounds import render_vote_rounds
 
 
-def live_faults() -> rx.Component:
+def render_live_faults() -> rx.Component:
     """Render the current faults, the form to change them, and the newest vote."""
     return rx.fragment(
         rx.el.header(
             rx.el.h1("Inject faults into live agents"),
-            muted(
+            render_muted_text(
                 "These faults affect the votes on all real incidents until they are removed. Use them to test how "
                 "voting handles a faulty agent. An injected fault can stop the agents from fixing a real incident."
             ),
@@ -28,18 +35,18 @@ def live_faults() -> rx.Component:
             LiveFaultsState.off != "",
             rx.el.div(
                 rx.el.p(rx.el.strong("The live agents are not available now. "), LiveFaultsState.off),
-                muted("You can still view recordings, use the What if tab and start your own runs."),
+                render_muted_text("You can still view recordings, use the What if tab and start your own runs."),
                 class_name="panel problem-panel",
                 role="alert",
                 id="live-off",
             ),
-            columns([_standing(), _change(), _changes()], [_vote()]),
+            render_columns([_standing(), _change(), _changes()], [_vote()]),
         ),
     )
 
 
 def _standing() -> rx.Component:
-    return panel(
+    return render_panel(
         "Live agents",
         rx.cond(
             LiveFaultsState.faulty > 0,
@@ -50,18 +57,18 @@ def _standing() -> rx.Component:
             LiveFaultsState.vote.quarantined,
             rx.fragment(
                 rx.el.ul(rx.foreach(LiveFaultsState.vote.quarantined, rx.el.li), class_name="quarantined"),
-                muted("An admin can release it under ", rx.el.a("Automation", href="/ops/automation"), "."),
+                render_muted_text("An admin can release it under ", rx.el.a("Automation", href="/ops/automation"), "."),
             ),
         ),
         name="live-agents",
-        aside=provenance("live", "ledger"),
+        aside=render_provenance("live", "ledger"),
     )
 
 
-def _agent(row: AgentRow) -> rx.Component:
+def _agent(row: AgentFaultRow) -> rx.Component:
     return rx.el.li(
         rx.el.strong(row.label),
-        rx.cond(row.fault == HONEST, chip("honest", "met", "status"), chip(row.fault, "fault")),
+        rx.cond(row.fault == HONEST, render_chip("honest", "met", "status"), render_chip(row.fault, "fault")),
         rx.el.span(row.does, class_name="trial-does"),
         data_voter=row.voter,
         data_fault=row.fault,
@@ -70,23 +77,23 @@ def _agent(row: AgentRow) -> rx.Component:
 
 def _vote() -> rx.Component:
     vote = LiveFaultsState.vote
-    return panel(
+    return render_panel(
         "Latest vote on a real incident",
         rx.cond(
             vote.incident != "",
             rx.fragment(
                 rx.el.p(
                     rx.el.a(vote.title, href=f"/ops/incidents/{vote.incident}"),
-                    chip(vote.status_text, vote.status, "status"),
+                    render_chip(vote.status_text, vote.status, "status"),
                     rx.el.span(vote.began, class_name="muted"),
                     class_name="row-line",
                     id="live-incident",
                     data_incident=vote.incident,
                     data_status=vote.status,
                 ),
-                rounds(vote.rounds),
+                render_vote_rounds(vote.rounds),
             ),
-            empty(
+            render_empty_state(
                 "The agents have not voted on a real incident yet. ",
                 rx.el.a("Connect your alerts", href="/ops/setup#alerts"),
                 " to see a vote here. If no telemetry is connected, the agents vote only while a fault is injected "
@@ -94,20 +101,20 @@ def _vote() -> rx.Component:
             ),
         ),
         name="live-vote",
-        aside=provenance("live", "ledger"),
+        aside=render_provenance("live", "ledger"),
     )
 
 
 def _changes() -> rx.Component:
-    return panel(
+    return render_panel(
         "Changes",
-        rows(LiveFaultsState.changes, _row, empty("No fault has been injected yet."), ordered=True),
+        render_rows(LiveFaultsState.changes, _row, render_empty_state("No fault has been injected yet."), ordered=True),
         name="live-changes",
         aside=rx.el.span("Newest first", class_name="muted"),
     )
 
 
-def _row(row: ChangeRow) -> rx.Component:
+def _row(row: FaultChangeRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.strong(row.what)),
         rx.el.p(
@@ -117,14 +124,16 @@ def _row(row: ChangeRow) -> rx.Component:
 
 
 def _change() -> rx.Component:
-    return panel(
+    return render_panel(
         "Change an agent",
-        for_operators(
-            control_form(
-                choice("Agent", "voter", ((voter, sentence(voter)) for voter in VOTERS)),
-                choice("From its next vote on", "fault", ((fault, sentence(fault)) for fault in CHOICES)),
-                reason("Reason, recorded in the ledger"),
-                submit("Change it", CONTROL, "danger"),
+        render_operator_controls(
+            render_control_form(
+                render_choice_field("Agent", "voter", ((voter, format_as_label(voter)) for voter in VOTERS)),
+                render_choice_field(
+                    "From its next vote on", "fault", ((fault, format_as_label(fault)) for fault in CHOICES)
+                ),
+                render_reason_field("Reason, recorded in the ledger"),
+                render_submit_button("Change it", CONTROL, "danger"),
                 on_submit=LiveFaultsState.inject,
                 reset=False,
                 id="live-form",
@@ -132,6 +141,6 @@ def _change() -> rx.Component:
             to="change it",
             right="administer",
         ),
-        outcome(CONTROL),
+        render_control_outcome(CONTROL),
         name="live-change",
     )

@@ -6,23 +6,29 @@ from collections.abc import AsyncGenerator
 
 import reflex as rx
 
-from incident_commander.core.access import reason_of
+from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.voter_faults import FaultInjection
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.incidents.voting.faults import FaultChange, standing
+from incident_commander.core.texts.reader_zone import format_local_date_time
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.incidents.voting.faults import FaultChange, find_active_voter_faults
 from incident_commander.web.views.incident.live_vote import LiveVote
 from incident_commander.web.views.incident.rounds import FAULT_WORDS
 from incident_commander.web.views.operations import Operations
 
 from ..following import TELL_SECONDS, Presence
-from ..operator import OperatorState, act
-from ..services import running
-from ..viewers import while_wanted
+from ..operator import OperatorState, run_control
+from ..services import get_running_services
+from ..viewers import stream_while_wanted
 from .address import PATH
-from .agents import AgentRow, agent_rows, bearing, fault_named, voter_named
+from .agents import (
+    AgentFaultRow,
+    build_agent_fault_rows,
+    describe_faulty_agents_effect,
+    parse_voter_fault,
+    parse_voter_name,
+)
 
 log = logging.getLogger(__name__)
 
@@ -30,7 +36,7 @@ CONTROL = "live-faults"
 _SHOWN = 8
 
 
-class ChangeRow(Value):
+class FaultChangeRow(Value):
     """A ledger entry that records the injection or removal of a fault."""
 
     at: str
@@ -50,11 +56,11 @@ class LiveFaultsState(OperatorState):
     """
 
     off: str = ""
-    agents: list[AgentRow] = []
+    agents: list[AgentFaultRow] = []
     faulty: int = 0
     bears: str = ""
     beyond: bool = False
-    changes: list[ChangeRow] = []
+    changes: list[FaultChangeRow] = []
     vote: LiveVote = LiveVote()
     _turn: int = 0
 
@@ -79,7 +85,7 @@ class LiveFaultsState(OperatorState):
                 )
 
         try:
-            async for changes, vote in while_wanted(_looks(running().operations), wanted):
+            async for changes, vote in stream_while_wanted(_looks(get_running_services().operations), wanted):
                 async with self:
                     if self._turn == turn:
                         self._show(changes, vote)
@@ -94,26 +100,30 @@ class LiveFaultsState(OperatorState):
         written = form if isinstance(form, dict) else {}
 
         async def work(operations: Operations, by: str) -> str:
-            voter, fault = voter_named(written.get("voter")), fault_named(written.get("fault"))
-            await operations.faults.inject(voter, fault, by, reason_of(str(written.get("reason", ""))))
+            voter, fault = parse_voter_name(written.get("voter")), parse_voter_fault(written.get("fault"))
+            await operations.faults.inject(voter, fault, by, validate_reason(str(written.get("reason", ""))))
             return (
                 f"{_what(FaultInjection(voter=voter, fault=fault, by=by, reason=''))}. This is recorded in the ledger."
             )
 
-        await act(self, CONTROL, work)
+        await run_control(self, CONTROL, work)
 
     def _is_here(self) -> bool:
         url = self.router.url
         return url.path.rstrip("/") == PATH and url.query_parameters.get("fail", "") == "live"
 
     def _show(self, changes: tuple[FaultChange, ...], vote: LiveVote) -> None:
-        faults = standing(changes)
+        faults = find_active_voter_faults(changes)
         self.off, self.vote = "", vote
-        self.agents, self.faulty, self.bears = agent_rows(faults), len(faults), bearing(len(faults))
-        self.beyond = len(faults) > rule().f
+        self.agents, self.faulty, self.bears = (
+            build_agent_fault_rows(faults),
+            len(faults),
+            describe_faulty_agents_effect(len(faults)),
+        )
+        self.beyond = len(faults) > load_quorum_rule().f
         self.changes = [
-            ChangeRow(
-                at=local_date_time(each.at),
+            FaultChangeRow(
+                at=format_local_date_time(each.at),
                 what=_what(each.injection),
                 by=each.injection.by,
                 reason=each.injection.reason,
@@ -137,5 +147,5 @@ async def _looks(operations: Operations) -> AsyncGenerator[tuple[tuple[FaultChan
 
 
 def _what(injection: FaultInjection) -> str:
-    name = text.sentence(injection.voter)
+    name = text.format_as_label(injection.voter)
     return f"{name} is {FAULT_WORDS[injection.fault]}" if injection.fault else f"{name} is honest again"

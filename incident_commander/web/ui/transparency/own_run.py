@@ -2,36 +2,43 @@
 
 import reflex as rx
 
-from incident_commander.core.texts.wording import sentence
+from incident_commander.core.texts.wording import format_as_label
 
-from ..components.badges import chip, provenance
-from ..components.icons import icon
-from ..components.panels import columns, empty, event_button, muted, panel, rows
-from ..components.seed import seed_field
+from ..components.badges import render_chip, render_provenance
+from ..components.icons import render_icon
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_event_button,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
+from ..components.seed import render_seed_field
 from ..demo.state import ScenarioCard
-from .address import PATH, TABS, YOURS, tab_label
-from .agents import CHOICES, agent_fields
+from .address import PATH, TABS, YOURS, format_tab_label
+from .agents import CHOICES, render_agent_fault_fields
 from .own_run_state import OwnRunState
-from .rounds import rounds
+from .rounds import render_vote_rounds
 
 
-def own_run() -> rx.Component:
+def render_own_run() -> rx.Component:
     """Render the form, with the vote next to it."""
     return rx.fragment(
         rx.el.header(
             rx.el.h1("Inject faults in your own run"),
-            muted(
+            render_muted_text(
                 "Make some agents lie or fail during a simulated incident, and see how that affects the vote. Only "
                 "you can see this run. It affects nothing else, and you do not need to sign in."
             ),
             class_name="trial-head",
         ),
-        columns([_form()], [_vote()]),
+        render_columns([_form()], [_vote()]),
     )
 
 
 def _form() -> rx.Component:
-    return panel(
+    return render_panel(
         "Faulty agents",
         rx.el.form(
             rx.el.div(
@@ -49,14 +56,14 @@ def _form() -> rx.Component:
                 ),
                 rx.el.div(
                     rx.el.label("Case", html_for="own-seed"),
-                    seed_field("own", OwnRunState, "Another case"),
+                    render_seed_field("own", OwnRunState, "Another case"),
                     rx.el.p(OwnRunState.seed_problem, id="own-seed-note", class_name="problem", role="status"),
                 ),
                 class_name="trial-fields",
             ),
-            agent_fields(
+            render_agent_fault_fields(
                 OwnRunState.agents,
-                [(choice, sentence(choice)) for choice in CHOICES],
+                [(choice, format_as_label(choice)) for choice in CHOICES],
                 OwnRunState.make_fail,
                 prefix="own-fault",
                 name="fault",
@@ -69,10 +76,10 @@ def _form() -> rx.Component:
             rx.el.div(
                 rx.cond(
                     OwnRunState.running,
-                    event_button("Stop this run", on_click=OwnRunState.cancel),
-                    rx.el.button(icon("play"), "Run", type="submit", class_name="primary", id="own-run"),
+                    render_event_button("Stop this run", on_click=OwnRunState.cancel),
+                    rx.el.button(render_icon("play"), "Run", type="submit", class_name="primary", id="own-run"),
                 ),
-                event_button(
+                render_event_button(
                     "Make all honest",
                     style="quiet-button",
                     on_click=OwnRunState.all_honest,
@@ -104,7 +111,7 @@ def _form() -> rx.Component:
             ),
         ),
         name="own",
-        aside=provenance("simulated", "practice company"),
+        aside=render_provenance("simulated", "practice company"),
     )
 
 
@@ -113,18 +120,18 @@ def _scenario(card: ScenarioCard) -> rx.Component:
 
 
 def _vote() -> rx.Component:
-    return panel(
+    return render_panel(
         "The vote",
         rx.cond(OwnRunState.ending.there & ~OwnRunState.running, _ending()),
         rx.cond(
             OwnRunState.rounds,
-            rounds(OwnRunState.rounds),
+            render_vote_rounds(OwnRunState.rounds),
             rx.cond(
                 OwnRunState.running,
-                empty("There are no votes yet. The agents vote after the diagnosis."),
+                render_empty_state("There are no votes yet. The agents vote after the diagnosis."),
                 rx.cond(
                     ~OwnRunState.ending.there,
-                    empty(
+                    render_empty_state(
                         "Choose faults for some agents and press Run. With one faulty agent, the other four can "
                         "still decide. If two agents vote differently from the others, no action runs."
                     ),
@@ -132,7 +139,7 @@ def _vote() -> rx.Component:
             ),
         ),
         name="own-vote",
-        aside=provenance("simulated", "practice company"),
+        aside=render_provenance("simulated", "practice company"),
     )
 
 
@@ -141,15 +148,15 @@ def _ending() -> rx.Component:
     return rx.el.div(
         rx.el.p(
             rx.el.strong(ending.scenario, ", case ", ending.seed),
-            chip(ending.status_text, ending.status, "status"),
+            render_chip(ending.status_text, ending.status, "status"),
             class_name="row-line",
         ),
-        rows(ending.faults, rx.el.li, rx.el.p("All five agents were honest."), class_name="why"),
+        render_rows(ending.faults, rx.el.li, rx.el.p("All five agents were honest."), class_name="why"),
         rx.el.p(rx.el.strong(ending.decided), rx.cond(ending.done != "", rx.fragment(". ", ending.done))),
         rx.el.p(rx.el.span(ending.judged, data_right=ending.right), "."),
         rx.el.p(
             "See the details: ",
-            *(rx.el.a(tab_label(tab), href=f"{PATH}?recording={YOURS}&tab={tab}") for tab in TABS),
+            *(rx.el.a(format_tab_label(tab), href=f"{PATH}?recording={YOURS}&tab={tab}") for tab in TABS),
             class_name="trial-links",
         ),
         class_name="trial-ending",

@@ -14,20 +14,28 @@ from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import load_scenarios
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.web.views.incident.decision import action_view
-from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, round_views
-from incident_commander.web.views.recording.rule import rule_of
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.web.views.incident.decision import build_action_view
+from incident_commander.web.views.incident.rounds import FAULT_WORDS, RoundView, build_round_views
+from incident_commander.web.views.recording.rule import find_quorum_rule
 
-from ..components.seed import SeedState, any_seed
+from ..components.seed import SeedState, pick_random_seed
 from ..demo.state import ScenarioCard
-from ..demo.view import label
+from ..demo.view import format_scenario_label
 from ..following import Presence, ThrottledProgress
 from ..ops.state import parse_seed
-from ..services import recordings
-from ..viewers import while_wanted
+from ..services import get_recording_services
+from ..viewers import stream_while_wanted
 from .address import PATH
-from .agents import HONEST, AgentRow, NoSuchFault, agent_rows, bearing, fault_named, voter_named
+from .agents import (
+    HONEST,
+    AgentFaultRow,
+    NoSuchFault,
+    build_agent_fault_rows,
+    describe_faulty_agents_effect,
+    parse_voter_fault,
+    parse_voter_name,
+)
 
 log = logging.getLogger(__name__)
 
@@ -39,7 +47,7 @@ class OwnRecording:
         self.recording = recording
 
 
-class Ending(Value):
+class OwnRunEnding(Value):
     """The result of a viewer's own run. `there` is False if the viewer has no result yet."""
 
     there: bool = False
@@ -71,7 +79,7 @@ class OwnRunState(SeedState, rx.State):
     scenarios: list[ScenarioCard] = []
     scenario: str = ""
     problem: str = ""
-    agents: list[AgentRow] = []
+    agents: list[AgentFaultRow] = []
     written_anew: int = 0
     bears: str = ""
     beyond: bool = False
@@ -79,7 +87,7 @@ class OwnRunState(SeedState, rx.State):
     share: float = 0
     lines: list[str] = []
     rounds: list[RoundView] = []
-    ending: Ending = Ending()
+    ending: OwnRunEnding = OwnRunEnding()
     _faults: dict[Voter, VoterFault] = {}
     _kept: OwnRecording | None = None
     _turn: int = 0
@@ -91,7 +99,8 @@ class OwnRunState(SeedState, rx.State):
             return
         if not self.scenarios:
             self.scenarios = [
-                ScenarioCard(name=each.name, label=label(each.name), title=each.title) for each in load_scenarios()
+                ScenarioCard(name=each.name, label=format_scenario_label(each.name), title=each.title)
+                for each in load_scenarios()
             ]
             self.scenario = self.scenarios[0].name
             self.written_anew += 1
@@ -108,7 +117,7 @@ class OwnRunState(SeedState, rx.State):
         if self.running:
             return
         try:
-            chosen, kind = voter_named(voter), fault_named(fault)
+            chosen, kind = parse_voter_name(voter), parse_voter_fault(fault)
         except NoSuchFault as error:
             self.problem = str(error)
             return
@@ -154,7 +163,9 @@ class OwnRunState(SeedState, rx.State):
 
         recording, problem = None, ""
         try:
-            async for each in while_wanted(recordings().demo_runs.run(scenario, seed, None, faults), wanted):
+            async for each in stream_while_wanted(
+                get_recording_services().demo_runs.run(scenario, seed, None, faults), wanted
+            ):
                 if isinstance(each, Recording):
                     recording = each
                 elif progress.hear(each):
@@ -174,7 +185,9 @@ class OwnRunState(SeedState, rx.State):
                 return None
             self._kept, self.ending = OwnRecording(recording), ending_of(recording)
             record = recording.record
-            self.rounds = list(round_views(record, rule_of(record), recording.run.faults)) if record else []
+            self.rounds = (
+                list(build_round_views(record, find_quorum_rule(record), recording.run.faults)) if record else []
+            )
         return rx.scroll_to("own-vote")
 
     def _asked(self, form: Mapping[str, object]) -> tuple[str, int]:
@@ -188,11 +201,11 @@ class OwnRunState(SeedState, rx.State):
         if scenario not in known:
             raise ValueError(f"There is no scenario {scenario[:40]!r}; there are {', '.join(known)}.")
         seed = parse_seed(str(form.get("seed", self.seed)))
-        return scenario, any_seed() if seed is None else seed
+        return scenario, pick_random_seed() if seed is None else seed
 
     def _update_agents(self) -> None:
-        self.agents, self.bears = agent_rows(self._faults), bearing(len(self._faults))
-        self.beyond = len(self._faults) > rule().f
+        self.agents, self.bears = build_agent_fault_rows(self._faults), describe_faulty_agents_effect(len(self._faults))
+        self.beyond = len(self._faults) > load_quorum_rule().f
 
 
 def _faults_of(form: Mapping[str, object], had: Mapping[Voter, VoterFault]) -> dict[Voter, VoterFault]:
@@ -201,39 +214,39 @@ def _faults_of(form: Mapping[str, object], had: Mapping[Voter, VoterFault]) -> d
     Raises:
         NoSuchFault: There is no such fault.
     """
-    asked = {voter: fault_named(form.get(f"fault-{voter}", had.get(voter, HONEST))) for voter in VOTERS}
+    asked = {voter: parse_voter_fault(form.get(f"fault-{voter}", had.get(voter, HONEST))) for voter in VOTERS}
     return {voter: fault for voter, fault in asked.items() if fault is not None}
 
 
-async def own_recording(state: rx.State) -> Recording | None:
+async def get_own_recording(state: rx.State) -> Recording | None:
     """Return the recording of this viewer's own run, if any, for use by the viewer's other states."""
     kept = (await state.get_state(OwnRunState))._kept
     return kept.recording if kept else None
 
 
-def ending_of(recording: Recording) -> Ending:
+def ending_of(recording: Recording) -> OwnRunEnding:
     """Return the result of a run."""
     report, record = recording.report, recording.record
-    last = round_views(record, rule_of(record), recording.run.faults)[-1:] if record else ()
-    action = action_view(record) if record else None
-    return Ending(
+    last = build_round_views(record, find_quorum_rule(record), recording.run.faults)[-1:] if record else ()
+    action = build_action_view(record) if record else None
+    return OwnRunEnding(
         there=True,
-        scenario=label(recording.run.scenario),
+        scenario=format_scenario_label(recording.run.scenario),
         seed=recording.run.seed,
         faults=tuple(
-            f"{text.sentence(voter)}, {FAULT_WORDS[fault]}: {DESCRIPTIONS[fault]}"
+            f"{text.format_as_label(voter)}, {FAULT_WORDS[fault]}: {DESCRIPTIONS[fault]}"
             for voter, fault in recording.run.faults.items()
         ),
         status=report.status,
-        status_text=text.sentence(report.status),
+        status_text=text.format_as_label(report.status),
         decided=last[0].text if last else "No alert fired, so there was no vote",
         done=". ".join(part for part in (action.text, action.state_text) if part) if action else "",
-        judged=_judged(report),
+        judged=_describe_run_outcome(report),
         right=report.plan.acceptable,
     )
 
 
-def _judged(report: RunReport) -> str:
+def _describe_run_outcome(report: RunReport) -> str:
     if report.plan.executed:
         return "The action was right" if report.plan.acceptable else "The action was wrong"
     return (

@@ -2,31 +2,31 @@
 
 import reflex as rx
 
-from ..components.badges import chip
-from ..components.chrome import page
-from ..components.commands import command
-from ..components.icons import icon
-from ..components.panels import empty, placeholder, question, tabs
-from .address import PATH, TABS, YOURS, Place, tab_label
-from .analytics import analytics
-from .communication import communication
-from .confidence import confidence
-from .decisions import decisions
+from ..components.badges import render_chip
+from ..components.chrome import render_page
+from ..components.commands import render_command
+from ..components.icons import render_icon
+from ..components.panels import render_empty_state, render_placeholder, render_question, render_tabs
+from .address import PATH, TABS, YOURS, Place, format_tab_label
+from .analytics import render_analytics_tab
+from .communication import render_communication_tab
+from .confidence import render_confidence_tab
+from .decisions import render_decisions_tab
 from .details import RevealDetails
-from .live_faults import live_faults
-from .own_run import own_run
+from .live_faults import render_live_faults
+from .own_run import render_own_run
 from .own_run_state import OwnRunState
-from .real_incidents import real_incidents
-from .reasoning import reasoning
-from .services import services
+from .real_incidents import render_real_incidents
+from .reasoning import render_reasoning_tab
+from .services import render_ai_services_tab
 from .state import CardRow, TransparencyState
-from .summary import summary
-from .what_if import what_if
+from .summary import render_recording_summary
+from .what_if import render_what_if_tab
 
 
-def transparency() -> rx.Component:
+def render_transparency_page() -> rx.Component:
     """Render the page for engineers."""
-    return page(
+    return render_page(
         rx.el.div(
             _recordings(),
             rx.el.div(
@@ -43,7 +43,9 @@ def transparency() -> rx.Component:
                         role="alert",
                     ),
                 ),
-                rx.match(TransparencyState.place, ("own", own_run()), ("live", live_faults()), _recording()),
+                rx.match(
+                    TransparencyState.place, ("own", render_own_run()), ("live", render_live_faults()), _recording()
+                ),
                 class_name="exhibit",
             ),
             class_name="transparency",
@@ -53,7 +55,9 @@ def transparency() -> rx.Component:
 
 
 def _recording() -> rx.Component:
-    return rx.cond(TransparencyState.head.name != "", rx.fragment(summary(), _tabs(), _shown()), _nothing())
+    return rx.cond(
+        TransparencyState.head.name != "", rx.fragment(render_recording_summary(), _tabs(), _shown()), _nothing()
+    )
 
 
 def _recordings() -> rx.Component:
@@ -68,8 +72,10 @@ def _recordings() -> rx.Component:
     shown = TransparencyState.place == "recording"
     listed = rx.el.details(
         rx.el.summary(rx.el.span("Incidents and recordings"), rx.cond(shown, rx.el.strong(TransparencyState.label))),
-        rx.el.ul(real_incidents(), _own_card(), rx.foreach(TransparencyState.cards, _card), class_name="recordings"),
-        rx.cond(TransparencyState.loaded | (TransparencyState.problem != ""), rx.fragment(), placeholder(6)),
+        rx.el.ul(
+            render_real_incidents(), _own_card(), rx.foreach(TransparencyState.cards, _card), class_name="recordings"
+        ),
+        rx.cond(TransparencyState.loaded | (TransparencyState.problem != ""), rx.fragment(), render_placeholder(6)),
         id="recordings",
         open=TransparencyState.problem != "",
         data_closes_on_choice=True,
@@ -95,7 +101,7 @@ def _own_card() -> rx.Component:
                 rx.el.span("Your own run", class_name="card-label"),
                 rx.el.span(ending.scenario, ", case ", ending.seed, class_name="card-title"),
                 rx.el.span(
-                    chip(ending.status_text, ending.status, "status"),
+                    render_chip(ending.status_text, ending.status, "status"),
                     rx.cond(ending.faults, rx.el.span("with faulty agents")),
                     class_name="incident-meta",
                 ),
@@ -110,7 +116,7 @@ def _own_card() -> rx.Component:
 def _trial(place: Place, symbol: str, label: str) -> rx.Component:
     return rx.el.li(
         rx.el.a(
-            icon(symbol),
+            render_icon(symbol),
             label,
             href=f"{PATH}?fail={place}",
             aria_current=rx.cond(TransparencyState.place == place, "true", "false"),
@@ -127,7 +133,7 @@ def _card(row: CardRow) -> rx.Component:
                 row.problem == "",
                 rx.fragment(
                     rx.el.span(
-                        chip(row.status_text, row.status, "status"),
+                        render_chip(row.status_text, row.status, "status"),
                         rx.el.span(row.verdict),
                         class_name="incident-meta",
                     ),
@@ -146,21 +152,23 @@ def _card(row: CardRow) -> rx.Component:
 
 def _tabs() -> rx.Component:
     href = f"{PATH}?recording={TransparencyState.name}&tab="
-    return tabs({tab: tab_label(tab) for tab in TABS}, TransparencyState.tab, href, "Parts of the recording")
+    return render_tabs(
+        {tab: format_tab_label(tab) for tab in TABS}, TransparencyState.tab, href, "Parts of the recording"
+    )
 
 
 def _shown() -> rx.Component:
     shown = {
-        "decisions": ("Why was this plan chosen, and is the vote genuine?", decisions()),
-        "confidence": ("How sure were the agents, and how reliable are their probabilities?", confidence()),
-        "communication": ("Which messages were written, and for whom?", communication()),
-        "services": ("Which AI services were asked, and what did they change?", services()),
-        "analytics": ("What did the incident cost, and where did the time go?", analytics()),
-        "what-if": ("What would have changed the decision?", what_if()),
+        "decisions": ("Why was this plan chosen, and is the vote genuine?", render_decisions_tab()),
+        "confidence": ("How sure were the agents, and how reliable are their probabilities?", render_confidence_tab()),
+        "communication": ("Which messages were written, and for whom?", render_communication_tab()),
+        "services": ("Which AI services were asked, and what did they change?", render_ai_services_tab()),
+        "analytics": ("What did the incident cost, and where did the time go?", render_analytics_tab()),
+        "what-if": ("What would have changed the decision?", render_what_if_tab()),
     }
-    cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
+    cases = ((tab, rx.fragment(render_question(asked), content)) for tab, (asked, content) in shown.items())
     return rx.el.div(
-        rx.match(TransparencyState.tab, ("reasoning", reasoning()), *cases),
+        rx.match(TransparencyState.tab, ("reasoning", render_reasoning_tab()), *cases),
         RevealDetails.create(),
         class_name="tab",
         data_tab=TransparencyState.tab,
@@ -170,10 +178,10 @@ def _shown() -> rx.Component:
 def _nothing() -> rx.Component:
     none = rx.el.div(
         rx.el.h1("There are no recordings"),
-        empty("This page explains the decisions in recorded incidents. To record some, run this command."),
-        command("incident-commander record-scenarios", label="Command that records the scenarios"),
+        render_empty_state("This page explains the decisions in recorded incidents. To record some, run this command."),
+        render_command("incident-commander record-scenarios", label="Command that records the scenarios"),
         class_name="panel nothing",
     )
-    loading = rx.el.div(rx.el.h1("Transparency"), placeholder(8), class_name="panel nothing")
+    loading = rx.el.div(rx.el.h1("Transparency"), render_placeholder(8), class_name="panel nothing")
     is_empty = TransparencyState.loaded & (TransparencyState.name == "")
     return rx.cond(TransparencyState.problem != "", rx.fragment(), rx.cond(is_empty, none, loading))

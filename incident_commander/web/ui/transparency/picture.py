@@ -3,13 +3,13 @@
 import reflex as rx
 
 from incident_commander.web.views.incident.decision import VoteRow
-from incident_commander.web.views.recording.picture.parts import CauseNode, EvidenceNode, Line, Node
+from incident_commander.web.views.recording.picture.parts import CauseNode, EvidenceNode, PictureLine, PictureNode
 
-from ..components.badges import chip
-from ..components.charts import sparkline
-from ..components.icons import icon
-from ..components.panels import empty, rows
-from .details import details_link
+from ..components.badges import render_chip
+from ..components.charts import render_sparkline
+from ..components.icons import render_icon
+from ..components.panels import render_empty_state, render_rows
+from .details import render_details_link
 from .state import TransparencyState
 
 
@@ -19,16 +19,20 @@ class Lines(rx.Component):
     library = "$/public/transparency.js"
     tag = "Lines"
 
-    lines: rx.Var[tuple[Line, ...]]
+    lines: rx.Var[tuple[PictureLine, ...]]
 
 
-def picture() -> rx.Component:
+def render_reasoning_picture() -> rx.Component:
     """Render the picture, and below it the comparison with the fault that the simulation injected."""
     head = TransparencyState.head
     return rx.el.section(
-        rx.cond(head.incident != "", _diagram(), empty("No alert fired in this run, so there was nothing to decide.")),
+        rx.cond(
+            head.incident != "",
+            _diagram(),
+            render_empty_state("No alert fired in this run, so there was nothing to decide."),
+        ),
         rx.el.p(
-            rx.cond(head.right, icon("circle-check"), icon("circle-x")),
+            rx.cond(head.right, render_icon("circle-check"), render_icon("circle-x")),
             rx.el.span(head.judgement),
             class_name="judgement",
             data_right=head.right,
@@ -53,17 +57,19 @@ def _diagram() -> rx.Component:
         _step(
             "evidence",
             "Evidence",
-            rows(shown.evidence, _evidence, empty("No observation pointed to a cause."), class_name="nodes"),
+            render_rows(
+                shown.evidence, _evidence, render_empty_state("No observation pointed to a cause."), class_name="nodes"
+            ),
             aside=rx.cond(shown.evidence, keys),
         ),
         _step(
             "causes",
             "Possible causes",
             rx.cond(shown.inconclusive.id != "", _node(shown.inconclusive)),
-            rows(shown.causes, _cause, ordered=True, class_name="nodes"),
+            render_rows(shown.causes, _cause, ordered=True, class_name="nodes"),
         ),
         rx.cond(shown.model.id != "", _model(shown.model)),
-        _step("vote", "Vote", _node(shown.vote, rows(shown.voters, _voter, class_name="voters"))),
+        _step("vote", "Vote", _node(shown.vote, render_rows(shown.voters, _voter, class_name="voters"))),
         _step("fix", "Fix and result", _node(shown.fix), _node(shown.result)),
         class_name="diagram",
     )
@@ -78,38 +84,38 @@ def _step(name: str, title: str, *nodes: rx.Component, aside: rx.Component | Non
     )
 
 
-def _box(node: Node, *content: rx.Component) -> rx.Component:
+def _box(node: PictureNode, *content: rx.Component) -> rx.Component:
     return rx.el.div(*content, class_name="diagram-node", data_node=node.id, data_tone=node.tone)
 
 
-def _title(node: Node) -> rx.Component:
+def _title(node: PictureNode) -> rx.Component:
     """Render the link to a node's details. The stylesheet stretches it over the whole node."""
-    return details_link(node.title, tab=node.tab, anchor=node.anchor, class_name="node-title")
+    return render_details_link(node.title, tab=node.tab, anchor=node.anchor, class_name="node-title")
 
 
-def _label(node: Node) -> rx.Component:
+def _label(node: PictureNode) -> rx.Component:
     return rx.cond(node.label != "", rx.el.p(node.label, class_name="node-label"))
 
 
-def _notes(node: Node) -> rx.Component:
+def _notes(node: PictureNode) -> rx.Component:
     return rx.foreach(node.notes, lambda note: rx.el.p(note, class_name="node-note"))
 
 
-def _node(node: Node, *more: rx.Component) -> rx.Component:
+def _node(node: PictureNode, *more: rx.Component) -> rx.Component:
     return _box(node, _label(node), _title(node), _notes(node), *more)
 
 
 def _evidence(node: EvidenceNode) -> rx.Component:
     effects = rx.el.p(
-        rx.cond(node.supports != "", chip(f"Supports {node.supports}", "supports")),
-        rx.cond(node.contradicts != "", chip(f"Contradicts {node.contradicts}", "contradicts")),
+        rx.cond(node.supports != "", render_chip(f"Supports {node.supports}", "supports")),
+        rx.cond(node.contradicts != "", render_chip(f"Contradicts {node.contradicts}", "contradicts")),
         class_name="node-effects",
         aria_hidden="true",
     )
     return rx.el.li(
         _box(
             node,
-            rx.el.div(_label(node), sparkline(node.plot), class_name="node-source"),
+            rx.el.div(_label(node), render_sparkline(node.plot), class_name="node-source"),
             _title(node),
             effects,
             rx.el.p(node.effects, class_name="sr-only"),
@@ -131,21 +137,21 @@ def _cause(node: CauseNode) -> rx.Component:
 def _voter(row: VoteRow) -> rx.Component:
     agrees = row.state == "for"
     return rx.el.li(
-        rx.cond(agrees, icon("circle-check"), icon("circle-minus")),
+        rx.cond(agrees, render_icon("circle-check"), render_icon("circle-minus")),
         rx.el.span(row.label),
         rx.cond(agrees, rx.el.span(" agrees", class_name="sr-only"), rx.el.small(row.state_text)),
         data_state=row.state,
     )
 
 
-def _model(node: Node) -> rx.Component:
+def _model(node: PictureNode) -> rx.Component:
     return rx.el.div(
         _box(
             node,
-            rx.el.h2(icon("sparkles"), "A language model's second opinion"),
+            rx.el.h2(render_icon("sparkles"), "A language model's second opinion"),
             _title(node),
             _notes(node),
-            rx.el.p(chip("Recorded", "recorded"), rx.el.span(node.label), class_name="node-note node-origin"),
+            rx.el.p(render_chip("Recorded", "recorded"), rx.el.span(node.label), class_name="node-note node-origin"),
         ),
         class_name="diagram-model",
     )

@@ -2,33 +2,44 @@
 
 import reflex as rx
 
-from incident_commander.web.views.recording.reasoning import StepRow
+from incident_commander.web.views.recording.reasoning import ReasoningStepRow
 
-from ..components.panels import empty, expandable, folded_panel, line, rows
-from .contributions import contributions
-from .evidence import claim, produced_by
-from .picture import picture
+from ..components.panels import (
+    render_empty_state,
+    render_expandable,
+    render_expandable_line,
+    render_folded_panel,
+    render_rows,
+)
+from .contributions import render_ai_contributions
+from .evidence import render_claim, render_claim_producer
+from .picture import render_reasoning_picture
 from .state import TransparencyState
-from .summary import how_it_was_made
+from .summary import render_recording_provenance
 
 
-def reasoning() -> rx.Component:
+def render_reasoning_tab() -> rx.Component:
     """Render the picture and the AI services. The details below them are collapsed."""
-    steps = rows(
+    steps = render_rows(
         TransparencyState.reasoning.steps,
         _step,
-        empty("No alert fired in this run, so nothing was investigated."),
+        render_empty_state("No alert fired in this run, so nothing was investigated."),
         ordered=True,
         class_name="rows chain",
         aria_label="Steps of the response",
     )
-    return rx.fragment(picture(), contributions(), folded_panel("All steps", steps, name="steps"), how_it_was_made())
+    return rx.fragment(
+        render_reasoning_picture(),
+        render_ai_contributions(),
+        render_folded_panel("All steps", steps, name="steps"),
+        render_recording_provenance(),
+    )
 
 
-def _step(row: StepRow) -> rx.Component:
+def _step(row: ReasoningStepRow) -> rx.Component:
     name = rx.el.h3(row.label, class_name="step-name")
     summary = [name, rx.el.span(row.conclusion, class_name="conclusion"), rx.el.time(row.at)]
-    opened = line(
+    opened = render_expandable_line(
         summary,
         rx.el.p(
             rx.cond(row.at != "", rx.el.span("Started at ", row.at)),
@@ -38,9 +49,12 @@ def _step(row: StepRow) -> rx.Component:
             class_name="row-meta",
         ),
         rx.cond(row.claims_name != "", rx.el.h4(row.claims_name)),
-        rows(row.claims, claim, class_name="claims"),
-        rx.cond(row.more, expandable(row.more_text, rx.el.ul(rx.foreach(row.more, claim), class_name="claims"))),
-        produced_by(row.producer),
+        render_rows(row.claims, render_claim, class_name="claims"),
+        rx.cond(
+            row.more,
+            render_expandable(row.more_text, rx.el.ul(rx.foreach(row.more, render_claim), class_name="claims")),
+        ),
+        render_claim_producer(row.producer),
         rx.cond(row.read != "", rx.el.p("Data read: ", row.read, ".", class_name="read")),
     )
     return rx.el.li(

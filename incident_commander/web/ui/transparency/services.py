@@ -7,44 +7,55 @@ from incident_commander.web.views.pages.address import INCIDENTS, RECORDING
 from incident_commander.web.views.recording.requests import RequestRow
 from incident_commander.web.views.recording.services import CallRow
 
-from ..components.badges import source_note
-from ..components.commands import command
-from ..components.insights import insight
-from ..components.model_trace import model_trace
-from ..components.panels import columns, empty, folded_panel, muted, panel, rows
+from ..components.badges import render_source_note
+from ..components.commands import render_command
+from ..components.insights import render_insight
+from ..components.model_trace import render_model_trace
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_folded_panel,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
 from .state import TransparencyState
 
 
-def services() -> rx.Component:
+def render_ai_services_tab() -> rx.Component:
     """Render the answers, with the calls next to them."""
     shown = TransparencyState.services
     return rx.cond(
         shown.calls,
-        columns(
+        render_columns(
             [
                 rx.cond(shown.investigated_by != "", rx.el.p(shown.investigated_by, id="investigated-by")),
-                model_trace(shown.traces, shown.without_trace, f"{INCIDENTS}{RECORDING}{TransparencyState.name}"),
+                render_model_trace(
+                    shown.traces, shown.without_trace, f"{INCIDENTS}{RECORDING}{TransparencyState.name}"
+                ),
                 rx.cond(shown.requests, _requests()),
                 rx.cond(shown.answers, _answers(), rx.cond(shown.trouble != "", _answers())),
-                rx.cond(shown.has_guardrail, _guarded()),
+                rx.cond(shown.has_guardrail, _render_guardrail_panel()),
             ],
             [_calls()],
         ),
-        panel(
+        render_panel(
             "Answers",
-            empty(
+            render_empty_state(
                 "No AI service was used in this run, so all analysis was local. To record runs with AI services, ",
                 rx.el.a("connect AWS", href="/ops/setup#ai"),
                 " and run this command.",
             ),
-            command("incident-commander record-scenarios --with aws", label="Command that records runs with AWS"),
+            render_command(
+                "incident-commander record-scenarios --with aws", label="Command that records runs with AWS"
+            ),
             name="answers",
         ),
     )
 
 
 def _requests() -> rx.Component:
-    return folded_panel(
+    return render_folded_panel(
         "Requests for AWS services",
         rx.el.ul(rx.foreach(TransparencyState.services.requests, _request), class_name="ai-calls"),
         name="requests",
@@ -66,25 +77,25 @@ def _request(row: RequestRow) -> rx.Component:
 
 def _answers() -> rx.Component:
     shown = TransparencyState.services
-    return folded_panel(
+    return render_folded_panel(
         "Answers",
-        muted("These answers are for people to read. They do not affect the diagnosis or the vote."),
+        render_muted_text("These answers are for people to read. They do not affect the diagnosis or the vote."),
         rx.cond(
             shown.trouble != "", rx.el.p("Some AI services were not available: ", shown.trouble, class_name="problem")
         ),
-        rx.el.div(rx.foreach(shown.answers, insight)),
+        rx.el.div(rx.foreach(shown.answers, render_insight)),
         name="answers",
     )
 
 
-def _guarded() -> rx.Component:
+def _render_guardrail_panel() -> rx.Component:
     shown = TransparencyState.services
-    return panel(
+    return render_panel(
         "Guardrail findings",
-        rows(
+        render_rows(
             shown.guarded,
             rx.el.li,
-            empty("The guardrail found nothing in the questions or answers."),
+            render_empty_state("The guardrail found nothing in the questions or answers."),
             class_name="ai-found",
         ),
         name="guarded",
@@ -93,9 +104,9 @@ def _guarded() -> rx.Component:
 
 def _calls() -> rx.Component:
     shown = TransparencyState.services
-    return folded_panel(
+    return render_folded_panel(
         "All calls",
-        rx.foreach(shown.sources, lambda source: source_note("recorded", source[0], f"Used for {source[1]}.")),
+        rx.foreach(shown.sources, lambda source: render_source_note("recorded", source[0], f"Used for {source[1]}.")),
         rx.el.ol(rx.foreach(shown.calls, _call), class_name="ai-calls"),
         name="calls",
         note=shown.totals,
@@ -119,7 +130,7 @@ def _call(row: CallRow) -> rx.Component:
             rx.cond(row.request != "", rx.el.span("request ", rx.el.code(row.request))),
             class_name="row-meta",
         ),
-        rx.cond(row.failed != "", muted("No answer: ", row.failed)),
-        rx.cond(row.fell_back != "", muted("Fallback for ", row.fell_back)),
+        rx.cond(row.failed != "", render_muted_text("No answer: ", row.failed)),
+        rx.cond(row.fell_back != "", render_muted_text("Fallback for ", row.fell_back)),
         data_by=row.by,
     )

@@ -9,35 +9,45 @@ from urllib.parse import urlencode
 import reflex as rx
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
-from incident_commander.web.views.local_times import with_local_times
-from incident_commander.web.views.markdown import as_html_around_figure
+from incident_commander.web.views.local_times import localise_view_times
+from incident_commander.web.views.markdown import render_html_around_figure
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.postmortem_times import postmortem_in_reader_zone
-from incident_commander.web.views.recording.analytics import AnalyticsView, analytics_view
-from incident_commander.web.views.recording.calibration import HeldView, held_view
-from incident_commander.web.views.recording.communication import CommunicationView, communication_view
-from incident_commander.web.views.recording.confidence import ConfidenceView, confidence_view
-from incident_commander.web.views.recording.contributions import ContributionsView, contributions_view
-from incident_commander.web.views.recording.decisions import DecisionsView, decisions_view
-from incident_commander.web.views.recording.evidence import LONGEST_CLAIM, EvidenceView, NoSuchClaim, evidence_view
-from incident_commander.web.views.recording.folder import Card
-from incident_commander.web.views.recording.picture.view import PictureView, picture_view
-from incident_commander.web.views.recording.proof import ProofView, prove
-from incident_commander.web.views.recording.reasoning import ReasoningView, reasoning_view
-from incident_commander.web.views.recording.services import ServicesView, services_view
-from incident_commander.web.views.recording.summary import HeadView, head_view, services_text, status_text
+from incident_commander.web.views.pages.incident.postmortem_times import localise_postmortem_times
+from incident_commander.web.views.recording.analytics import AnalyticsView, build_analytics_view
+from incident_commander.web.views.recording.calibration import HeldView, load_calibration_view
+from incident_commander.web.views.recording.communication import CommunicationView, build_communication_view
+from incident_commander.web.views.recording.confidence import ConfidenceView, build_confidence_view
+from incident_commander.web.views.recording.contributions import ContributionsView, build_contributions_view
+from incident_commander.web.views.recording.decisions import DecisionsView, build_decisions_view
+from incident_commander.web.views.recording.evidence import (
+    MAX_CLAIM_ID_LENGTH,
+    EvidenceView,
+    NoSuchClaim,
+    build_evidence_view,
+)
+from incident_commander.web.views.recording.folder import RecordingCard
+from incident_commander.web.views.recording.picture.view import PictureView, build_picture_view
+from incident_commander.web.views.recording.proof import ProofView, verify_recorded_decision
+from incident_commander.web.views.recording.reasoning import ReasoningView, build_reasoning_view
+from incident_commander.web.views.recording.services import RecordedServicesView, build_ai_services_view
+from incident_commander.web.views.recording.summary import (
+    HeadView,
+    build_recording_header,
+    describe_answering_services,
+    describe_recorded_outcome,
+)
 from incident_commander.web.views.recording.tampering import TAMPERINGS, NothingToTamper
-from incident_commander.web.views.reports.figure import Figure, figure_of
-from incident_commander.web.views.reports.peaks import with_plotted_peak
+from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
+from incident_commander.web.views.reports.peaks import apply_plotted_peak
 
 from ..components.charts import ChartView
-from ..demo.view import label
-from ..services import NotRunning, recordings
+from ..demo.view import format_scenario_label
+from ..services import NotRunning, get_recording_services
 from .address import PATH, TABS, YOURS, Place
 from .charts import draw_impact, draw_reliability, draw_trace
-from .own_run_state import own_recording
+from .own_run_state import get_own_recording
 
 log = logging.getLogger(__name__)
 
@@ -96,9 +106,9 @@ class TransparencyState(rx.State):
     reliability: ChartView = ChartView()
     communication: CommunicationView = CommunicationView()
     postmortem: str = ""
-    figure: Figure = Figure()
+    figure: PostmortemFigure = PostmortemFigure()
     postmortem_after: str = ""
-    services: ServicesView = ServicesView()
+    services: RecordedServicesView = RecordedServicesView()
     analytics: AnalyticsView = AnalyticsView()
     impact: ChartView = ChartView()
     opened: dict[str, OpenedClaim] = {}
@@ -116,7 +126,7 @@ class TransparencyState(rx.State):
         asked, tab, fail = (url.query_parameters.get(name, "") for name in ("recording", "tab", "fail"))
         self.place = "own" if fail == "own" else "live" if fail == "live" else "recording"
         try:
-            folder = recordings().folder
+            folder = get_recording_services().folder
             cards = await folder.cards()
             self.cards = [card_row(card) for card in cards]
             self.loaded = True
@@ -138,13 +148,13 @@ class TransparencyState(rx.State):
     @rx.event()
     async def open_claim(self, claim: str) -> None:
         """Load the evidence of a statement in the displayed recording."""
-        if not isinstance(claim, str) or len(claim) > LONGEST_CLAIM or claim in self.opened:
+        if not isinstance(claim, str) or len(claim) > MAX_CLAIM_ID_LENGTH or claim in self.opened:
             return
         recording = await self._recording()
         if recording is None:
             return
         try:
-            evidence = await _computed(lambda shown: evidence_view(shown, claim), recording)
+            evidence = await _compute_view(lambda shown: build_evidence_view(shown, claim), recording)
         except NoSuchClaim:
             return
         trace = evidence.trace
@@ -159,7 +169,7 @@ class TransparencyState(rx.State):
         """Verify the certificate, the ledger and the file of the displayed recording."""
         recording = await self._recording()
         if recording is not None:
-            self.proof = await asyncio.to_thread(prove, recording)
+            self.proof = await asyncio.to_thread(verify_recorded_decision, recording)
 
     @rx.event()
     async def tamper(self, what: str) -> None:
@@ -169,7 +179,7 @@ class TransparencyState(rx.State):
         if recording is None or tampering is None:
             return
         try:
-            self.proof = await asyncio.to_thread(prove, recording, tampering)
+            self.proof = await asyncio.to_thread(verify_recorded_decision, recording, tampering)
         except NothingToTamper as error:
             self.problem = str(error)
 
@@ -180,8 +190,8 @@ class TransparencyState(rx.State):
             NotRunning, UnreadableRecording: There is no such recording, or it cannot be read.
         """
         if name != YOURS:
-            return await recordings().folder.open(name)
-        own = await own_recording(self)
+            return await get_recording_services().folder.open(name)
+        own = await get_own_recording(self)
         if own is None:
             raise UnreadableRecording("You have not started a run in this browser tab. Start one under Inject faults.")
         return own
@@ -201,47 +211,47 @@ class TransparencyState(rx.State):
 
     async def _show(self, name: str, recording: Recording) -> None:
         """Load the data for a recording's open tab, unless it is already loaded."""
-        zone = str(reader_zone())
+        zone = str(get_reader_zone())
         if (name, recording.digest, zone) != (self.name, self._digest, self._zone):
             self._forget(name)
             self._zone = zone
-            self._digest, self.head = recording.digest, head_view(name, recording)
-            self.label = f"{label(recording.run.scenario)}, case {recording.run.seed}"
+            self._digest, self.head = recording.digest, build_recording_header(name, recording)
+            self.label = f"{format_scenario_label(recording.run.scenario)}, case {recording.run.seed}"
         self.problem = ""
         if self.tab in self._sent:
             return
         self._sent.append(self.tab)
         match self.tab:
             case "reasoning":
-                self.picture = await _computed(picture_view, recording)
-                self.contributions = await _computed(contributions_view, recording)
-                self.reasoning = await _computed(reasoning_view, recording)
+                self.picture = await _compute_view(build_picture_view, recording)
+                self.contributions = await _compute_view(build_contributions_view, recording)
+                self.reasoning = await _compute_view(build_reasoning_view, recording)
             case "decisions":
-                self.decisions = await _computed(decisions_view, recording)
+                self.decisions = await _compute_view(build_decisions_view, recording)
             case "confidence":
-                self.confidence = await _computed(confidence_view, recording)
-                self.held = await asyncio.to_thread(held_view)
+                self.confidence = await _compute_view(build_confidence_view, recording)
+                self.held = await asyncio.to_thread(load_calibration_view)
                 self.reliability = draw_reliability(self.held)
             case "communication":
                 self._show_communication(name, recording)
             case "services":
-                self.services = await _computed(services_view, recording)
+                self.services = await _compute_view(build_ai_services_view, recording)
             case "analytics":
-                figures = await _computed(analytics_view, recording)
+                figures = await _compute_view(build_analytics_view, recording)
                 self.impact = draw_impact(figures.impact)
                 curves = tuple(curve.model_copy(update={"usd": ()}) for curve in figures.impact.curves)
                 impact = figures.impact.model_copy(update={"curves": curves})
                 self.analytics = figures.model_copy(update={"impact": impact})
 
     def _show_communication(self, name: str, recording: Recording) -> None:
-        view = communication_view(recording)
-        self.communication = with_local_times(view.updated({"postmortem": ""}), recording.courses.start)
+        view = build_communication_view(recording)
+        self.communication = localise_view_times(view.updated({"postmortem": ""}), recording.courses.start)
         if recording.record is None:
             return
         data = IncidentData.of_recording(name, recording)
-        self.figure = figure_of(data.record, data.snapshot) or Figure()
-        markdown = postmortem_in_reader_zone(with_plotted_peak(view.postmortem, self.figure), data.record)
-        self.postmortem, self.postmortem_after = as_html_around_figure(markdown, folded=True)
+        self.figure = build_postmortem_figure(data.record, data.snapshot) or PostmortemFigure()
+        markdown = localise_postmortem_times(apply_plotted_peak(view.postmortem, self.figure), data.record)
+        self.postmortem, self.postmortem_after = render_html_around_figure(markdown, folded=True)
 
     def _forget(self, name: str) -> None:
         """Clear all data of the previously displayed recording."""
@@ -250,25 +260,25 @@ class TransparencyState(rx.State):
         self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsView(), ConfidenceView()
         self.communication, self.postmortem, self.postmortem_after = CommunicationView(), "", ""
         self.picture, self.contributions = PictureView(), ContributionsView()
-        self.figure = Figure()
-        self.services, self.analytics, self.impact = ServicesView(), AnalyticsView(), ChartView()
+        self.figure = PostmortemFigure()
+        self.services, self.analytics, self.impact = RecordedServicesView(), AnalyticsView(), ChartView()
 
 
-async def _computed(view_of: Callable[[Recording], View], recording: Recording) -> View:
+async def _compute_view(view_of: Callable[[Recording], View], recording: Recording) -> View:
     """Compute a view in a thread, and convert the times in its stored sentences to the reader's time zone."""
-    return await asyncio.to_thread(lambda: with_local_times(view_of(recording), recording.courses.start))
+    return await asyncio.to_thread(lambda: localise_view_times(view_of(recording), recording.courses.start))
 
 
-def card_row(card: Card) -> CardRow:
+def card_row(card: RecordingCard) -> CardRow:
     """Convert a recording's card to a list entry."""
     return CardRow(
         name=card.name,
         query=urlencode({"recording": card.name}),
-        label=card.title if card.scenario is None else f"{label(card.scenario)}, case {card.seed}",
+        label=card.title if card.scenario is None else f"{format_scenario_label(card.scenario)}, case {card.seed}",
         title=card.title,
         status=card.status or "",
-        status_text=status_text(card.status) if card.status else "",
+        status_text=describe_recorded_outcome(card.status) if card.status else "",
         verdict="Service found, reason not known" if card.located else _VERDICTS.get(card.verdict or "", ""),
-        services=services_text(card.services),
+        services=describe_answering_services(card.services),
         problem=card.problem,
     )

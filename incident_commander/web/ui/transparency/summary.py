@@ -5,24 +5,24 @@ import reflex as rx
 from incident_commander.web.views.pages.address import INCIDENTS, RECORDING
 from incident_commander.web.views.recording.producers import ProducerRow
 
-from ..components.badges import chip, provenance
-from ..components.icons import icon
-from ..components.panels import fact, folded_panel
+from ..components.badges import render_chip, render_provenance
+from ..components.icons import render_icon
+from ..components.panels import render_fact, render_folded_panel
 from .address import YOURS
 from .state import TransparencyState
 
 
-def summary() -> rx.Component:
+def render_recording_summary() -> rx.Component:
     """Render what the product does, and that the incident is simulated."""
     head = TransparencyState.head
     on_call = rx.el.a(
-        "Incident page", icon("arrow-right"), href=f"{INCIDENTS}{RECORDING}{head.name}", class_name="onward"
+        "Incident page", render_icon("arrow-right"), href=f"{INCIDENTS}{RECORDING}{head.name}", class_name="onward"
     )
     return rx.el.header(
         rx.el.h1("Why the agents decided"),
         rx.el.p(
-            provenance("recorded", "simulated incident"),
-            rx.foreach(head.faults, lambda fault: chip(fault, "fault")),
+            render_provenance("recorded", "simulated incident"),
+            rx.foreach(head.faults, lambda fault: render_chip(fault, "fault")),
             rx.cond((head.incident != "") & (head.name != YOURS), on_call),
             class_name="label",
             id="label",
@@ -36,19 +36,19 @@ def summary() -> rx.Component:
     )
 
 
-def how_it_was_made() -> rx.Component:
+def render_recording_provenance() -> rx.Component:
     """Render the scenario, the software and the AI services that produced the recording."""
     head = TransparencyState.head
-    return folded_panel(
+    return render_folded_panel(
         "About this recording",
         rx.el.h3(head.title, id="recording-title"),
         rx.el.p("The incident is simulated, so its true cause is known. The agents were not told that cause."),
         rx.el.p(head.description),
         rx.el.dl(
-            fact("Recorded", head.recorded),
-            fact("Scenario", rx.fragment(rx.el.code(head.scenario), ", case ", head.seed)),
-            fact("Events in the ledger", head.events),
-            fact("Software", head.versions),
+            render_fact("Recorded", head.recorded),
+            render_fact("Scenario", rx.fragment(rx.el.code(head.scenario), ", case ", head.seed)),
+            render_fact("Events in the ledger", head.events),
+            render_fact("Software", head.versions),
             class_name="facts",
         ),
         rx.el.p(rx.cond(head.answered != "", head.answered, head.unasked), "."),
@@ -60,12 +60,12 @@ def how_it_was_made() -> rx.Component:
 
 def _service(badge: tuple[str, str]) -> rx.Component:
     """Render a badge with the name of an AI service and the actual source of its answer."""
-    return rx.el.span(provenance(badge[0], badge[1]), data_service=badge[0])
+    return rx.el.span(render_provenance(badge[0], badge[1]), data_service=badge[0])
 
 
 def _producer(row: ProducerRow) -> rx.Component:
     return rx.el.li(
         rx.el.strong(row.label),
         rx.el.span(row.what),
-        rx.el.span(chip(row.models), provenance(row.kind, row.source), class_name="row-meta"),
+        rx.el.span(render_chip(row.models), render_provenance(row.kind, row.source), class_name="row-meta"),
     )

@@ -6,22 +6,22 @@ from incident_commander.core.base import ServiceName, Value
 from incident_commander.core.fixes.ballot import VOTERS, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.telemetry import Signal
-from incident_commander.core.texts.wording import metric_text, sentence
-from incident_commander.demo.replay.counterfactuals import Question
+from incident_commander.core.texts.wording import format_as_label, format_metric_name
+from incident_commander.demo.replay.counterfactuals import WhatIfQuestion
 from incident_commander.demo.replay.rebuilding import Withheld
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.vote_again import SIGNALS
 from incident_commander.demo.replay.what_if import WhatIf
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.recording.what_if import LEFT_OUT
 
-from .agents import ABSENT, HONEST, fault_named
+from .agents import ABSENT, HONEST, parse_voter_fault
 
 CHOICES: tuple[tuple[str, str], ...] = (
-    (HONEST, sentence(HONEST)),
-    (ABSENT, sentence(LEFT_OUT)),
-    *((kind, sentence(kind)) for kind in FAULT_KINDS),
+    (HONEST, format_as_label(HONEST)),
+    (ABSENT, format_as_label(LEFT_OUT)),
+    *((kind, format_as_label(kind)) for kind in FAULT_KINDS),
 )
 """The options for an agent, with their labels."""
 SIGNAL_WORDS: Mapping[Signal, str] = {
@@ -46,15 +46,15 @@ class NotSupposable(ValueError):
     """Raised when the form asks for impossible conditions. The message says what is possible."""
 
 
-def metric_rows(recording: Recording) -> list[MetricRow]:
+def build_what_if_metric_rows(recording: Recording) -> list[MetricRow]:
     """Return the series that agents referred to in the recording."""
     return [
-        MetricRow(name=_name((each.service, each.metric)), label=f"{metric_text(each.metric)} of {each.service}")
+        MetricRow(name=_name((each.service, each.metric)), label=f"{format_metric_name(each.metric)} of {each.service}")
         for each in recording.traces
     ]
 
 
-def question_of(form: Mapping[str, object], chosen: Mapping[Voter, str], recording: Recording) -> Question:
+def parse_what_if_form(form: Mapping[str, object], chosen: Mapping[Voter, str], recording: Recording) -> WhatIfQuestion:
     """Return the changed conditions that a form describes.
 
     Args:
@@ -73,23 +73,23 @@ def question_of(form: Mapping[str, object], chosen: Mapping[Voter, str], recordi
             absent.append(voter)
             continue
         try:
-            fault = fault_named(asked)
+            fault = parse_voter_fault(asked)
         except ValueError as error:
             raise NotSupposable(str(error)) from error
         if fault is None and voter in recorded:
             honest.append(voter)
         elif fault is not None and fault != recorded.get(voter):
             faults[voter] = fault
-    question = Question(
+    question = WhatIfQuestion(
         suppose=WhatIf(
             absent=tuple(absent),
             withheld=Withheld(signals=_signals(form), metrics=_metrics(form, recording)),
-            required=_required(form),
+            required=_parse_required_votes(form),
             faults=faults,
         ),
         honest=tuple(honest),
     )
-    if question == Question():
+    if question == WhatIfQuestion():
         raise NotSupposable(
             "You have not changed anything. Leave out an agent, make one faulty, hide evidence, or change the votes "
             "needed."
@@ -97,7 +97,7 @@ def question_of(form: Mapping[str, object], chosen: Mapping[Voter, str], recordi
     return question
 
 
-def choice_named(choice: object) -> str:
+def parse_what_if_choice(choice: object) -> str:
     """Return the option with that name.
 
     Raises:
@@ -106,7 +106,7 @@ def choice_named(choice: object) -> str:
     if choice == ABSENT:
         return ABSENT
     try:
-        return fault_named(choice) or HONEST
+        return parse_voter_fault(choice) or HONEST
     except ValueError as error:
         raise NotSupposable(str(error)) from error
 
@@ -131,11 +131,11 @@ def _metrics(form: Mapping[str, object], recording: Recording) -> tuple[Metric, 
     return ((ServiceName(found[0]), found[1]),)
 
 
-def _required(form: Mapping[str, object]) -> int | None:
-    written = str(form.get("required") or rule().required).strip()
+def _parse_required_votes(form: Mapping[str, object]) -> int | None:
+    written = str(form.get("required") or load_quorum_rule().required).strip()
     if not (written.isascii() and written.isdigit() and len(written) < 3 and 1 <= int(written) <= len(VOTERS)):
         raise NotSupposable(f"The threshold {written[:40]!r} is not a whole number from 1 to {len(VOTERS)}.")
-    return None if int(written) == rule().required else int(written)
+    return None if int(written) == load_quorum_rule().required else int(written)
 
 
 def _name(metric: tuple[str, str]) -> str:

@@ -4,38 +4,47 @@ import reflex as rx
 
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.demo.replay.vote_again import SIGNALS
-from incident_commander.web.views.recording.what_if import FactRow, TriedRow
+from incident_commander.web.views.recording.what_if import TriedRow, WhatIfFactRow
 
-from ..components.badges import chip, provenance
-from ..components.icons import icon
-from ..components.operator import checkbox
-from ..components.panels import columns, empty, event_button, expandable, muted, panel, rows, table
-from .agents import agent_fields
-from .rounds import rounds
+from ..components.badges import render_chip, render_provenance
+from ..components.icons import render_icon
+from ..components.operator import render_checkbox
+from ..components.panels import (
+    render_columns,
+    render_empty_state,
+    render_event_button,
+    render_expandable,
+    render_muted_text,
+    render_panel,
+    render_rows,
+    render_table,
+)
+from .agents import render_agent_fault_fields
+from .rounds import render_vote_rounds
 from .supposing import CHOICES, SIGNAL_WORDS, MetricRow
 from .what_if_state import WhatIfState
 
 
-def what_if() -> rx.Component:
+def render_what_if_tab() -> rx.Component:
     """Render the form, its result, and the search for changes that would alter the decision."""
     return rx.cond(
         WhatIfState.recorded.missing != "",
         rx.el.div(rx.el.p(WhatIfState.recorded.missing), class_name="panel"),
-        columns([_form(), _search()], [_outcome(), _recorded()]),
+        render_columns([_form(), _search()], [_outcome(), _render_recorded_vote()]),
     )
 
 
 def _form() -> rx.Component:
     busy = WhatIfState.busy != ""
-    signals = (checkbox(SIGNAL_WORDS[each].capitalize(), name=f"without-{each}") for each in SIGNALS)
-    return panel(
+    signals = (render_checkbox(SIGNAL_WORDS[each].capitalize(), name=f"without-{each}") for each in SIGNALS)
+    return render_panel(
         "Change the conditions",
-        muted(
+        render_muted_text(
             "See how the agents would have voted on this incident under different conditions. The diagnosis, the "
             "plans and the votes are computed again. What would happen after the vote is not simulated."
         ),
         rx.el.form(
-            agent_fields(
+            render_agent_fault_fields(
                 WhatIfState.agents,
                 CHOICES,
                 WhatIfState.choose,
@@ -73,14 +82,14 @@ def _form() -> rx.Component:
             ),
             rx.el.div(
                 rx.el.button(
-                    icon("rotate-cw"),
+                    render_icon("rotate-cw"),
                     "Repeat the vote",
                     type="submit",
                     class_name="primary",
                     disabled=busy,
                     id="suppose",
                 ),
-                event_button("Reset", style="quiet-button", on_click=WhatIfState.suppose_nothing, disabled=busy),
+                render_event_button("Reset", style="quiet-button", on_click=WhatIfState.suppose_nothing, disabled=busy),
                 class_name="trial-buttons",
             ),
             on_submit=WhatIfState.suppose,
@@ -93,7 +102,7 @@ def _form() -> rx.Component:
                 busy,
                 rx.el.p(
                     WhatIfState.busy,
-                    event_button("Stop", style="quiet-button", on_click=WhatIfState.cancel),
+                    render_event_button("Stop", style="quiet-button", on_click=WhatIfState.cancel),
                     class_name="row-line",
                 ),
             ),
@@ -102,7 +111,7 @@ def _form() -> rx.Component:
             id="what-if-told",
         ),
         name="suppose-form",
-        aside=provenance("simulated", "computed again"),
+        aside=render_provenance("simulated", "computed again"),
     )
 
 
@@ -114,13 +123,15 @@ def _outcome() -> rx.Component:
     view = WhatIfState.view
     return rx.cond(
         view.there,
-        panel(
+        render_panel(
             "What if",
             rx.el.p(
                 rx.el.strong(view.verdict), rx.el.span(": ", view.title), class_name="flips", data_flips=view.flips
             ),
-            rx.el.p(rx.el.strong(view.decision), chip(view.ending_text, view.ending, "ending"), class_name="row-line"),
-            muted(view.why),
+            rx.el.p(
+                rx.el.strong(view.decision), render_chip(view.ending_text, view.ending, "ending"), class_name="row-line"
+            ),
+            render_muted_text(view.why),
             rx.cond(view.threshold != "", rx.el.p(view.threshold, class_name="meaning")),
             rx.cond(
                 view.differs != "",
@@ -130,48 +141,56 @@ def _outcome() -> rx.Component:
                     class_name="problem",
                     id="differs",
                 ),
-                muted("Without your changes, repeating the vote gives the same result as the recording."),
+                render_muted_text("Without your changes, repeating the vote gives the same result as the recording."),
             ),
-            rx.el.div(table((rx.el.td(), "Without changes", "With changes"), view.facts, _fact), class_name="beside"),
+            rx.el.div(
+                render_table((rx.el.td(), "Without changes", "With changes"), view.facts, _fact), class_name="beside"
+            ),
             rx.el.h3("The vote with your changes"),
-            rounds(view.rounds),
+            render_vote_rounds(view.rounds),
             name="what-if",
-            aside=provenance("simulated", "computed again"),
+            aside=render_provenance("simulated", "computed again"),
         ),
     )
 
 
-def _fact(row: FactRow) -> rx.Component:
+def _fact(row: WhatIfFactRow) -> rx.Component:
     return rx.el.tr(
         rx.el.th(row.name, scope="row"),
         rx.el.td(row.before),
         rx.el.td(
-            rx.cond(row.other, rx.fragment(rx.el.strong(row.supposed), chip("changed", "other", "vote")), "unchanged")
+            rx.cond(
+                row.other, rx.fragment(rx.el.strong(row.supposed), render_chip("changed", "other", "vote")), "unchanged"
+            )
         ),
         data_other=row.other,
     )
 
 
-def _recorded() -> rx.Component:
-    return panel(
+def _render_recorded_vote() -> rx.Component:
+    return render_panel(
         "The vote as recorded",
         rx.el.p(rx.el.strong(WhatIfState.recorded.decision)),
-        expandable("Votes", rounds(WhatIfState.recorded.rounds)),
+        render_expandable("Votes", render_vote_rounds(WhatIfState.recorded.rounds)),
         name="recorded-vote",
-        aside=provenance("recorded", "ledger"),
+        aside=render_provenance("recorded", "ledger"),
     )
 
 
 def _search() -> rx.Component:
-    return panel(
+    return render_panel(
         "What changes the decision",
-        muted(
+        render_muted_text(
             "The search repeats the vote many times, with one change each time. It leaves out each agent, injects each "
             "fault, varies the number of votes needed, and hides each kind of evidence and the most important metrics."
         ),
         rx.el.div(
-            event_button(
-                icon("search"), "Search", on_click=WhatIfState.search, disabled=WhatIfState.busy != "", id="search"
+            render_event_button(
+                render_icon("search"),
+                "Search",
+                on_click=WhatIfState.search,
+                disabled=WhatIfState.busy != "",
+                id="search",
             ),
             rx.el.span(WhatIfState.searched, role="status", id="searched"),
             class_name="trial-buttons",
@@ -183,33 +202,36 @@ def _search() -> rx.Component:
                 class_name="trial-progress",
             ),
         ),
-        rows(
+        render_rows(
             WhatIfState.flipping,
-            _tried,
+            _render_tried_variant,
             rx.cond(
-                (WhatIfState.busy == "") & (WhatIfState.searched != ""), empty("No single change alters the decision.")
+                (WhatIfState.busy == "") & (WhatIfState.searched != ""),
+                render_empty_state("No single change alters the decision."),
             ),
             class_name="tried",
             id="flipping",
         ),
         rx.cond(
             WhatIfState.holding,
-            expandable(
+            render_expandable(
                 "Changes without effect",
-                rx.el.ul(rx.foreach(WhatIfState.holding, _tried), class_name="tried"),
+                rx.el.ul(rx.foreach(WhatIfState.holding, _render_tried_variant), class_name="tried"),
                 id="holding",
             ),
         ),
         name="flips",
-        aside=provenance("simulated", "computed again"),
+        aside=render_provenance("simulated", "computed again"),
     )
 
 
-def _tried(row: TriedRow) -> rx.Component:
+def _render_tried_variant(row: TriedRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(
             rx.el.strong(row.title),
-            chip(rx.cond(row.flips, "different decision", "same decision"), rx.cond(row.flips, "other", "for"), "vote"),
+            render_chip(
+                rx.cond(row.flips, "different decision", "same decision"), rx.cond(row.flips, "other", "for"), "vote"
+            ),
             class_name="row-line",
         ),
         rx.el.p(row.decision, rx.el.span(". ", row.ending_text, class_name="muted")),

@@ -10,33 +10,33 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from incident_commander.core.fixes.ballot import Voter
-from incident_commander.core.texts.wording import sentence
-from incident_commander.demo.replay.counterfactuals import Question, TookTooLong, TooManyAsked, TriedWhatIf
+from incident_commander.core.texts.wording import format_as_label
+from incident_commander.demo.replay.counterfactuals import TookTooLong, TooManyAsked, TriedWhatIf, WhatIfQuestion
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.vote_again import NotReplayable
 from incident_commander.demo.replay.what_if import Replay
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.recording.what_if import (
     AsRecorded,
     TriedRow,
     WhatIfView,
-    as_recorded,
-    tried_row,
-    what_if_view,
+    build_recorded_vote,
+    build_tried_variant_row,
+    build_what_if_view,
 )
 
 from ..following import Presence
-from ..services import NotRunning, recordings
-from ..viewers import while_wanted
-from .agents import AgentRow, NoSuchFault, agent_rows, voter_named
+from ..services import NotRunning, get_recording_services
+from ..viewers import stream_while_wanted
+from .agents import AgentFaultRow, NoSuchFault, build_agent_fault_rows, parse_voter_name
 from .state import TransparencyState
-from .supposing import MetricRow, NotSupposable, choice_named, metric_rows, question_of
+from .supposing import MetricRow, NotSupposable, build_what_if_metric_rows, parse_what_if_choice, parse_what_if_form
 
 log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-_LONGEST_SEARCH = 100
+_MAX_SEARCH_ROWS = 100
 
 
 class WhatIfState(rx.State):
@@ -55,7 +55,7 @@ class WhatIfState(rx.State):
 
     name: str = ""
     recorded: AsRecorded = AsRecorded()
-    agents: list[AgentRow] = []
+    agents: list[AgentFaultRow] = []
     metrics: list[MetricRow] = []
     required: str = ""
     written_anew: int = 0
@@ -81,8 +81,8 @@ class WhatIfState(rx.State):
             return
         self._turn += 1
         self.name, self._digest, self._chosen = shown.name, recording.digest, dict(recording.run.faults)
-        self.recorded = await asyncio.to_thread(as_recorded, recording)
-        self.metrics, self.view = metric_rows(recording), WhatIfView()
+        self.recorded = await asyncio.to_thread(build_recorded_vote, recording)
+        self.metrics, self.view = build_what_if_metric_rows(recording), WhatIfView()
         self.flipping, self.holding, self.searched = [], [], ""
         self.busy = self.problem = ""
         self._fill()
@@ -91,11 +91,11 @@ class WhatIfState(rx.State):
     def choose(self, voter: str, choice: str) -> None:
         """Choose an option for an agent."""
         try:
-            self._chosen = {**self._chosen, voter_named(voter): choice_named(choice)}
+            self._chosen = {**self._chosen, parse_voter_name(voter): parse_what_if_choice(choice)}
         except (NoSuchFault, NotSupposable) as error:
             self.problem = str(error)
             return
-        self.problem, self.agents = "", agent_rows(self._chosen)
+        self.problem, self.agents = "", build_agent_fault_rows(self._chosen)
 
     @rx.event()
     async def suppose_nothing(self) -> None:
@@ -120,16 +120,16 @@ class WhatIfState(rx.State):
             if recording is None:
                 return None
             try:
-                question = question_of(form if isinstance(form, dict) else {}, self._chosen, recording)
+                question = parse_what_if_form(form if isinstance(form, dict) else {}, self._chosen, recording)
             except NotSupposable as error:
                 self.problem = str(error)
                 return None
             turn = self._begin(f"Repeating the vote, {question.title}")
 
         def take(replay: Replay) -> None:
-            self.view = what_if_view(recording, question, replay)
+            self.view = build_what_if_view(recording, question, replay)
 
-        await self._compute(_asked(recording, question), take, turn)
+        await self._compute(_replay_vote(recording, question), take, turn)
         return rx.scroll_to("what-if")
 
     @rx.event(background=True)
@@ -143,7 +143,7 @@ class WhatIfState(rx.State):
                 return
             turn = self._begin("Searching for what changes the decision")
             self.flipping, self.holding, self.searched = [], [], "Rebuilding the recorded incident"
-        await self._compute(_searched(recording), self._hear, turn)
+        await self._compute(_search_variants(recording), self._hear, turn)
 
     async def _compute(self, source: AsyncGenerator[T, None], take: Callable[[T], None], turn: int) -> None:
         """Pass the results of a source to `take` until the viewer leaves or starts another computation."""
@@ -155,12 +155,12 @@ class WhatIfState(rx.State):
                 return self._turn == turn and presence.lasts()
 
         try:
-            async for each in while_wanted(source, wanted):
+            async for each in stream_while_wanted(source, wanted):
                 async with self:
                     if self._turn == turn:
                         take(each)
         except (NotReplayable, TooManyAsked, TookTooLong, NotRunning) as error:
-            problem = sentence(str(error))
+            problem = format_as_label(str(error))
         except Exception as error:  # show any error to the viewer, and enable the controls again
             log.exception("recording=<%s> | counterfactual was not computed", self.name)
             problem = f"The vote could not be repeated: {error}"
@@ -169,11 +169,11 @@ class WhatIfState(rx.State):
                 self.busy, self.problem = "", problem
 
     def _hear(self, tried: TriedWhatIf) -> None:
-        row = tried_row(tried.replayed)
+        row = build_tried_variant_row(tried.replayed)
         if row.flips:
-            self.flipping = [*self.flipping, row][:_LONGEST_SEARCH]
+            self.flipping = [*self.flipping, row][:_MAX_SEARCH_ROWS]
         else:
-            self.holding = [*self.holding, row][:_LONGEST_SEARCH]
+            self.holding = [*self.holding, row][:_MAX_SEARCH_ROWS]
         self.share = round(100 * tried.done / tried.whole, 1)
         self.searched = f"{len(self.flipping)} of {tried.done} variations change the decision"
         if tried.done < tried.whole:
@@ -185,7 +185,7 @@ class WhatIfState(rx.State):
         return self._turn
 
     def _fill(self) -> None:
-        self.agents, self.required = agent_rows(self._chosen), str(rule().required)
+        self.agents, self.required = build_agent_fault_rows(self._chosen), str(load_quorum_rule().required)
         self.written_anew += 1
 
     async def _recording(self) -> Recording | None:
@@ -202,11 +202,11 @@ class WhatIfState(rx.State):
         return recording
 
 
-async def _asked(recording: Recording, question: Question) -> AsyncGenerator[Replay, None]:
-    yield await recordings().counterfactuals.ask(recording, question)
+async def _replay_vote(recording: Recording, question: WhatIfQuestion) -> AsyncGenerator[Replay, None]:
+    yield await get_recording_services().counterfactuals.ask(recording, question)
 
 
-async def _searched(recording: Recording) -> AsyncGenerator[TriedWhatIf, None]:
-    async with contextlib.aclosing(recordings().counterfactuals.search(recording)) as search:
+async def _search_variants(recording: Recording) -> AsyncGenerator[TriedWhatIf, None]:
+    async with contextlib.aclosing(get_recording_services().counterfactuals.search(recording)) as search:
         async for each in search:
             yield each

@@ -2,14 +2,14 @@
 
 from incident_commander.core.access import Operator
 from incident_commander.core.access.accounts import Accounts
-from incident_commander.incidents.fixing.approvers import whom_to_ask
+from incident_commander.incidents.fixing.approvers import describe_approvers
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
 
 CANNOT_APPROVE = "You cannot approve this fix."
 KILL_SWITCH_IS_ON = "The kill switch is on, so no fix can run. Turn it off before you approve."
 
 
-async def approval_refusal(
+async def describe_approval_refusal(
     accounts: Accounts, asked: PendingApproval, reader: Operator, paged_account: str, *, may_read: bool
 ) -> str:
     """Return what to tell a reader who cannot approve. It is empty if signing in may be all that they need.
@@ -21,7 +21,7 @@ async def approval_refusal(
     """
     names = await accounts.approvers(asked.listed_as or asked.target, asked.approvers)
     if reader.name:
-        return f"{CANNOT_APPROVE} {whom_to_ask(names)}" if may_read else CANNOT_APPROVE
+        return f"{CANNOT_APPROVE} {describe_approvers(names)}" if may_read else CANNOT_APPROVE
     if paged_account and paged_account.lower() not in map(str.lower, names):
         return f"{CANNOT_APPROVE} Sign in to see who can."
     return ""

@@ -4,14 +4,14 @@ from dataclasses import dataclass
 from typing import Literal
 
 from incident_commander.core.incident import Incident
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.decisions.teams import Share
 
-from .content import MOST_NAMES, Summary
+from .content import MAX_NAMES, CardSummary
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class CardChoice:
     """A button that posts to the link, or a link to another page."""
 
     label: str
@@ -20,31 +20,31 @@ class Choice:
 
 
 @dataclass(frozen=True, slots=True)
-class Offer:
+class AcknowledgementOffer:
     """The state of the acknowledgement as a sentence, and the choices. The first choice is the primary button."""
 
     state: str
-    choices: tuple[Choice, ...]
+    choices: tuple[CardChoice, ...]
     is_done: bool = False
 
 
-def incident_link(summary: Summary, incident_url: str) -> Choice:
+def build_incident_link(summary: CardSummary, incident_url: str) -> CardChoice:
     """Return the link to the incident's page. It opens the Investigate tab while the cause is unknown."""
     if summary.needs_investigation:
-        return Choice("Investigate", f"{incident_url}?tab=investigate")
-    return Choice("Open incident", incident_url)
+        return CardChoice("Investigate", f"{incident_url}?tab=investigate")
+    return CardChoice("Open incident", incident_url)
 
 
-def offer_for(
+def build_card_offer(
     incident: Incident,
     share: Share,
     person: str,
     newest: int,
-    onward: tuple[Choice, ...],
+    onward: tuple[CardChoice, ...],
     *,
     confirmed: bool,
     for_all: bool = True,
-) -> Offer:
+) -> AcknowledgementOffer:
     """Return what a person can do next.
 
     Args:
@@ -54,22 +54,26 @@ def offer_for(
         for_all: Whether the person may acknowledge for the other teams too.
     """
     if incident.ended_at is not None:
-        return Offer(f"This incident is {incident.status}. There is nothing to acknowledge.", onward, is_done=True)
+        return AcknowledgementOffer(
+            f"This incident is {incident.status}. There is nothing to acknowledge.", onward, is_done=True
+        )
     own, what, others = f"?seen={newest}", "this incident", ""
     if share.only_answers and share.answers:
         state = "You were added as a responder. If you acknowledge, you do not take over the incident."
-        return Offer(state, (Choice(f"Acknowledge as {person}", own, "post"), *onward))
+        return AcknowledgementOffer(state, (CardChoice(f"Acknowledge as {person}", own, "post"), *onward))
     if share.only_answers and share.holder != person:
-        return Offer("You have joined as a responder, and will get updates.", onward, is_done=True)
+        return AcknowledgementOffer("You have joined as a responder, and will get updates.", onward, is_done=True)
     rest = onward
     if share.others:
-        what, others = "for your team", f"This incident also pages {some_of(share.others, MOST_NAMES)}."
+        what, others = "for your team", f"This incident also pages {format_shortened_list(share.others, MAX_NAMES)}."
     if share.others and for_all:
-        rest = (*onward, Choice("Acknowledge for all teams", f"{own}&all_teams=true", "post"))
+        rest = (*onward, CardChoice("Acknowledge for all teams", f"{own}&all_teams=true", "post"))
     if share.holder == person:
-        return Offer(f"You have acknowledged {what}. {others}".strip(), rest, is_done=True)
+        return AcknowledgementOffer(f"You have acknowledged {what}. {others}".strip(), rest, is_done=True)
     if share.holder:
-        take_over = Choice(f"Take over as {person}", own, "post")
-        return Offer(f"{share.holder} has acknowledged {what}.", (rest[0], take_over, *rest[1:]), is_done=True)
+        take_over = CardChoice(f"Take over as {person}", own, "post")
+        return AcknowledgementOffer(
+            f"{share.holder} has acknowledged {what}.", (rest[0], take_over, *rest[1:]), is_done=True
+        )
     state = "The incident has changed because a new alert arrived. Acknowledge it again." if confirmed else others
-    return Offer(state, (Choice(f"Acknowledge as {person}", own, "post"), *rest))
+    return AcknowledgementOffer(state, (CardChoice(f"Acknowledge as {person}", own, "post"), *rest))

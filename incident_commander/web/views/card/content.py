@@ -4,46 +4,46 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from incident_commander.alerts.grouping.titles import MOST_CHARACTERS
+from incident_commander.alerts.grouping.titles import MAX_TITLE_LENGTH
 from incident_commander.core.alert import SEVERITIES, Alert
-from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import quotations_beyond_alert
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.missing_data import missing_data
+from incident_commander.core.texts.diagnosis_texts import list_quotations_beyond_alert
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import (
-    checks_text,
-    for_message,
-    opinion_notes,
-    opinion_title,
-    quoted_opinion,
-    title_label,
+    describe_built_in_result,
+    format_model_title_label,
+    format_opinion_title,
+    format_quoted_opinion,
+    list_opinion_notes,
+    prepare_opinion_for_message,
 )
-from incident_commander.core.texts.proposal_texts import options_text, unseen_text
+from incident_commander.core.texts.proposal_texts import describe_fix_options, describe_hidden_details
 from incident_commander.incidents.collecting.snapshots import load_snapshot
 from incident_commander.oncall.decisions.upcoming import UpcomingPage
 from incident_commander.oncall.incident_text import (
-    alert_text,
-    assignment_line,
-    cause_summary,
-    next_step,
-    pending_handover,
+    describe_assignment,
+    describe_next_step,
+    find_alert_text,
+    find_pending_assignee,
+    summarise_cause,
 )
 
 from ..charts import ChartView
-from ..pages.incident.plots import incident_plots
-from .trimming import without_raw_labels, without_repeats
+from ..pages.incident.plots import draw_incident_plots
+from .trimming import remove_raw_labels, remove_repeated_sentences
 
-MOST_NAMES = 3
+MAX_NAMES = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Summary:
+class CardSummary:
     """The facts about an incident that the card shows.
 
     Attributes:
@@ -79,14 +79,14 @@ class Summary:
     needs_investigation: bool = False
 
 
-async def summary_of(
+async def build_card_summary(
     database: Database,
     incident: Incident,
     upcoming: UpcomingPage | None,
     *,
     may_read: bool,
     may_quote_model: bool = False,
-) -> Summary:
+) -> CardSummary:
     """Return the card's facts. The plot and the names of those paged next need the right to read the incident.
 
     Args:
@@ -99,38 +99,44 @@ async def summary_of(
     summary = summary_of_record(record, firing, snapshot, may_quote_model=may_quote_model)
     if upcoming is None:
         return summary
-    escalation = f"Escalates to {some_of(upcoming.names, MOST_NAMES)}" if may_read else "Escalates"
+    escalation = f"Escalates to {format_shortened_list(upcoming.names, MAX_NAMES)}" if may_read else "Escalates"
     return replace(summary, escalation=escalation, escalates_at=upcoming.at)
 
 
 def summary_of_record(
     record: IncidentRecord, firing: Sequence[Alert], snapshot: Snapshot, *, may_quote_model: bool = False
-) -> Summary:
+) -> CardSummary:
     """Return the card's facts, except for the next escalation."""
-    incident, options = record.incident, shown_options(record)
+    incident, options = record.incident, list_shown_options(record)
     is_open = incident.ended_at is None
-    opinion = record.model_opinion and for_message(record.model_opinion, incident, may_quote=may_quote_model)
+    opinion = record.model_opinion and prepare_opinion_for_message(
+        record.model_opinion, incident, may_quote=may_quote_model
+    )
     leading = opinion if opinion and opinion.leads else None
     has_answer = bool(record.diagnosis and record.diagnosis.cause) or leading is not None
     worst_first = sorted(firing, key=lambda alert: SEVERITIES.index(alert.severity))
-    title = text.one_line(incident.title, MOST_CHARACTERS)
-    step = text.full_stop(options_text(options) if options else next_step(record)) if is_open else ""
-    _, symptom, new_step = without_repeats((title, without_raw_labels(alert_text(record, worst_first)), step))
-    return Summary(
+    title = text.format_as_one_line(incident.title, MAX_TITLE_LENGTH)
+    step = (
+        text.add_full_stop(describe_fix_options(options) if options else describe_next_step(record)) if is_open else ""
+    )
+    _, symptom, new_step = remove_repeated_sentences(
+        (title, remove_raw_labels(find_alert_text(record, worst_first)), step)
+    )
+    return CardSummary(
         severity=incident.severity,
         title=title,
         began_at=record.began_at,
         symptom=symptom,
-        cause=opinion_title(leading) if leading else _built_in_cause(record),
-        cause_label=title_label(leading) if leading else "",
+        cause=format_opinion_title(leading) if leading else _built_in_cause(record),
+        cause_label=format_model_title_label(leading) if leading else "",
         other_opinion=_other_opinion(opinion),
-        evidence=quotations_beyond_alert(record.diagnosis),
-        missing=missing_data(record.diagnosis),
-        handover=assignment_line(record) if pending_handover(record) else "",
-        next_step=text.paragraph(step, unseen_text(options)) if options else new_step or step,
+        evidence=list_quotations_beyond_alert(record.diagnosis),
+        missing=describe_missing_data(record.diagnosis),
+        handover=describe_assignment(record) if find_pending_assignee(record) else "",
+        next_step=text.join_sentences(step, describe_hidden_details(options)) if options else new_step or step,
         needs_approval=bool(options),
         needs_investigation=is_open and not has_answer,
-        plot=next(iter(incident_plots(record, snapshot)), None),
+        plot=next(iter(draw_incident_plots(record, snapshot)), None),
     )
 
 
@@ -138,9 +144,9 @@ def _other_opinion(opinion: ModelOpinion | None) -> str:
     if opinion is None:
         return ""
     if opinion.leads:
-        return text.paragraph(*opinion_notes(opinion), checks_text(opinion))
-    return quoted_opinion(opinion, with_summary=False)
+        return text.join_sentences(*list_opinion_notes(opinion), describe_built_in_result(opinion))
+    return format_quoted_opinion(opinion, with_summary=False)
 
 
 def _built_in_cause(record: IncidentRecord) -> str:
-    return cause_summary(record) or ("" if record.incident.ended_at else "The root cause is not known yet.")
+    return summarise_cause(record) or ("" if record.incident.ended_at else "The root cause is not known yet.")

@@ -7,28 +7,28 @@ from html import escape
 from urllib.parse import urlencode
 
 from incident_commander.oncall.duty.absences.shifts import AbsentShift
-from incident_commander.oncall.schedules.wording import people_text
+from incident_commander.oncall.schedules.wording import format_people
 
 from ..on_call.absences import AbsenceOverview
-from .choices import Choice, Offer
-from .html import offer_page
+from .choices import AcknowledgementOffer, CardChoice
+from .html import render_offer_page
 
 _MAX_SHIFTS = 31
 """How many shifts of one schedule the page lists. The rest are only counted."""
 _DECLINE = "?decline=true"
 
 
-def cover_page(absence: AbsenceOverview, colleague: str, refusal: str = "") -> str:
+def render_cover_page(absence: AbsenceOverview, colleague: str, refusal: str = "") -> str:
     """Return the page with the absence's shifts, and the buttons to take them, decline them or give them back."""
     uncovered = list(dict.fromkeys(each.schedule for each in absence.shifts if not each.is_covered))
-    choices = [Choice(f"Cover {name}", f"?{urlencode({'schedule': name})}", "post") for name in uncovered]
+    choices = [CardChoice(f"Cover {name}", f"?{urlencode({'schedule': name})}", "post") for name in uncovered]
     if len(uncovered) > 1:
-        choices.insert(0, Choice("Cover all shifts", "?", "post"))
+        choices.insert(0, CardChoice("Cover all shifts", "?", "post"))
     state = _own_part(absence, colleague)
     if any(cover.person == colleague for cover in absence.covers):
-        choices.append(Choice("Give the shifts back", _DECLINE, "post"))
+        choices.append(CardChoice("Give the shifts back", _DECLINE, "post"))
     elif uncovered and colleague in absence.asked:
-        choices.append(Choice("Decline", _DECLINE, "post"))
+        choices.append(CardChoice("Decline", _DECLINE, "post"))
     elif uncovered:
         state = f"You are not covering for {absence.person}. {state}".strip()
     if not uncovered:
@@ -41,24 +41,28 @@ def cover_page(absence: AbsenceOverview, colleague: str, refusal: str = "") -> s
     )
     for name in dict.fromkeys(each.schedule for each in absence.shifts):
         content += _schedule(name, [each for each in absence.shifts if each.schedule == name])
-    return offer_page(heading, content, Offer(refusal or state, tuple(choices), is_done=not refusal))
+    return render_offer_page(
+        heading, content, AcknowledgementOffer(refusal or state, tuple(choices), is_done=not refusal)
+    )
 
 
-def confirmation_page(warnings: Sequence[str], schedule: str, *, gives_back: bool = False) -> str:
+def render_cover_confirmation(warnings: Sequence[str], schedule: str, *, gives_back: bool = False) -> str:
     """Return the page that asks the colleague to confirm the effects of taking shifts, or of giving them back."""
     heading = "Nothing has changed yet"
     listed = "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in warnings)
     if gives_back:
         action = "give the shifts back"
-        confirm = Choice("Give them back anyway", f"{_DECLINE}&confirm={key_of(warnings)}", "post")
+        confirm = CardChoice("Give them back anyway", f"{_DECLINE}&confirm={compute_warnings_key(warnings)}", "post")
     else:
         action = "take the shifts"
-        confirm = Choice("Cover anyway", f"?{urlencode({'schedule': schedule, 'confirm': key_of(warnings)})}", "post")
+        confirm = CardChoice(
+            "Cover anyway", f"?{urlencode({'schedule': schedule, 'confirm': compute_warnings_key(warnings)})}", "post"
+        )
     content = f"<h1>{heading}</h1><p>Check these effects before you {action}.</p>{listed}"
-    return offer_page(heading, content, Offer("", (confirm, Choice("Back", "?"))))
+    return render_offer_page(heading, content, AcknowledgementOffer("", (confirm, CardChoice("Back", "?"))))
 
 
-def key_of(warnings: Sequence[str]) -> str:
+def compute_warnings_key(warnings: Sequence[str]) -> str:
     """Return a short text that identifies the warnings that a page has shown."""
     return hashlib.sha256("\n".join(warnings).encode()).hexdigest()[:16]
 
@@ -68,9 +72,9 @@ def _own_part(absence: AbsenceOverview, colleague: str) -> str:
     own = dict.fromkeys(each.schedule for each in absence.shifts if colleague in each.covered_by)
     covers = {each.schedule for each in absence.covers if each.person == colleague}
     agreed = [name for name in own if covers & {None, name}]
-    sentences = [f"You are covering for {absence.person} in {people_text(agreed)}."] if agreed else []
+    sentences = [f"You are covering for {absence.person} in {format_people(agreed)}."] if agreed else []
     if moved := [name for name in own if name not in agreed]:
-        sentences.append(f"While {absence.person} is away, you are on call for {people_text(moved)} as listed.")
+        sentences.append(f"While {absence.person} is away, you are on call for {format_people(moved)} as listed.")
     return " ".join(sentences)
 
 
@@ -82,7 +86,7 @@ def _schedule(name: str, shifts: Sequence[AbsentShift]) -> str:
 
 
 def _state(shift: AbsentShift) -> str:
-    return f'<p class="soft">On call instead: {escape(people_text(shift.covered_by))}</p>' if shift.is_covered else ""
+    return f'<p class="soft">On call instead: {escape(format_people(shift.covered_by))}</p>' if shift.is_covered else ""
 
 
 def _period(start: datetime, end: datetime) -> str:

@@ -8,23 +8,23 @@ from functools import cache
 from html import escape
 from pathlib import Path
 
-from incident_commander.core.access.content_policy import content_policy, script_hashes
-from incident_commander.core.base import utc_now
+from incident_commander.core.access.content_policy import build_content_policy, hash_inline_scripts
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.settings import PROJECT
 
 from ..charts import HEIGHT, WIDTH, ChartView
 from ..local_times import WrittenTime, split_at_times
 from ..operator import ApprovalRow
-from .choices import Choice, Offer
-from .content import Summary
+from .choices import AcknowledgementOffer, CardChoice
+from .content import CardSummary
 
 _MAX_ROOMY_CHARACTERS = 440
 """The amount of text that fits above the buttons in a phone's browser (390 by 664 px). More is set in smaller type."""
 _BRAND = "Incident Commander"
 
 
-def card_page(summary: Summary, offer: Offer) -> str:
+def render_card_page(summary: CardSummary, offer: AcknowledgementOffer) -> str:
     """Return the card. What a person needs in order to respond comes before the buttons, and the details follow."""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
     content = _heading(summary) + symptom + _cause(summary) + _step(summary)
@@ -34,7 +34,7 @@ def card_page(summary: Summary, offer: Offer) -> str:
     return _page(summary.title, content + _footer(offer), summary.severity, _details(summary))
 
 
-def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
+def render_approval_page(summary: CardSummary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
     """Return the card that shows each plan with its consequences, and the button that approves it."""
     refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
     if len(options) > 1:
@@ -43,7 +43,9 @@ def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: st
     else:
         content, buttons = _option(options[0]), [_approve(options[0], approver, incident_url, is_primary=True)]
     may_change = not all(each.is_proposal for each in options)
-    other = _choice(Choice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False)
+    other = _choice(
+        CardChoice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False
+    )
     above = _heading(summary) + _warnings(summary.approval_refusal)
     return _page(summary.title, above + content + refusal + _buttons(*buttons, other), summary.severity)
 
@@ -52,13 +54,13 @@ def _option(asked: ApprovalRow, button: str = "") -> str:
     undo = "<strong>Cannot be undone.</strong>" if asked.irreversible else "Can be undone."
     denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
-    cause = f"<h2>Root cause</h2><p>{_with_times(asked.model_cause, utc_now())}</p>" if asked.model_cause else ""
+    cause = f"<h2>Root cause</h2><p>{_with_times(asked.model_cause, get_utc_now())}</p>" if asked.model_cause else ""
     return (
         f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
         f'<p class="cause">{escape(asked.text)}</p>'
         f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
         + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
-        + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, utc_now())}</p>{cause}"
+        + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, get_utc_now())}</p>{cause}"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"
     )
@@ -73,7 +75,7 @@ def _approve(asked: ApprovalRow, approver: str, incident_url: str, *, is_primary
     return f'<button class="secondary" {attributes}>Approve as {escape(approver)}: {escape(asked.text)}</button>'
 
 
-def with_trial_mode(page: str, trial: TrialMode | None) -> str:
+def add_trial_mode_notice(page: str, trial: TrialMode | None) -> str:
     """Add the notice that paging is off to the top of any of these pages, if trial mode is on."""
     if trial is None:
         return page
@@ -82,24 +84,24 @@ def with_trial_mode(page: str, trial: TrialMode | None) -> str:
     return page[:start] + notice + page[start:]
 
 
-def refusal_page(heading: str, reason: str, *choices: Choice) -> str:
+def render_refusal_page(heading: str, reason: str, *choices: CardChoice) -> str:
     """Return the page for a link that cannot be used."""
     buttons = _buttons(*(_choice(each, is_primary=True) for each in choices))
     return _page(heading, f"<h1>{escape(heading)}</h1><p>{escape(reason)}</p>{buttons}")
 
 
-def offer_page(title: str, content: str, offer: Offer) -> str:
+def render_offer_page(title: str, content: str, offer: AcknowledgementOffer) -> str:
     """Return a page in the card's style that belongs to no incident. `content` is HTML."""
     return _page(title, content + _footer(offer))
 
 
 @cache
-def card_policy() -> str:
+def build_card_security_policy() -> str:
     """Return the Content-Security-Policy of these pages, which allows only the card's own script."""
-    return content_policy(*script_hashes(_head().encode()))
+    return build_content_policy(*hash_inline_scripts(_head().encode()))
 
 
-def _heading(summary: Summary) -> str:
+def _heading(summary: CardSummary) -> str:
     return (
         f'<p class="soft"><span class="severity">{summary.severity.capitalize()}</span> since '
         f"{_time(summary.began_at)}</p><h1>{escape(summary.title)}</h1>"
@@ -110,7 +112,7 @@ def _warnings(*sentences: str) -> str:
     return "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in sentences if each)
 
 
-def _cause(summary: Summary) -> str:
+def _cause(summary: CardSummary) -> str:
     if not summary.cause:
         return ""
     label = f"<h2>{escape(summary.cause_label)}</h2>" if summary.cause_label else ""
@@ -119,14 +121,14 @@ def _cause(summary: Summary) -> str:
     return f'<div class="answer">{label}<p class="cause">{cause}</p>{other_opinion}</div>'
 
 
-def _step(summary: Summary) -> str:
+def _step(summary: CardSummary) -> str:
     if not summary.next_step:
         return ""
     label = "Proposed fix" if summary.needs_approval else "Next step"
     return f'<section class="step"><h2>{label}</h2><p>{_with_times(summary.next_step, summary.began_at)}</p></section>'
 
 
-def _details(summary: Summary) -> str:
+def _details(summary: CardSummary) -> str:
     """Return the plot, the missing data and the evidence, as a panel below the card."""
     content = _plot(summary.plot) if summary.plot else ""
     if summary.missing:
@@ -136,7 +138,7 @@ def _details(summary: Summary) -> str:
     return f'<aside aria-label="Details">{content}</aside>' if content else ""
 
 
-def _footer(offer: Offer) -> str:
+def _footer(offer: AcknowledgementOffer) -> str:
     tone = "good" if offer.is_done else "warn"
     state = f'<p role="status" class="callout" data-tone="{tone}">{escape(offer.state)}</p>' if offer.state else ""
     choices = (_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices))
@@ -158,7 +160,7 @@ def _plot(chart: ChartView) -> str:
     )
 
 
-def _choice(choice: Choice, *, is_primary: bool) -> str:
+def _choice(choice: CardChoice, *, is_primary: bool) -> str:
     style, url, label = "primary" if is_primary else "secondary", escape(choice.url), escape(choice.label)
     if choice.method == "post":
         return f'<form method="post" action="{url}"><button class="{style}">{label}</button></form>'

@@ -17,12 +17,12 @@ _RAW_DATA = re.compile(
 """Matches what alert templates print for a value, a Go map, a set of labels, and a list of samples."""
 
 
-def without_raw_labels(alert_text: str) -> str:
+def remove_raw_labels(alert_text: str) -> str:
     """Return an alert's text without dumps of its labels and samples, such as `{job="api", pod="api-1"}`."""
     return _RAW_DATA.sub("", alert_text).strip()
 
 
-def without_repeats(texts: Sequence[str]) -> list[str]:
+def remove_repeated_sentences(texts: Sequence[str]) -> list[str]:
     """Return texts that are read one after the other, without the sentences that were already read.
 
     A URL that is the same as the one before it becomes `this URL`.

@@ -5,20 +5,25 @@ from datetime import datetime
 from textwrap import shorten
 from typing import Literal, Self
 
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.diagnosis.risk import Risk
 from incident_commander.core.fixes.ballot import AgentName
 from incident_commander.core.incident import STAGES, Incident, Stage
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
-from incident_commander.diagnosis.risks import headline
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.model_texts import (
+    describe_built_in_result,
+    describe_checks_agreement,
+    describe_model_conclusion,
+    format_brief_opinion,
+)
+from incident_commander.diagnosis.risks import format_risk_headline
 
 from ..local_times import Verbatim
-from ..model.progress import doing, investigations_at, recent_steps
-from .findings import Finding, finding_of, likelihood
+from ..model.progress import describe_model_activity, describe_recent_steps, list_model_investigations
+from .findings import AgentFinding, format_forecast_probability, summarise_agent_finding
 
 CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined", "warning"]
 
@@ -93,7 +98,7 @@ class AgentCard(Value):
     faulty: bool = False
 
 
-def agent_cards(
+def build_agent_cards(
     records: Sequence[IncidentRecord], quarantined: Collection[str] = (), faulty: Collection[str] = ()
 ) -> tuple[AgentCard, ...]:
     """Return the cards of the six agents.
@@ -106,23 +111,25 @@ def agent_cards(
     for name in OWN_STAGES:
         card = _card(name, running, records)
         if name == "diagnosis":
-            card = _with_model(card, records, utc_now())
+            card = _with_model(card, records, get_utc_now())
         if name in quarantined and card.state != "working":
-            card = _with(name, "quarantined", Finding("Its votes do not count until an admin releases it."))
+            card = _with(name, "quarantined", AgentFinding("Its votes do not count until an admin releases it."))
         cards.append(card.updated({"faulty": True}) if name in faulty else card)
     first = min(cards, key=lambda card: (card.state != "working", card.state == "idle", card.name != "diagnosis"))
     return tuple(card.updated({"shown": card is first}) for card in cards)
 
 
-def with_risk(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str]) -> AgentCard:
+def add_risk_to_card(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str]) -> AgentCard:
     """Show a risk on the prediction agent's card, unless the agent is busy with one of the incidents in `busy`."""
     if card.name != "prediction" or card.state in ("working", "waiting", "quarantined") or card.incident.id in busy:
         return card
-    found = Finding(headline(risk, now), confidence="" if risk.defect else likelihood(risk.probability))
+    found = AgentFinding(
+        format_risk_headline(risk, now), confidence="" if risk.defect else format_forecast_probability(risk.probability)
+    )
     return _with(card.name, "warning", found).updated({"shown": card.shown, "faulty": card.faulty})
 
 
-def followed(records: Sequence[IncidentRecord], urgent: str) -> Sequence[IncidentRecord]:
+def select_followed_incidents(records: Sequence[IncidentRecord], urgent: str) -> Sequence[IncidentRecord]:
     """Return the incidents that the cards show: only the most urgent one, `urgent`, once its response has begun."""
     return [each for each in records if each.incident.id == urgent and each.latest("stage.started")] or records
 
@@ -143,15 +150,15 @@ def _precedence(record: IncidentRecord) -> tuple[bool, bool]:
 def _card(name: AgentName, running: Sequence[IncidentRecord], records: Sequence[IncidentRecord]) -> AgentCard:
     for record in running:
         if (stage := record.incident.stage) and stage in OWN_STAGES[name]:
-            return _with(name, "working", Finding(_DOING[stage]), record)
+            return _with(name, "working", AgentFinding(_DOING[stage]), record)
     # Without telemetry most agents are never asked, and in an alert storm their cards would flicker.
     lead = [each for each in running if each.incident.traits.simulated or each.latest("anomalies.detected")][:1]
     if lead and not _has_passed(lead[0], OWN_STAGES[name][0]):
-        return _with(name, "waiting", Finding(f"{text.AGENT_WORK[name]}."))
+        return _with(name, "waiting", AgentFinding(f"{text.AGENT_WORK[name]}."))
     for record in (*lead, *records):
-        if found := finding_of(name, record.newest_investigation):
+        if found := summarise_agent_finding(name, record.newest_investigation):
             return _with(name, "failed" if found.failed else "incomplete" if found.shortfall else "done", found, record)
-    return _with(name, "idle", Finding(f"{text.AGENT_WORK[name]}."))
+    return _with(name, "idle", AgentFinding(f"{text.AGENT_WORK[name]}."))
 
 
 def _with_model(card: AgentCard, records: Sequence[IncidentRecord], now: datetime) -> AgentCard:
@@ -161,10 +168,10 @@ def _with_model(card: AgentCard, records: Sequence[IncidentRecord], now: datetim
     card's incident.
     """
     for record in sorted(records, key=lambda each: each.incident.traits.simulated):
-        newest = investigations_at(record, now)[-1:]
+        newest = list_model_investigations(record, now)[-1:]
         if newest and not newest[0].ended:
-            working = _with("diagnosis", "working", Finding(doing(newest[0])), record)
-            return working.updated({"steps": recent_steps(newest[0], MODEL_STEPS)})
+            working = _with("diagnosis", "working", AgentFinding(describe_model_activity(newest[0])), record)
+            return working.updated({"steps": describe_recent_steps(newest[0], MODEL_STEPS)})
     shown = next((each for each in records if each.incident.id == card.incident.id), None)
     if shown is None or card.state == "working" or not shown.model_investigations:
         return card
@@ -180,13 +187,13 @@ def _with_suggestion(card: AgentCard, shown: IncidentRecord) -> AgentCard:
     if found is None or (found.verdict == "confirmed" and conclusion is None):
         return card
     if standing is None or not standing.suggestions:
-        return card.updated({"steps": (conclusion_text(conclusion, ()) or "The model has no suggestion.",)})
+        return card.updated({"steps": (describe_model_conclusion(conclusion, ()) or "The model has no suggestion.",)})
     cause = standing.suggestions[0]
-    suggested = f"Suggested by the model: {cause_phrase(cause.fault, cause.service)}."
+    suggested = f"Suggested by the model: {format_fault_phrase(cause.fault, cause.service)}."
     if found.cause is None:
         # The confidence is that of local analysis, so it must not stand next to a suggestion.
         why = cause.explanation if cause.fault == "unknown" else ""
-        return _with("diagnosis", "incomplete", Finding(f"{suggested} {why}", shortfall="Not sure"), shown)
+        return _with("diagnosis", "incomplete", AgentFinding(f"{suggested} {why}", shortfall="Not sure"), shown)
     agrees = (found.cause.service, found.cause.fault) == (cause.service, cause.fault)
     return card.updated({"steps": ("The model agrees." if agrees else suggested,)})
 
@@ -194,12 +201,14 @@ def _with_suggestion(card: AgentCard, shown: IncidentRecord) -> AgentCard:
 def _with_opinion(card: AgentCard, opinion: ModelOpinion, record: IncidentRecord) -> AgentCard:
     """Show the incident's answer as the card's finding, and the other opinion below it."""
     if not opinion.leads:
-        return card.updated({"steps": (brief_opinion(opinion), agreement_text(opinion))})
+        return card.updated({"steps": (format_brief_opinion(opinion), describe_checks_agreement(opinion))})
     if opinion.agreement == "agree":
-        answered = _with("diagnosis", "done", Finding(brief_opinion(opinion)), record)
+        answered = _with("diagnosis", "done", AgentFinding(format_brief_opinion(opinion)), record)
     else:
-        answered = _with("diagnosis", "incomplete", Finding(brief_opinion(opinion), shortfall="Not verified"), record)
-    return answered.updated({"steps": (checks_text(opinion),)})
+        answered = _with(
+            "diagnosis", "incomplete", AgentFinding(format_brief_opinion(opinion), shortfall="Not verified"), record
+        )
+    return answered.updated({"steps": (describe_built_in_result(opinion),)})
 
 
 def _has_passed(record: IncidentRecord, stage: Stage) -> bool:
@@ -207,11 +216,11 @@ def _has_passed(record: IncidentRecord, stage: Stage) -> bool:
     return last is not None and last.payload["stage"] in STAGES[STAGES.index(stage) :]
 
 
-def _with(name: AgentName, state: CardState, found: Finding, record: IncidentRecord | None = None) -> AgentCard:
+def _with(name: AgentName, state: CardState, found: AgentFinding, record: IncidentRecord | None = None) -> AgentCard:
     return AgentCard(
         name=name,
         state=state,
-        state_text=found.shortfall or text.sentence(state),
+        state_text=found.shortfall or text.format_as_label(state),
         setup=found.setup,
         finding=shorten(found.text, FINDING_LENGTH, placeholder="…"),
         confidence=found.confidence,

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.health import STATE_NAMES, HealthRow
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.oncall.reachability import REACHES_NOBODY
 
-MOST_NAMES = 6
+MAX_NAMES = 6
 
 
 class HealthGroup(Value):
@@ -32,10 +32,10 @@ class HealthSummary(Value):
     emergency: str = ""
 
 
-def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
+def build_health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
     names = {state: [row.name for row in rows if row.state == state] for state in STATE_NAMES}
     groups = tuple(
-        HealthGroup(state=state, text=STATE_NAMES[state], names=some_of(each, MOST_NAMES))
+        HealthGroup(state=state, text=STATE_NAMES[state], names=format_shortened_list(each, MAX_NAMES))
         for state, each in names.items()
         if each
     )
@@ -43,7 +43,7 @@ def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
         return HealthSummary()
     failing, off = names["down"] + names["degraded"], len(names["off"])
     working = f"{off} of {len(rows)} components {('is' if off == 1 else 'are')} not set up" if off else "All parts work"
-    note = f"Check {some_of(failing, 2)}" if failing else working
+    note = f"Check {format_shortened_list(failing, 2)}" if failing else working
     emergency = REACHES_NOBODY if any(row.detail.startswith(REACHES_NOBODY) for row in rows) else ""
     note = "See the reason" if emergency else note
     return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups, emergency=emergency)

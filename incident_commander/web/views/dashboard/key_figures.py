@@ -6,10 +6,10 @@ from datetime import datetime
 from incident_commander.core.base import Value
 from incident_commander.core.provenance import Figure
 from incident_commander.core.texts import wording as text
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 
-from ..results import TrendRow, risk_rows, trend_rows
+from ..results import TrendRow, build_risk_trend_rows, build_trend_rows
 
 DAYS = 7
 WINDOW = f"{DAYS}d"
@@ -53,7 +53,7 @@ class KeyFigure(Value):
     practice: bool = False
 
 
-async def key_figures(
+async def build_key_figures(
     results: LedgerResults,
     now: datetime,
     within: tuple[str, ...] | None = None,
@@ -65,16 +65,16 @@ async def key_figures(
 
     Until the durations are final, they keep the values that they have in `shown`, the figures that viewers see now.
     """
-    trend = await results.trend(period_of(WINDOW, now), now, within=within)
-    rows = trend_rows(trend, practice=practice, at=now)
+    trend = await results.trend(parse_reporting_period(WINDOW, now), now, within=within)
+    rows = build_trend_rows(trend, practice=practice, at=now)
     counted = trend.results.practice if practice else trend.results.live
     has_data = counted.incidents > (counted.open if practice else 0)
     found = {key: _key_figure(key, rows, counted.figures, practice=practice, has_data=has_data) for key in LABELS}
     for each in shown:
         if each.value and each.practice == practice and rows[each.key].measuring:
             found[each.key] = each
-    if scored := risk_rows(trend_rows(trend)):
-        found["prevented"] = _prevented(*scored)
+    if scored := build_risk_trend_rows(build_trend_rows(trend)):
+        found["prevented"] = _build_prevented_figure(*scored)
     elif within is not None:
         found["prevented"] = KeyFigure(
             key="prevented", label=LABELS["prevented"][0], note="Not counted for single services"
@@ -92,15 +92,15 @@ def _key_figure(
     if row.measuring:
         return figure.updated({"note": row.note})
     if has_data and row.known:
-        incidents = text.counted(figures[source].sample_size, kind)
-        note = _note(key, row, incidents, _undetected(figures) if practice and key == "mttr" else "")
+        incidents = text.format_count(figures[source].sample_size, kind)
+        note = _note(key, row, incidents, _describe_undetected_time(figures) if practice and key == "mttr" else "")
         return figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})
     if has_data and not practice:
         return figure.updated({"note": _WITHOUT_DATA.get(key, row.note.removesuffix("."))})
     return figure
 
 
-def _prevented(count: TrendRow, share: TrendRow) -> KeyFigure:
+def _build_prevented_figure(count: TrendRow, share: TrendRow) -> KeyFigure:
     note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
     label, _ = LABELS["prevented"]
     return KeyFigure(key="prevented", label=label, value=f"{count.text} (estimated)", note=note, meaning=count.note)
@@ -118,12 +118,12 @@ def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
     return "mttr_all", "MTTR of outages", "outage"
 
 
-def _undetected(figures: Mapping[str, Figure]) -> str:
+def _describe_undetected_time(figures: Mapping[str, Figure]) -> str:
     """Say how much of the MTTR of practice incidents passed before the alert, which the time to recovery leaves out."""
     mttd = figures["mttd"]
     minutes = round((mttd.value or 0) / 60)
     is_comparable = mttd.sample_size == figures["mttr"].sample_size
-    return f"undetected for {text.duration(60 * minutes)}" if minutes and is_comparable else ""
+    return f"undetected for {text.format_duration(60 * minutes)}" if minutes and is_comparable else ""
 
 
 def _note(key: str, row: TrendRow, incidents: str, remark: str) -> str:

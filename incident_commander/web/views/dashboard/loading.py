@@ -12,18 +12,18 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 
 from ..board import AGENT_RUNS
-from ..limited import events_within
+from ..limited import redact_events
 from ..operations import Operations
-from ..operator import fault_rows, quarantine_rows
+from ..operator import build_fault_rows, build_quarantine_rows
 from ..ops import OpsView
 from ..pages.address import is_within
 from ..pages.risks import Risks
-from .cards import agent_cards, followed, is_running, with_risk
-from .health import HealthSummary, health_summary
-from .key_figures import key_figures
-from .situation import Situation, with_urgent_risks
-from .tiles import AiWork, ai_tiles
-from .vote import vote_view
+from .cards import add_risk_to_card, build_agent_cards, is_running, select_followed_incidents
+from .health import HealthSummary, build_health_summary
+from .key_figures import build_key_figures
+from .situation import DashboardSituation, add_urgent_risks
+from .tiles import AiWork, build_ai_tiles
+from .vote import build_vote_view
 
 REFRESH_SECONDS = 14.0
 """The interval between full reloads. It is slightly shorter than the interval at which pages refresh."""
@@ -32,9 +32,9 @@ TOTALS_REST_FACTOR = 20
 
 The wait before the next reload is the duration of the previous load multiplied by this factor.
 """
-MOST_RUNNING = 4
+MAX_RUNNING_INCIDENTS = 4
 """The number of running incidents that the dashboard tracks, in addition to the incidents with the latest findings."""
-MOST_EVENTS = 200
+MAX_EVENTS = 200
 """The number of recent events that are read for an incident. This is enough for eight voting rounds."""
 _RECALLS = 5
 _MODEL_STEPS = 12
@@ -76,7 +76,7 @@ class Dashboard:
         self._within = within
         self._is_signed_in = is_signed_in
         self._lock = asyncio.Lock()
-        self._situation = Situation(operations, within)
+        self._situation = DashboardSituation(operations, within)
         self._seen = 0
         self._newest: dict[EventKind, tuple[int, IncidentId]] = {}
         self._records: dict[IncidentId, IncidentRecord] = {}
@@ -115,9 +115,9 @@ class Dashboard:
             self._seen = seen
             cards, now = self._work.cards, datetime.now(UTC)
             if risks := await self._risks.unhandled(self._operations, self._within, now):
-                band = with_urgent_risks(band, risks, now)
+                band = add_urgent_risks(band, risks, now)
                 busy = [key for key, record in self._records.items() if key == urgent or is_running(record)]
-                cards = tuple(with_risk(card, risks[0], now, busy) for card in cards)
+                cards = tuple(add_risk_to_card(card, risks[0], now, busy) for card in cards)
             return self._work | self._totals | OpsView(cards=cards, band=band, outage=outage, outage_plot=plot)
 
     async def _changes_totals(self, unit: Unit, news: dict[EventKind, tuple[int, IncidentId]]) -> bool:
@@ -136,7 +136,7 @@ class Dashboard:
         leads = sorted((self._newest[kind] for kind in _LEADS if kind in self._newest), reverse=True)
         running = [key for key, record in self._records.items() if is_running(record)]
         urgent, records = [self._situation.urgent] if self._situation.urgent else [], {}
-        for key in dict.fromkeys((*(incident for _, incident in leads), *running[:MOST_RUNNING], *urgent)):
+        for key in dict.fromkeys((*(incident for _, incident in leads), *running[:MAX_RUNNING_INCIDENTS], *urgent)):
             if key in self._records and not (refresh or key in changed or key in running):
                 records[key] = self._records[key]
             elif (incident := await unit.incidents.find(key)) and is_within(incident, self._within):
@@ -144,16 +144,16 @@ class Dashboard:
         self._records = records
 
     async def _record(self, unit: Unit, incident: Incident) -> IncidentRecord:
-        events = await unit.ledger.newest_of(incident.id, _READ, MOST_EVENTS)
+        events = await unit.ledger.newest_of(incident.id, _READ, MAX_EVENTS)
         if any(each.kind == "model.started" for each in events):
             events += await unit.ledger.newest_of(incident.id, ("model.step",), _MODEL_STEPS)
         ordered = sorted(events, key=lambda each: each.sequence)
-        return IncidentRecord(incident, events_within(ordered, self._within, is_signed_in=self._is_signed_in))
+        return IncidentRecord(incident, redact_events(ordered, self._within, is_signed_in=self._is_signed_in))
 
     async def _read_work(self) -> OpsView:
         operations, everything = self._operations, self._within is None
-        faults = fault_rows(await operations.faults.live()) if everything else ()
-        quarantined = quarantine_rows(await operations.quarantine.held()) if everything else ()
+        faults = build_fault_rows(await operations.faults.live()) if everything else ()
+        quarantined = build_quarantine_rows(await operations.quarantine.held()) if everything else ()
         reset, _ = self._newest.get("agents.reset", (0, None))
         urgent = self._situation.urgent
         # Next to a real outage, a practice run's fix and checks would be mistaken for the outage's.
@@ -163,11 +163,11 @@ class Dashboard:
             if record.events
             and (not record.incident.traits.simulated or (urgent is None and record.events[0].sequence > reset))
         ]
-        shown = followed(records, urgent or "")
-        vote = vote_view(shown, operations.rule)
+        shown = select_followed_incidents(records, urgent or "")
+        vote = build_vote_view(shown, operations.rule)
         return OpsView(
-            cards=agent_cards(shown, [row.voter for row in quarantined], [row.voter for row in faults]),
-            vote=vote_view(records, operations.rule) if vote.state == "none" else vote,
+            cards=build_agent_cards(shown, [row.voter for row in quarantined], [row.voter for row in faults]),
+            vote=build_vote_view(records, operations.rule) if vote.state == "none" else vote,
             faults=faults,
             quarantined=quarantined,
         )
@@ -175,7 +175,7 @@ class Dashboard:
     async def _read_totals(self) -> OpsView:
         operations, now, shown = self._operations, datetime.now(UTC), self._totals.key_figures
         if self._within is not None:
-            figures = await key_figures(operations.results, now, self._within, shown=shown)
+            figures = await build_key_figures(operations.results, now, self._within, shown=shown)
             return OpsView(key_figures=figures, tiles=(), only_practice=False, health_summary=HealthSummary())
         async with operations.database.read() as unit:
             runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
@@ -184,8 +184,8 @@ class Dashboard:
         usage, learned = await operations.usage.report(), await operations.memory.learned()
         work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
         return OpsView(
-            key_figures=await key_figures(operations.results, now, practice=not real, shown=shown),
+            key_figures=await build_key_figures(operations.results, now, practice=not real, shown=shown),
             only_practice=not real,
-            tiles=ai_tiles(work),
-            health_summary=health_summary(await operations.health()),
+            tiles=build_ai_tiles(work),
+            health_summary=build_health_summary(await operations.health()),
         )

@@ -11,21 +11,21 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import MostUrgent
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import answer_line
-from incident_commander.diagnosis.risks import headline as risk_headline
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import format_answer_line
+from incident_commander.diagnosis.risks import format_risk_headline as risk_headline
 from incident_commander.incidents.collecting.snapshots import load_snapshot
-from incident_commander.oncall.decisions.histories import standing
-from incident_commander.oncall.decisions.upcoming import UpcomingPage, upcoming_page
-from incident_commander.oncall.incident_text import cause_summary, next_step, pending_handover
+from incident_commander.oncall.decisions.histories import load_paging_state
+from incident_commander.oncall.decisions.upcoming import UpcomingPage, predict_next_page
+from incident_commander.oncall.incident_text import describe_next_step, find_pending_assignee, summarise_cause
 from incident_commander.oncall.routes.routing_file import Route
-from incident_commander.oncall.silences import moment
+from incident_commander.oncall.silences import read_silences_at
 
 from ..charts import ChartView
 from ..operations import Operations
-from ..pages.address import incident_href
-from ..pages.incident.plots import incident_plots
-from .people import on_call_text, people_on_call, upcoming_text
+from ..pages.address import build_incident_href
+from ..pages.incident.plots import draw_incident_plots
+from .people import describe_upcoming_page, describe_who_is_on_call, list_people_on_call
 
 URGENT_WITHIN = timedelta(hours=24)
 """A risk is urgent if its outage may begin before the next daily summary of risks."""
@@ -60,7 +60,7 @@ class OutageView(Value):
     next_step: str = ""
 
 
-class Situation:
+class DashboardSituation:
     """The most urgent real incident among the services in `within`, with its paging state."""
 
     def __init__(self, operations: Operations, within: tuple[str, ...] | None) -> None:
@@ -80,7 +80,9 @@ class Situation:
     async def find(self, unit: Unit) -> bool:
         """Look for the most urgent incident. Return whether it is another one, or is in another state than before."""
         before = self._state()
-        self._found = await unit.incident_list.most_urgent(self._within, await moment(unit, datetime.now(UTC)))
+        self._found = await unit.incident_list.most_urgent(
+            self._within, await read_silences_at(unit, datetime.now(UTC))
+        )
         if moved := self._state() != before:
             self._routes, self._upcoming, self._card = (), None, (OutageView(), ChartView())
             self._paging_outdated, self._handed_to = True, ""
@@ -91,29 +93,29 @@ class Situation:
         if self._found is None or self._found.group == "quiet":
             return
         database, routing = self._operations.database, self._operations.notifications.routing
-        self._handed_to = pending_handover(record)
+        self._handed_to = find_pending_assignee(record)
         if routing.file is not None and (paged or self._paging_outdated):
-            _, plan, _ = await standing(database, routing, record.incident.id)
+            _, plan, _ = await load_paging_state(database, routing, record.incident.id)
             self._routes = tuple(each.route for each in plan.routes.values())
-            on_call = people_on_call(routing, self._routes, datetime.now(UTC))
-            self._upcoming = await upcoming_page(database, routing, record.incident.id, *on_call)
+            on_call = list_people_on_call(routing, self._routes, datetime.now(UTC))
+            self._upcoming = await predict_next_page(database, routing, record.incident.id, *on_call)
             self._paging_outdated = False
         if self._found.incident.severity == "critical":
             async with database.read() as unit:
-                plots = incident_plots(record, await load_snapshot(unit, record.incident.id))
+                plots = draw_incident_plots(record, await load_snapshot(unit, record.incident.id))
             card = _outage(record)
             self._card = card, plots[0].updated({"name": "outage-plot", "rows": ()}) if plots else ChartView()
 
     def views(self, now: datetime) -> tuple[StatusBand, OutageView, ChartView]:
         """Return the band, the large card and the card's plot."""
         routing = self._operations.notifications.routing
-        people = f"{on_call_text(routing, self._routes, now)} {upcoming_text(self._upcoming, now)}".rstrip()
+        people = f"{describe_who_is_on_call(routing, self._routes, now)} {describe_upcoming_page(self._upcoming, now)}".rstrip()
         band = StatusBand(headline="No urgent incidents", people=people, unstaffed=routing.file is None)
         if self._found is not None:
             incident = self._found.incident
             tone = "critical" if incident.severity == "critical" and self._found.group != "quiet" else "warning"
             headline = _headline(self._found, self._handed_to, now)
-            band = band.updated({"tone": tone, "headline": headline, "href": incident_href(incident.id)})
+            band = band.updated({"tone": tone, "headline": headline, "href": build_incident_href(incident.id)})
         return band, *self._card
 
     def _state(self) -> tuple[str, ...]:
@@ -123,7 +125,7 @@ class Situation:
         return incident.id, incident.severity, incident.taken_by, self._found.group
 
 
-def with_urgent_risks(band: StatusBand, risks: Sequence[Risk], now: datetime) -> StatusBand:
+def add_urgent_risks(band: StatusBand, risks: Sequence[Risk], now: datetime) -> StatusBand:
     """Add the first of the risks whose outage may begin within `URGENT_WITHIN`, and count the others."""
     urgent = [each for each in risks if each.is_forecast and each.earliest - now <= URGENT_WITHIN]
     if not urgent:
@@ -135,24 +137,24 @@ def with_urgent_risks(band: StatusBand, risks: Sequence[Risk], now: datetime) ->
 
 def _outage(record: IncidentRecord) -> OutageView:
     opinion = record.model_opinion
-    cause = answer_line(opinion) if opinion and not opinion.is_replaced else cause_summary(record)
+    cause = format_answer_line(opinion) if opinion and not opinion.is_replaced else summarise_cause(record)
     return OutageView(
         id=record.incident.id,
         cause=cause or "The root cause is not known yet.",
-        missing=missing_data(record.diagnosis),
-        next_step=text.full_stop(next_step(record)),
+        missing=describe_missing_data(record.diagnosis),
+        next_step=text.add_full_stop(describe_next_step(record)),
     )
 
 
 def _headline(found: MostUrgent, handed_to: str, now: datetime) -> str:
     severity = found.incident.severity
-    incidents = text.counted(
+    incidents = text.format_count(
         found.count, "critical incident" if severity == "critical" else f"{severity}-severity incident"
     )
     state = _progress(found, handed_to)
     if severity in URGENT:
         minutes = int((now - min(found.incident.began_at, found.incident.opened_at)).total_seconds() // 60)
-        state = f"{text.duration(60 * minutes) if minutes > 0 else 'under 1 min'}, {state}"
+        state = f"{text.format_duration(60 * minutes) if minutes > 0 else 'under 1 min'}, {state}"
     if found.count == 1:
         headline = f"{incidents}, {state}"
     elif found.silenced == found.count:
@@ -161,7 +163,7 @@ def _headline(found: MostUrgent, handed_to: str, now: datetime) -> str:
         silenced = f" ({found.silenced:,} silenced)" if found.silenced else ""
         headline = f"{incidents}{silenced}. Most urgent: {state}"
     if severity != "critical" and found.silenced_critical:
-        return f"{headline}. Also open: {text.counted(found.silenced_critical, 'silenced critical incident')}"
+        return f"{headline}. Also open: {text.format_count(found.silenced_critical, 'silenced critical incident')}"
     return headline
 
 

@@ -18,7 +18,7 @@ from incident_commander.core.llm.usage import ENDPOINT_SERVICES, AiService, Endp
 from incident_commander.core.texts import wording as text
 from incident_commander.incidents.impact.usage import CallFigures, WorldUsage
 from incident_commander.incidents.learning.memory import Learned
-from incident_commander.llm.services import ServiceState
+from incident_commander.llm.services import AiServiceState
 
 from ..ai import MODELS
 from ..usage import UsageReport
@@ -63,7 +63,7 @@ class AiWork:
         runs, recalls: The newest `agent.ran` and `memory.recalled` events, newest first.
     """
 
-    services: Sequence[ServiceState]
+    services: Sequence[AiServiceState]
     paused: Sequence[str]
     usage: UsageReport
     learned: Sequence[Learned]
@@ -75,7 +75,7 @@ class AiWork:
         return any(each.on and each.name in names for each in self.services)
 
 
-def ai_tiles(work: AiWork) -> tuple[Tile, ...]:
+def build_ai_tiles(work: AiWork) -> tuple[Tile, ...]:
     """Return the tiles of Q Business, Nova, agent memory and the usage of models."""
     return (
         _q_business(work) if work.is_on("Q Business") else _local_search(work),
@@ -92,9 +92,11 @@ def _q_business(work: AiWork) -> Tile:
     failed, slowest = sum(row.failed for row in rows), max(row.latency.p50_ms or 0 for row in rows)
     return tile.updated(
         {
-            "value": text.counted(sum(row.calls for row in rows) - failed, "answer"),
+            "value": text.format_count(sum(row.calls for row in rows) - failed, "answer"),
             "note": "Answers come from your own documents.",
-            "lines": _lines({"Median latency": text.milliseconds(slowest) if slowest else "", "Failed": f"{failed:,}"}),
+            "lines": _lines(
+                {"Median latency": text.format_milliseconds(slowest) if slowest else "", "Failed": f"{failed:,}"}
+            ),
         }
     )
 
@@ -114,13 +116,13 @@ def _nova(work: AiWork) -> Tile:
         return tile.updated({"note": "This service is queried during each diagnosis."})
     # A model with several tasks shows the latency of its most frequent one.
     latencies = {
-        _model_name(row.model): text.milliseconds(row.latency.p50_ms)
+        _model_name(row.model): text.format_milliseconds(row.latency.p50_ms)
         for row in sorted(rows, key=lambda row: row.latency.measured)
         if row.latency.p50_ms is not None
     }
-    value, note = text.counted(sum(row.calls for row in rows), "call"), "Median latency of each model:"
+    value, note = text.format_count(sum(row.calls for row in rows), "call"), "Median latency of each model:"
     if (savings := world.savings).calls:
-        value = f"{text.exact_usd(abs(savings.saved_usd))} {'saved' if savings.saved_usd >= 0 else 'more'}"
+        value = f"{text.format_exact_usd(abs(savings.saved_usd))} {'saved' if savings.saved_usd >= 0 else 'more'}"
         note = "Estimate, compared with using only Claude."
     lines = _lines({f"{model}, median": latency for model, latency in sorted(latencies.items())})
     return tile.updated({"value": value, "note": note, "lines": lines})
@@ -133,7 +135,7 @@ def _local_speed(work: AiWork) -> Tile:
     return Tile(
         name="local-analysis",
         practice=practice and bool(durations),
-        value=f"{text.milliseconds(median_low(durations))} per step" if durations else "Ready",
+        value=f"{text.format_milliseconds(median_low(durations))} per step" if durations else "Ready",
         note="Statistics and rules find root causes, without a language model.",
     )
 
@@ -144,7 +146,7 @@ def _memory(work: AiWork) -> Tile:
         return Tile(name="memory", value="Off", note="Incidents are not remembered.")
     aws, world, rows = _of_aws("memory", work, "Agent memory")
     tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
-    if (learned := _learned(work)) is None:
+    if (learned := _select_memory(work)) is None:
         return tile.updated({"value": "Ready", "note": "Incidents are stored here after they end."})
     worked = sum(each.proven for each in learned.patterns)
     tried = worked + sum(each.refuted for each in learned.patterns)
@@ -157,7 +159,7 @@ def _memory(work: AiWork) -> Tile:
     return tile.updated(
         {
             "practice": learned.world == "practice",
-            "value": text.counted(learned.incidents, "incident"),
+            "value": text.format_count(learned.incidents, "incident"),
             "note": "Past outcomes are used in new diagnoses.",
             "lines": _lines(lines),
         }
@@ -182,7 +184,11 @@ def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -
     """
     tile, _, rows = _of_aws(name, work, *services)
     day = work.usage.day
-    limit = "There is no daily budget." if day.limit_usd is None else f"The budget is {text.usd(day.limit_usd)} a day."
+    limit = (
+        "There is no daily budget."
+        if day.limit_usd is None
+        else f"The budget is {text.format_usd(day.limit_usd)} a day."
+    )
     kind = "Practice" if tile.practice else "Recent"
     lines = {
         f"{kind} calls": f"{sum(row.calls for row in rows):,}",
@@ -192,7 +198,7 @@ def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -
     return tile.updated(
         {
             "practice": False,
-            "value": f"{text.exact_usd(day.spent_usd)} today",
+            "value": f"{text.format_exact_usd(day.spent_usd)} today",
             "note": "Today's budget is used up." if day.left_usd == 0 else limit,
             "lines": _lines(lines) if rows else (),
         }
@@ -224,7 +230,7 @@ def _real_first(events: Sequence[Event]) -> tuple[bool, Sequence[Event]]:
     return (False, real) if real else (bool(events), events)
 
 
-def _learned(work: AiWork) -> Learned | None:
+def _select_memory(work: AiWork) -> Learned | None:
     held = (each for each in work.learned if each.incidents)
     return min(held, key=lambda each: each.world == "practice", default=None)
 

@@ -8,7 +8,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule
 from incident_commander.core.record import IncidentRecord
 
-from ..incident.decision import QuorumView, VoteRow, count_view, quorum_view
+from ..incident.decision import QuorumView, VoteRow, build_quorum_view, count_view
 from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
 
 _BALLOTS = {
@@ -43,7 +43,7 @@ class VoteView(Value):
     ballots: tuple[BallotCell, ...] = ()
 
 
-def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
+def build_vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
     """Return the vote that is in progress in any of these incidents. If there is none, return the most recent vote."""
     voted = [record for record in records if _is_voting(record) or record.latest("ballot.cast", "quorum.failed")]
     if not voted:
@@ -53,7 +53,7 @@ def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
             ballots=tuple(BallotCell(voter=voter, state="none", text="") for voter in VOTERS),
         )
     record = max(voted, key=_recency)
-    quorum, started = quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
+    quorum, started = build_quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
     if _is_voting(record) and started and started.payload.get("round", 1) != quorum.round:
         quorum = count_view(quorum.round + 1, {}, None, record.plan, rule)
     nothing = "Waiting for the first vote." if quorum.state == "voting" else "No plan received a vote."

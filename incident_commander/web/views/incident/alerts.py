@@ -9,17 +9,17 @@ from incident_commander.core.alert import DISCOVERED_SERVICE, FORMER_SERVICE, PR
 from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.store.repositories.alerts import RuleCounts
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local
-from incident_commander.core.texts.wording import one_line
-from incident_commander.oncall.incident_text import links_of
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.oncall.incident_text import list_alert_links
 
 from ..local_times import VERBATIM, Verbatim
 
-MOST_RULES, MOST_OF_RULE = 30, 5
+MAX_RULES, MAX_ALERTS_PER_RULE = 30, 5
 """The number of alert rules that the first tab shows, and the number of alerts shown for each rule."""
 UNFOLDED_LABELS = 20
 """The number of labels that are shown initially. The rest are in a collapsed section."""
-_MOST_LABELS, _FOLDED_CHARACTERS, _LONGEST_TEXT = 100, 3000, 1000
+_MAX_LABELS, _FOLDED_CHARACTERS, _MAX_TEXT_LENGTH = 100, 3000, 1000
 _SHOWN_ELSEWHERE = frozenset(("alertname", "severity", PRACTICE_RUN_LABEL))
 
 
@@ -30,7 +30,7 @@ class LinkRow(Value):
     href: str
 
 
-class AlertRow(Value):
+class IncidentAlertRow(Value):
     """One alert, with all sources that reported it.
 
     `labels` omits the labels that all alerts of the same rule share. `silenced_as` is the service name that a silence
@@ -93,40 +93,40 @@ class AlertsView(Value):
     more: str = ""
 
 
-def rule_rows(alerts: Sequence[Alert], counts: RuleCounts) -> tuple[AlertsView, tuple[RuleRow, ...]]:
+def build_alert_rule_rows(alerts: Sequence[Alert], counts: RuleCounts) -> tuple[AlertsView, tuple[RuleRow, ...]]:
     """Return the firing alerts grouped by rule, most severe first. If no alert is firing, return all alerts.
 
     Args:
         counts: The counts of all alerts of the incident. They are needed because `alerts` may be only a sample.
     """
-    firing = firing_count(counts)
-    latest = [each for each in latest_by_fingerprint(alerts).values() if each.status == "firing" or not firing]
+    firing = count_firing_alerts(counts)
+    latest = [each for each in index_latest_alerts(alerts).values() if each.status == "firing" or not firing]
     rules = _by_rule(sorted(latest, key=lambda alert: (SEVERITIES.index(alert.severity), alert.starts_at)))
     totals: dict[tuple[str, str], int] = {}
     for (name, service, status), count in counts.items():
         if status == "firing" or not firing:
             totals[name, service] = totals.get((name, service), 0) + count
     shared = _common(latest) if len(rules) > 1 else {}
-    rows = tuple(_rule(rules[key], totals.get(key, 0), shared) for key in tuple(rules)[:MOST_RULES])
+    rows = tuple(_rule(rules[key], totals.get(key, 0), shared) for key in tuple(rules)[:MAX_RULES])
     total = sum(totals.values())
     left_out = total - sum(row.total for row in rows)
     view = AlertsView(
-        title=text.counted(total, "firing alert" if firing else "alert"),
+        title=text.format_count(total, "firing alert" if firing else "alert"),
         labels=_labels(shared),
-        more=f"{text.counted(left_out, 'more alert')} of other rules" if left_out > 0 else "",
+        more=f"{text.format_count(left_out, 'more alert')} of other rules" if left_out > 0 else "",
     )
     return view, rows
 
 
-def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> tuple[AlertRow, ...]:
+def build_alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> tuple[IncidentAlertRow, ...]:
     """Return the alerts of an incident, oldest first. `reasons` gives the reason why each alert was grouped into it."""
-    latest = sorted(latest_by_fingerprint(alerts).values(), key=lambda alert: alert.starts_at)
+    latest = sorted(index_latest_alerts(alerts).values(), key=lambda alert: alert.starts_at)
     common = {key: _common(rule) for key, rule in _by_rule(latest).items()}
     sources: dict[str, set[str]] = {}
     for alert in alerts:
         sources.setdefault(alert.fingerprint, set()).add(alert.source)
     return tuple(
-        AlertRow(
+        IncidentAlertRow(
             fingerprint=alert.fingerprint,
             name=alert.name,
             service=alert.service or "",
@@ -145,21 +145,23 @@ def alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]) -> t
     )
 
 
-def link_rows(alerts: Sequence[Alert]) -> tuple[LinkRow, ...]:
+def build_alert_link_rows(alerts: Sequence[Alert]) -> tuple[LinkRow, ...]:
     """Return the alerts' runbook, dashboard, panel and source links."""
-    return tuple(LinkRow(name="Source" if name == "Query" else name, href=href) for name, href in links_of(alerts))
+    return tuple(
+        LinkRow(name="Source" if name == "Query" else name, href=href) for name, href in list_alert_links(alerts)
+    )
 
 
-def firing_count(counts: RuleCounts) -> int:
+def count_firing_alerts(counts: RuleCounts) -> int:
     return sum(count for (_, _, status), count in counts.items() if status == "firing")
 
 
-def latest_by_fingerprint(alerts: Sequence[Alert]) -> dict[str, Alert]:
+def index_latest_alerts(alerts: Sequence[Alert]) -> dict[str, Alert]:
     """Return the most recently received alert for each fingerprint."""
     return {alert.fingerprint: alert for alert in sorted(alerts, key=lambda alert: alert.received_at)}
 
 
-def day_and_time(moment: datetime) -> str:
+def format_day_and_time(moment: datetime) -> str:
     """Format a time like `26 Dec 07:07 UTC`."""
     return f"{moment:%d %b %H:%M} UTC"
 
@@ -173,9 +175,9 @@ def _rule(alerts: Sequence[Alert], total: int, shared: Mapping[str, str]) -> Rul
     instances = tuple(
         InstanceRow(
             labels=_labels(alert.labels, without=common),
-            text=one_line(" ".join(dict.fromkeys(_annotation(alert, name) for name in differing)), 300),
+            text=format_as_one_line(" ".join(dict.fromkeys(_annotation(alert, name) for name in differing)), 300),
         )
-        for alert in (alerts[:MOST_OF_RULE] if len(alerts) > 1 else ())
+        for alert in (alerts[:MAX_ALERTS_PER_RULE] if len(alerts) > 1 else ())
     )
     return RuleRow(
         key=f"{first.name}/{first.service or ''}",
@@ -188,7 +190,7 @@ def _rule(alerts: Sequence[Alert], total: int, shared: Mapping[str, str]) -> Rul
         summary=summary,
         description="" if description == summary else description,
         labels=_labels(common, without=shared),
-        links=link_rows(alerts),
+        links=build_alert_link_rows(alerts),
         instances=instances,
         more=total - max(1, len(instances)),
     )
@@ -208,7 +210,7 @@ def _common(alerts: Sequence[Alert]) -> dict[str, str]:
 
 def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str, ...]:
     names = sorted(labels.keys() - _SHOWN_ELSEWHERE - set(without))
-    texts = tuple(one_line(f"{name}={labels[name]}", 200) for name in names[:_MOST_LABELS])
+    texts = tuple(format_as_one_line(f"{name}={labels[name]}", 200) for name in names[:_MAX_LABELS])
     folded = sum(length <= _FOLDED_CHARACTERS for length in accumulate(map(len, texts[UNFOLDED_LABELS:])))
     shown = texts[: UNFOLDED_LABELS + folded]
     return (*shown, f"and {len(names) - len(shown)} more") if len(names) > len(shown) else shown
@@ -216,8 +218,12 @@ def _labels(labels: Mapping[str, str], without: Iterable[str] = ()) -> tuple[str
 
 def _annotation(alert: Alert, name: str) -> str:
     written = alert.annotations.get(name, "").strip()
-    return written if len(written) <= _LONGEST_TEXT else f"{written[:_LONGEST_TEXT]}…"
+    return written if len(written) <= _MAX_TEXT_LENGTH else f"{written[:_MAX_TEXT_LENGTH]}…"
 
 
 def _began(alert: Alert) -> str:
-    return f"{local(alert.starts_at):%H:%M} simulated time" if alert.traits.simulated else day_and_time(alert.starts_at)
+    return (
+        f"{convert_to_reader_zone(alert.starts_at):%H:%M} simulated time"
+        if alert.traits.simulated
+        else format_day_and_time(alert.starts_at)
+    )

@@ -15,31 +15,31 @@ from incident_commander.core.access import Operator
 from incident_commander.core.base import Value
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.questions import (
-    LONGEST_QUESTION,
+    MAX_QUESTION_LENGTH,
+    CitableFact,
     Exchange,
-    Fact,
     Inquiry,
     LocalAnswer,
     ModelReply,
     Statement,
 )
-from incident_commander.core.privacy.concealment import conceal
+from incident_commander.core.privacy.concealment import conceal_quotations
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import reader_zone, reading_in
+from incident_commander.core.texts.reader_zone import get_reader_zone, use_reader_zone
 
-from ..local_times import local_model_text, local_text
-from ..pages.address import BACKTEST, RECORDING, incident_href
+from ..local_times import localise_model_text_times, localise_text_times
+from ..pages.address import BACKTEST, RECORDING, build_incident_href
 from ..pages.incident.data import IncidentData
-from ..pages.incident.questions import facts_of, ranked, search
-from .timeline import written_by_people
+from ..pages.incident.questions import list_incident_facts, rank_facts, search_incident_facts
+from .timeline import list_verbatim_texts
 
 if TYPE_CHECKING:
     from incident_commander.incidents.model.answers import ModelAnswers
 
 _SIMULATED_CLOCK = re.compile(r"(?<=:\d\d) simulated time")
-MOST_REMEMBERED = 20
+MAX_STORED_QUESTIONS = 20
 """The maximum number of questions that are stored for one conversation."""
 _UNFINISHED = "The model has not finished its answer. Ask again if it does not appear."
 _ONE_AT_A_TIME = "The model is still answering the previous question. Ask again when it has finished."
@@ -121,8 +121,8 @@ class Conversations:
             yield Exchange(id=secrets.token_hex(8), question=_plain(question[:80]), stored=LocalAnswer(text=refusal))
             return
         question = _plain(question)
-        with reading_in(UTC):  # the answer is stored, and is sent to the model
-            asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))
+        with use_reader_zone(UTC):  # the answer is stored, and is sent to the model
+            asked = Exchange(id=secrets.token_hex(8), question=question, stored=search_incident_facts(question, data))
         name, model = asker.conversation(data.name), self.model
         is_for_model = (
             model is not None and asker.may_spend_on(data.record.incident) and model.covers(data.record.incident)
@@ -137,7 +137,7 @@ class Conversations:
             earlier = await self._add(name, asked.updated({"note": _UNFINISHED}))
             yield asked.updated({"is_running": True})
             within = asker.within if _is_stored(data.name) else ()
-            with reading_in(UTC):
+            with use_reader_zone(UTC):
                 inquiry = Inquiry(question, _facts(asked, data), earlier, data.services, within, asker.is_signed_in)
             async with contextlib.aclosing(self._replies(model, data.record, inquiry, asked, name)) as replies:
                 async for exchange in replies:
@@ -178,22 +178,22 @@ class Conversations:
                 await _write(unit, name, tuple(exchange if each.id == exchange.id else each for each in stored))
 
 
-def in_reader_zone(exchange: Exchange, data: IncidentData) -> Exchange:
+def localise_exchange(exchange: Exchange, data: IncidentData) -> Exchange:
     """Convert the times in an answer for display. The question, commands and a model's tool results do not change."""
-    if reader_zone() is UTC:
+    if get_reader_zone() is UTC:
         return exchange
-    written = [each for event in data.record.events for each in written_by_people(event)]
+    written = [each for event in data.record.events for each in list_verbatim_texts(event)]
     written += [change.summary for change in data.snapshot.changes]
 
     def converted(sentence: str) -> str:
-        return local_text(_SIMULATED_CLOCK.sub(" UTC", sentence), data.record.began_at, written)
+        return localise_text_times(_SIMULATED_CLOCK.sub(" UTC", sentence), data.record.began_at, written)
 
-    def cited(facts: tuple[Fact, ...]) -> tuple[Fact, ...]:
+    def cited(facts: tuple[CitableFact, ...]) -> tuple[CitableFact, ...]:
         return tuple(each.updated({"text": converted(each.text)}) if each.href else each for each in facts)
 
     stored = exchange.stored.updated({"text": converted(exchange.stored.text), "facts": cited(exchange.stored.facts)})
     statements = (
-        Statement(text=local_model_text(each.text, data.record.began_at), facts=cited(each.facts))
+        Statement(text=localise_model_text_times(each.text, data.record.began_at), facts=cited(each.facts))
         for each in exchange.statements
     )
     return exchange.updated({"stored": stored, "statements": tuple(statements)})
@@ -201,12 +201,12 @@ def in_reader_zone(exchange: Exchange, data: IncidentData) -> Exchange:
 
 def _conceal_facts(exchange: Exchange) -> Exchange:
     """Hide the log lines of other services in an answer that was stored before they were hidden."""
-    return conceal(exchange).updated({"question": exchange.question})
+    return conceal_quotations(exchange).updated({"question": exchange.question})
 
 
 def _refusal(question: str) -> str:
-    if len(question) > LONGEST_QUESTION:
-        return f"This question has {len(question):,} characters. Shorten it to {LONGEST_QUESTION} or fewer."
+    if len(question) > MAX_QUESTION_LENGTH:
+        return f"This question has {len(question):,} characters. Shorten it to {MAX_QUESTION_LENGTH} or fewer."
     return "" if _plain(question) else 'Type a question, such as "What should I do?"'
 
 
@@ -214,15 +214,20 @@ def _plain(question: str) -> str:
     return " ".join("".join(each if each.isprintable() else " " for each in question).split())
 
 
-def _facts(asked: Exchange, data: IncidentData) -> list[Fact]:
+def _facts(asked: Exchange, data: IncidentData) -> list[CitableFact]:
     """Return the facts to send to the model, most relevant first."""
-    known, window, now = facts_of(data), data.snapshot.window, incident_href(data.name, "now")
-    first = [Fact(text=f"Incident: {data.record.incident.title} ({text.status_words(data.record.incident)})", href=now)]
+    known, window, now = list_incident_facts(data), data.snapshot.window, build_incident_href(data.name, "now")
+    first = [
+        CitableFact(
+            text=f"Incident: {data.record.incident.title} ({text.format_incident_status(data.record.incident)})",
+            href=now,
+        )
+    ]
     if window is not None:
-        read = f"These facts cover only {text.date_time(window.start)} to {text.date_time(window.end)} UTC."
-        first.append(Fact(text=read, href=incident_href(data.name, "evidence")))
+        read = f"These facts cover only {text.format_utc_date_time(window.start)} to {text.format_utc_date_time(window.end)} UTC."
+        first.append(CitableFact(text=read, href=build_incident_href(data.name, "evidence")))
     summary = (each for each in known if each.href == now)
-    return list(dict.fromkeys((*first, *asked.stored.facts, *summary, *ranked(asked.question, known), *known)))
+    return list(dict.fromkeys((*first, *asked.stored.facts, *summary, *rank_facts(asked.question, known), *known)))
 
 
 def _is_stored(incident: str) -> bool:
@@ -234,4 +239,4 @@ async def _read(unit: Unit, name: str) -> tuple[Exchange, ...]:
 
 
 async def _write(unit: Unit, name: str, exchanges: tuple[Exchange, ...]) -> None:
-    await unit.values.put(name, _Conversation(exchanges=exchanges[-MOST_REMEMBERED:]).model_dump(mode="json"))
+    await unit.values.put(name, _Conversation(exchanges=exchanges[-MAX_STORED_QUESTIONS:]).model_dump(mode="json"))

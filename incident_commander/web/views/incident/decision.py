@@ -11,17 +11,17 @@ from incident_commander.core.fixes.plan import Action, ActionName, Check, CheckO
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, local_date_time, local_time
-from incident_commander.core.texts.stored_reasons import current_wording
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_date_time, format_local_time
+from incident_commander.core.texts.stored_reasons import update_stored_wording
 from incident_commander.fixes.agents.plan_reason import plan_reason
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.fixes.consensus.certificate import supporters
+from incident_commander.fixes.consensus.certificate import list_certificate_supporters
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY, lacked_telemetry
 from incident_commander.incidents.event_text.words import ENDED_WORDS
-from incident_commander.incidents.fixing.authorisation import no_cure
+from incident_commander.incidents.fixing.authorisation import explain_unfixable_defect
 
-from ..local_times import Verbatim, local_text
-from .timeline import written_by_people
+from ..local_times import Verbatim, localise_text_times
+from .timeline import list_verbatim_texts
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """The states that a vote can have, in display order from left to right."""
@@ -131,11 +131,13 @@ class UpdateRow(Value):
     failed: bool
 
 
-def quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
+def build_quorum_view(record: IncidentRecord, rule: QuorumRule) -> QuorumView:
     """Return the votes of the newest round, compared with the number needed."""
     tally, ballots = record.tally, record.ballots
     if tally is None and not ballots:
-        return QuorumView(reason=NO_TELEMETRY if lacked_telemetry(record) else no_cure(record.newest_investigation))
+        return QuorumView(
+            reason=NO_TELEMETRY if lacked_telemetry(record) else explain_unfixable_defect(record.newest_investigation)
+        )
     current = max([signed.ballot.round for signed in ballots] + ([tally.round] if tally else []))
     if tally is not None and tally.round != current:
         tally = None
@@ -180,11 +182,13 @@ def count_view(
         required=rule.required,
         leading=leading,
         leading_plan=text.plan_text(plan_of(leading_plan)) if leading_plan else "",
-        reason=current_wording(tally.reason) if tally else "",
+        reason=update_stored_wording(tally.reason) if tally else "",
         slots=tuple(sorted((row.state for row in rows), key=VOTE_STATES.index)),
         votes=rows,
         rejected=tuple(
-            RejectionRow(voter=rejection.sender, reason=text.words(rejection.reason), detail=rejection.detail)
+            RejectionRow(
+                voter=rejection.sender, reason=text.format_identifier(rejection.reason), detail=rejection.detail
+            )
             for rejection in rejected
         ),
     )
@@ -212,12 +216,14 @@ def _vote(
     choice = judgement.choice if judgement else None
     return VoteRow(
         voter=voter,
-        label=text.sentence(voter),
+        label=text.format_as_label(voter),
         state=state,
         state_text=state_text,
         choice=text.plan_text(plan_of(choice)) if choice else "",
-        reason=text.vote_reason(judgement) if judgement else "",
-        heard=text.heard_text(judgement, lambda digest: text.plan_text(plan_of(digest))) if judgement else "",
+        reason=text.describe_vote_reason(judgement) if judgement else "",
+        heard=text.describe_model_influence(judgement, lambda digest: text.plan_text(plan_of(digest)))
+        if judgement
+        else "",
     )
 
 
@@ -236,15 +242,15 @@ def _plan(plan: Plan, way_back: Action | None, votes: int, chosen: bool, why: st
     if plan.action is None:
         undo = ""
     elif way_back is not None:
-        undo = f"Undo: {text.action_text(way_back)}"
+        undo = f"Undo: {text.describe_action(way_back)}"
     else:
         undo = "Nothing to undo" if plan.reversible and plan.undo is None else "Cannot be undone"
     return PlanRow(
         digest=plan.digest,
         text=text.plan_text(plan),
-        addresses=text.words(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
+        addresses=text.format_identifier(plan.addresses) if plan.addresses and plan.addresses != "unknown" else "",
         undo=undo,
-        rationale=f"{why} {side_effect(plan.action.name, plan.action.target)}".strip() if plan.action else why,
+        rationale=f"{why} {describe_side_effect(plan.action.name, plan.action.target)}".strip() if plan.action else why,
         votes=votes,
         votes_text=f"{votes} vote{'' if votes == 1 else 's'}",
         chosen=chosen,
@@ -252,32 +258,32 @@ def _plan(plan: Plan, way_back: Action | None, votes: int, chosen: bool, why: st
     )
 
 
-def side_effect(action: ActionName, target: str) -> str:
+def describe_side_effect(action: ActionName, target: str) -> str:
     """Describe the disruption that an action causes while it runs. Return an empty string if it causes none."""
     spec = load_catalogue()[action]
-    loses = "be down" if spec.disturbs == 1 else f"lose {text.share(spec.disturbs)} of its capacity"
-    return f"{target} may {loses} for about {text.duration(spec.takes_seconds)}." if spec.disturbs else ""
+    loses = "be down" if spec.disturbs == 1 else f"lose {text.format_probability(spec.disturbs)} of its capacity"
+    return f"{target} may {loses} for about {text.format_duration(spec.takes_seconds)}." if spec.disturbs else ""
 
 
-def action_view(record: IncidentRecord) -> ActionView:
+def build_action_view(record: IncidentRecord) -> ActionView:
     """Return the view of the action that carried out the certified plan."""
     tally, authorisation = record.tally, record.authorisation
     approval = next((each for each in reversed(record.approvals) if each.proposal is None), None)
     requested, refused = record.latest("action.requested"), record.latest("action.refused", "action.unknown")
     chosen, receipt = record.chosen, record.receipt
     view = ActionView(
-        policy=text.as_sentence(current_wording(authorisation.reason)) if authorisation else "",
-        approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}".removesuffix(": ")
+        policy=text.format_clause_as_sentence(update_stored_wording(authorisation.reason)) if authorisation else "",
+        approval=f"{text.format_as_label(approval.answer)} by {approval.by}: {approval.reason}".removesuffix(": ")
         if approval
         else "",
         text=text.plan_text(chosen) if chosen else "",
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(record.incident, tally), **_rollback(record)})
     if order := record.order:
-        said = f"{order.by} ordered it without a vote at {local_date_time(order.given_at)}: {order.reason}"
+        said = f"{order.by} ordered it without a vote at {format_local_date_time(order.given_at)}: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
     if receipt is not None:
-        return view.model_copy(update=_received(receipt))
+        return view.model_copy(update=_build_receipt_fields(receipt))
     if refused is not None and (requested is None or requested.sequence < refused.sequence):
         reason = refused.payload.get("reason")
         sure = refused.kind == "action.refused"
@@ -286,7 +292,7 @@ def action_view(record: IncidentRecord) -> ActionView:
                 "state": "refused" if sure else "unknown",
                 "state_text": "Refused" if sure else "Outcome unknown",
                 "detail": reason if isinstance(reason, str) else "",
-                "at": local_time(refused.occurred_at),
+                "at": format_local_time(refused.occurred_at),
             }
         )
     if requested is not None:
@@ -294,7 +300,7 @@ def action_view(record: IncidentRecord) -> ActionView:
             update={
                 "state": "requested",
                 "state_text": "Running",
-                "at": local_time(requested.occurred_at),
+                "at": format_local_time(requested.occurred_at),
             }
         )
     if chosen is not None and chosen.action is None:
@@ -310,23 +316,27 @@ def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
     if certificate is None:
         return {}
     at = certificate.issued_at
-    issued = f"{local(at):%H:%M:%S} simulated time" if incident.clock == "simulated" else local_date_time(at)
+    issued = (
+        f"{convert_to_reader_zone(at):%H:%M:%S} simulated time"
+        if incident.clock == "simulated"
+        else format_local_date_time(at)
+    )
     return {
         "certificate": certificate.plan_digest,
         "certificate_text": (
-            f"{len(supporters(certificate))} of {certificate.rule.n} agents signed it at "
+            f"{len(list_certificate_supporters(certificate))} of {certificate.rule.n} agents signed it at "
             f"{issued}; {certificate.rule.required} were needed."
         ),
     }
 
 
-def _received(receipt: Receipt) -> dict[str, str]:
+def _build_receipt_fields(receipt: Receipt) -> dict[str, str]:
     return {
         "state": "applied" if receipt.applied else "unknown" if receipt.ended == "unknown" else "not_applied",
-        "state_text": "Applied" if receipt.applied else text.sentence(ENDED_WORDS[receipt.ended]),
-        "text": text.action_text(receipt.action),
-        "detail": current_wording(receipt.detail),
-        "at": local_time(receipt.received_at),
+        "state_text": "Applied" if receipt.applied else text.format_as_label(ENDED_WORDS[receipt.ended]),
+        "text": text.describe_action(receipt.action),
+        "detail": update_stored_wording(receipt.detail),
+        "at": format_local_time(receipt.received_at),
         "kind": receipt.provenance.kind,
         "source": receipt.provenance.source,
     }
@@ -338,7 +348,7 @@ def _rollback(record: IncidentRecord) -> dict[str, str]:
     if received is not None:
         receipt = Receipt.model_validate(received.payload)
         said = "Rolled back" if receipt.applied else f"Rollback {ENDED_WORDS[receipt.ended]}"
-        return {"rollback": f"{text.action_text(receipt.action)}. {receipt.detail}", "rollback_state": said}
+        return {"rollback": f"{text.describe_action(receipt.action)}. {receipt.detail}", "rollback_state": said}
     if told is not None:
         refused = told.kind == "rollback.refused"
         said = "Rollback refused" if refused else "Rollback outcome unknown"
@@ -361,9 +371,9 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
     elif check.units:
         observed = "running" if outcome.observed else "not running"
     elif check.workload:
-        observed = text.counted(round(outcome.observed), "ready replica")
+        observed = text.format_count(round(outcome.observed), "ready replica")
     else:
-        observed = text.quantity(outcome.observed, text.check_unit(check))
+        observed = text.format_quantity(outcome.observed, text.check_unit(check))
     return CheckRow(
         text=text.check_text(check),
         state=state,
@@ -376,7 +386,7 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
 
 def update_rows(record: IncidentRecord) -> tuple[UpdateRow, ...]:
     """Return the updates sent to people, newest first."""
-    written = [each for event in record.events for each in written_by_people(event)]
+    written = [each for event in record.events for each in list_verbatim_texts(event)]
     return tuple(_update(event, written) for event in reversed(record.of_kind("update.published")))
 
 
@@ -386,10 +396,10 @@ def _update(event: Event, written_by_others: Sequence[str]) -> UpdateRow:
     if update.failures:
         parts.append(f"Delivery failed: {'; '.join(update.failures)}")
     return UpdateRow(
-        at=local_time(event.occurred_at),
-        audience=text.sentence(update.audience),
+        at=format_local_time(event.occurred_at),
+        audience=text.format_as_label(update.audience),
         subject=update.subject,
-        body=local_text(update.body, event.occurred_at, written_by_others),
+        body=localise_text_times(update.body, event.occurred_at, written_by_others),
         delivered=". ".join(parts) or "Not sent, because no notification channel is set up",
         failed=bool(update.failures),
     )

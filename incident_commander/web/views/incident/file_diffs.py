@@ -9,8 +9,8 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.restore_diffs import find_omissions
 from incident_commander.core.hosts import Permissions
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.host_texts import managed_file_text, permissions_text
-from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.host_texts import format_file_permissions, format_managed_file_warning
+from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.core.texts.unseen_changes import warn_of_unseen_file_change
 from incident_commander.incidents.collecting.file_diffs import FileDiff
 
@@ -46,18 +46,20 @@ class DiffRow(DiffView):
     restore: DiffView
 
 
-def diff_row(diff: FileDiff) -> DiffRow:
+def build_diff_row(diff: FileDiff) -> DiffRow:
     """Return a change as it is displayed."""
     change = diff.change
     what = "changed" if change.what in ("content", "permissions") else change.what
-    owner = f"Its owner and mode are {permissions_text(change.now)}." if change.now else ""
-    earlier = f"They were {permissions_text(change.before)}." if change.before and change.now != change.before else ""
+    owner = f"Its owner and mode are {format_file_permissions(change.now)}." if change.now else ""
+    earlier = (
+        f"They were {format_file_permissions(change.before)}." if change.before and change.now != change.before else ""
+    )
     if change.before and not change.now:
-        earlier = f"Its owner and mode were {permissions_text(change.before)}."
+        earlier = f"Its owner and mode were {format_file_permissions(change.before)}."
     return DiffRow(
-        title=f"{change.subject} on {diff.host} at {local_date_time(change.at)}",
-        summary=text.paragraph(f"The file was {what}.", owner, earlier),
-        warning=managed_file_text(change.manager, change.subject) if change.manager else "",
+        title=f"{change.subject} on {diff.host} at {format_local_date_time(change.at)}",
+        summary=text.join_sentences(f"The file was {what}.", owner, earlier),
+        warning=format_managed_file_warning(change.manager, change.subject) if change.manager else "",
         lines=_format_lines(change.diff),
         plans=diff.plans,
         restore=_restore_view(diff),
@@ -73,11 +75,13 @@ def _restore_view(diff: FileDiff) -> DiffView:
     content = "Lines with - will be removed, and lines with + will be added."
     return DiffView(
         title=f"{change.subject} on {diff.host}",
-        summary=text.paragraph(
+        summary=text.join_sentences(
             _describe_permissions(restore.current_permissions, change.before),
             content if restore.diff else "No line will change.",
         ),
-        warning=text.paragraph(*warnings, managed_file_text(change.manager, change.subject) if change.manager else ""),
+        warning=text.join_sentences(
+            *warnings, format_managed_file_warning(change.manager, change.subject) if change.manager else ""
+        ),
         lines=_format_lines(restore.diff),
     )
 
@@ -86,10 +90,10 @@ def _describe_permissions(present: Permissions | None, restored: Permissions | N
     if restored is None:
         return "The file will be deleted."
     if present is None:
-        return f"The file will be created, with the owner and mode {permissions_text(restored)}."
+        return f"The file will be created, with the owner and mode {format_file_permissions(restored)}."
     if present == restored:
-        return f"The file keeps its owner and mode, {permissions_text(present)}."
-    return f"The file's owner and mode will change from {permissions_text(present)} to {permissions_text(restored)}."
+        return f"The file keeps its owner and mode, {format_file_permissions(present)}."
+    return f"The file's owner and mode will change from {format_file_permissions(present)} to {format_file_permissions(restored)}."
 
 
 def _format_lines(diff: str) -> tuple[DiffLine, ...]:

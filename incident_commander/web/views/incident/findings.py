@@ -10,18 +10,22 @@ from incident_commander.core.diagnosis.findings import Defect, Evidence, Hypothe
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, MetricTrace
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import changed_subject, changed_values, unconfirmed_title
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.missing_data import most_important_first
-from incident_commander.core.texts.reader_zone import local, zone_name
-from incident_commander.core.texts.titles import capitalised_title
-from incident_commander.core.texts.wording import one_line
-from incident_commander.incidents.event_text.words import prediction_words
+from incident_commander.core.texts.diagnosis_texts import (
+    describe_metric_subject,
+    describe_value_change,
+    find_lead_title,
+)
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.missing_data import sort_gaps_by_importance
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.incidents.event_text.words import describe_prediction
 
 from ..local_times import Verbatim
-from .sparklines import Sparkline, sparkline
+from .sparklines import Sparkline, draw_sparkline
 
-LARGEST_RATIO = 100
+MAX_STATED_RATIO = 100
 """The largest ratio of probabilities that is stated. The weights of the evidence are too rough for larger ones."""
 _OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
 _NO_REASON = "reason not known"
@@ -103,7 +107,7 @@ class GapRow(Value):
     remedy: str
 
 
-def hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] = ()) -> tuple[HypothesisRow, ...]:
+def build_hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] = ()) -> tuple[HypothesisRow, ...]:
     """Return the ranked root causes, with plots of those `traces` that their evidence cites.
 
     The result is empty before the diagnosis.
@@ -113,13 +117,13 @@ def hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] = ()) 
         return ()
     rows = [_hypothesis(hypothesis, hypothesis == diagnosis.cause, traces) for hypothesis in diagnosis.hypotheses]
     if cause := diagnosis.cause:
-        title, probability = capitalised_title(diagnosis), text.share(cause.probability)
+        title, probability = format_capitalised_title(diagnosis), text.format_probability(cause.probability)
         fault = "" if cause.fault == "unknown" else rows[0].fault
         rows[0] = rows[0].updated({"title": title, "fault": fault, "probability_text": probability})
     elif rows and (place := diagnosis.place) and place.fault == "unknown":
-        sure = {"probability": place.probability, "probability_text": text.share(place.probability)}
+        sure = {"probability": place.probability, "probability_text": text.format_probability(place.probability)}
         rows[0] = rows[0].updated(sure)
-    if rows and (lead := unconfirmed_title(diagnosis)):
+    if rows and (lead := find_lead_title(diagnosis)):
         rows[0] = rows[0].updated({"title": lead[0].upper() + lead[1:]})
     return tuple(row.updated({"fault": "another reason"}) if _is_remainder(row, rows[0]) else row for row in rows)
 
@@ -133,10 +137,10 @@ def _hypothesis(hypothesis: Hypothesis, leading: bool, traces: Sequence[MetricTr
     return HypothesisRow(
         rank=hypothesis.rank,
         service=hypothesis.service,
-        fault=_NO_REASON if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
+        fault=_NO_REASON if hypothesis.fault == "unknown" else text.format_identifier(hypothesis.fault),
         change=hypothesis.change or "",
         probability=hypothesis.probability,
-        probability_text="" if hypothesis.fault == "unknown" else text.share(hypothesis.probability),
+        probability_text="" if hypothesis.fault == "unknown" else text.format_probability(hypothesis.probability),
         leading=leading,
         evidence=tuple(_evidence(item, traces) for item in hypothesis.evidence),
         against=tuple(_evidence(item, traces) for item in hypothesis.against),
@@ -145,7 +149,7 @@ def _hypothesis(hypothesis: Hypothesis, leading: bool, traces: Sequence[MetricTr
     )
 
 
-def side_note_rows(record: IncidentRecord) -> tuple[DefectRow, ...]:
+def build_side_note_rows(record: IncidentRecord) -> tuple[DefectRow, ...]:
     """Return the defects that do not explain the alerts, the most severe first."""
     return tuple(map(_defect, record.diagnosis.side_notes)) if record.diagnosis else ()
 
@@ -153,8 +157,8 @@ def side_note_rows(record: IncidentRecord) -> tuple[DefectRow, ...]:
 def _defect(defect: Defect) -> DefectRow:
     places = {"in the cluster": defect.cluster, "in the account": defect.account, "on the host": defect.host}
     place = "".join(f" {where} {name}" for where, name in places.items() if name)
-    others = some_of([name for name in defect.affected if name != defect.service], 4)
-    since = f"{local(defect.since):%d %b %H:%M} {zone_name(defect.since)}"
+    others = format_shortened_list([name for name in defect.affected if name != defect.service], 4)
+    since = f"{convert_to_reader_zone(defect.since):%d %b %H:%M} {format_zone_name(defect.since)}"
     about = f"{defect.object[:1].upper()}{defect.object[1:]}{place}, since {since}."
     about += others and f" It affects {others}."
     return DefectRow(what=defect.what, about=about, fix=defect.fix, command=defect.command)
@@ -162,48 +166,46 @@ def _defect(defect: Defect) -> DefectRow:
 
 def _evidence(evidence: Evidence, traces: Sequence[MetricTrace]) -> EvidenceRow:
     return EvidenceRow(
-        signal=text.signal_word(evidence.signal),
+        signal=text.format_signal_name(evidence.signal),
         what=evidence.what,
-        at=time_with_zone(evidence.when),
+        at=format_time_with_zone(evidence.when),
         weight=_odds(evidence.weight),
         strength="strong" if abs(evidence.weight) >= 2.5 else "moderate" if abs(evidence.weight) >= 1 else "weak",
         kind=evidence.provenance.kind,
         source=evidence.provenance.source,
-        plot=sparkline(evidence, traces),
+        plot=draw_sparkline(evidence, traces),
     )
 
 
-def time_with_zone(moment: datetime) -> str:
+def format_time_with_zone(moment: datetime) -> str:
     """Format a time in the reader's time zone, such as `14:03:22 UTC`."""
-    return f"{local(moment):%H:%M:%S} {zone_name(moment)}"
+    return f"{convert_to_reader_zone(moment):%H:%M:%S} {format_zone_name(moment)}"
 
 
 def _odds(weight: float) -> str:
     """Describe a log-odds weight in plain words."""
-    return (
-        f"This makes the cause {times_text(math.exp(min(abs(weight), 20)))} {'less' if weight < 0 else 'more'} likely."
-    )
+    return f"This makes the cause {format_probability_ratio(math.exp(min(abs(weight), 20)))} {'less' if weight < 0 else 'more'} likely."
 
 
-def times_text(ratio: float) -> str:
+def format_probability_ratio(ratio: float) -> str:
     """Format a ratio of probabilities, such as `9.56 times` or `over 100 times`."""
-    return f"over {LARGEST_RATIO} times" if ratio > LARGEST_RATIO else f"{text.number(ratio)} times"
+    return f"over {MAX_STATED_RATIO} times" if ratio > MAX_STATED_RATIO else f"{text.format_number(ratio)} times"
 
 
-def changed_rows(record: IncidentRecord) -> tuple[ChangedRow, ...]:
+def build_changed_metric_rows(record: IncidentRecord) -> tuple[ChangedRow, ...]:
     """Return the suspected services' other changed metrics, starting with the most pronounced change."""
     return tuple(
         ChangedRow(
-            metric=one_line(each.metric),
-            subject=one_line(changed_subject(each)),
-            change=changed_values(each),
-            help=one_line(each.help, 300),
+            metric=format_as_one_line(each.metric),
+            subject=format_as_one_line(describe_metric_subject(each)),
+            change=describe_value_change(each),
+            help=format_as_one_line(each.help, 300),
         )
         for each in (record.diagnosis.also_changed if record.diagnosis else ())
     )
 
 
-def prediction_rows(record: IncidentRecord) -> tuple[PredictionRow, ...]:
+def build_prediction_rows(record: IncidentRecord) -> tuple[PredictionRow, ...]:
     """Return the predictions with their outcomes."""
     outcomes = {outcome.prediction: outcome for outcome in record.prediction_outcomes}
     return tuple(_prediction(prediction, outcomes.get(prediction.reference())) for prediction in record.predictions)
@@ -212,10 +214,10 @@ def prediction_rows(record: IncidentRecord) -> tuple[PredictionRow, ...]:
 def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> PredictionRow:
     state = outcome.outcome if outcome else "pending"
     row = PredictionRow(
-        text=prediction_words(prediction),
-        by=time_with_zone(prediction.by),
-        probability_text=text.share(prediction.probability),
-        cost=f"would cost {text.usd(prediction.usd_per_minute)} per minute"
+        text=describe_prediction(prediction),
+        by=format_time_with_zone(prediction.by),
+        probability_text=text.format_probability(prediction.probability),
+        cost=f"would cost {text.format_usd(prediction.usd_per_minute)} per minute"
         if prediction.usd_per_minute is not None
         else "",
         basis=prediction.basis,
@@ -227,7 +229,7 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
     return row.updated(uncounted) if prediction.was_already_true else row
 
 
-def gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
+def build_gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
     """Return the telemetry that could not be read during the last diagnosis or any later stage, failures first."""
     if record.newest_investigation.diagnosis:  # a source that an earlier investigation lacked may be connected by now
         record = record.newest_investigation
@@ -235,5 +237,7 @@ def gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
     for event in record.of_kind("stage.finished"):
         found = event.payload.get("gaps")
         gaps.extend(Gap.model_validate(gap) for gap in (found if isinstance(found, list) else []))
-    ordered = most_important_first(list(dict.fromkeys(gaps)))
-    return tuple(GapRow(signal=text.signal_word(gap.signal), reason=gap.reason, remedy=gap.remedy) for gap in ordered)
+    ordered = sort_gaps_by_importance(list(dict.fromkeys(gaps)))
+    return tuple(
+        GapRow(signal=text.format_signal_name(gap.signal), reason=gap.reason, remedy=gap.remedy) for gap in ordered
+    )

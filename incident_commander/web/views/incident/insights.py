@@ -9,16 +9,16 @@ from incident_commander.core.llm.usage import Usage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
-from ..ai import BudgetView, budget_view
+from ..ai import BudgetView, build_budget_view
 from ..local_times import Verbatim
 from ..usage import IncidentUsage
 
-MOST_TEXT = 600
+MAX_TEXT_LENGTH = 600
 """The maximum number of characters of an answer or passage that a page shows. The timeline has the full text."""
-LONGEST_LINK = 2_000
+MAX_LINK_LENGTH = 2_000
 
 
-class SourceRow(Value):
+class SourcePassageRow(Value):
     """A passage from a source document.
 
     `link` is an https URL or empty. `where` is the location of the passage, and is empty if the title already includes
@@ -50,7 +50,7 @@ class InsightRow(Value):
     name: str
     label: str
     text: str
-    sources: tuple[SourceRow, ...]
+    sources: tuple[SourcePassageRow, ...]
     answered: tuple[AnsweredBy, ...]
     steps: tuple[str, ...] = ()
 
@@ -68,19 +68,19 @@ class InsightsView(Value):
     calls: str = ""
 
 
-def insights_view(record: IncidentRecord, usage: IncidentUsage | None) -> InsightsView:
+def build_insights_view(record: IncidentRecord, usage: IncidentUsage | None) -> InsightsView:
     """Return the AI services' answers about an incident, formatted for display."""
     ai_answers = record.ai_answers
     return InsightsView(
-        rows=insight_rows(ai_answers),
-        trouble=short(ai_answers.trouble),
-        guarded=tuple(dict.fromkeys(short(each) for each in ai_answers.guarded)),
-        budget=budget_view("This incident", usage.budget) if usage else BudgetView(),
-        calls=text.counted(len(usage.calls), "call") if usage else "",
+        rows=build_insight_rows(ai_answers),
+        trouble=truncate_external_text(ai_answers.trouble),
+        guarded=tuple(dict.fromkeys(truncate_external_text(each) for each in ai_answers.guarded)),
+        budget=build_budget_view("This incident", usage.budget) if usage else BudgetView(),
+        calls=text.format_count(len(usage.calls), "call") if usage else "",
     )
 
 
-def answering(usage: Sequence[Usage]) -> tuple[tuple[str, str], ...]:
+def list_answering_services(usage: Sequence[Usage]) -> tuple[tuple[str, str], ...]:
     """Return the distinct AI services that answered, each with its location.
 
     The location is `loopback` or the service's name at AWS. The result is empty if all answers were computed locally.
@@ -89,7 +89,7 @@ def answering(usage: Sequence[Usage]) -> tuple[tuple[str, str], ...]:
     return tuple(dict.fromkeys((str(each.service), each.provenance.source) for each in answered))
 
 
-def insight_rows(ai_answers: AiAnswers) -> tuple[InsightRow, ...]:
+def build_insight_rows(ai_answers: AiAnswers) -> tuple[InsightRow, ...]:
     """Return the rows for background knowledge, similar incidents, suggested fixes, and the storage of the outcome."""
     told = (
         _knowledge(
@@ -100,7 +100,7 @@ def insight_rows(ai_answers: AiAnswers) -> tuple[InsightRow, ...]:
         ),
         _similar(ai_answers),
         _knowledge("guidance", "Recommended actions", ai_answers.guidance, ai_answers.by("ask", "resolution")),
-        _remembered(ai_answers),
+        _build_stored_outcome_row(ai_answers),
     )
     return tuple(row for row in told if row is not None)
 
@@ -111,9 +111,9 @@ def _knowledge(name: str, label: str, knowledge: Knowledge | None, usage: Usage 
     return InsightRow(
         name=name,
         label=label,
-        text=short(knowledge.text),
+        text=truncate_external_text(knowledge.text),
         sources=tuple(_source(passage) for passage in knowledge.passages),
-        answered=(answered_by(usage, "Local documents"),),
+        answered=(identify_answering_service(usage, "Local documents"),),
     )
 
 
@@ -123,7 +123,7 @@ def _similar(ai_answers: AiAnswers) -> InsightRow | None:
         "Local memory": ai_answers.by("recall"),
         "Local ranking": ai_answers.by("embed"),
     }
-    answered = tuple(answered_by(usage, here) for here, usage in asked.items() if usage is not None)
+    answered = tuple(identify_answering_service(usage, here) for here, usage in asked.items() if usage is not None)
     if not answered or (not ai_answers.similar and any(usage and usage.is_stand_in for usage in asked.values())):
         return None
     return InsightRow(
@@ -135,21 +135,21 @@ def _similar(ai_answers: AiAnswers) -> InsightRow | None:
     )
 
 
-def _remembered(ai_answers: AiAnswers) -> InsightRow | None:
+def _build_stored_outcome_row(ai_answers: AiAnswers) -> InsightRow | None:
     usage = ai_answers.by("remember")
     if not ai_answers.remembered or usage is None:
         return None
     return InsightRow(
         name="remembered",
         label="Outcome stored in memory",
-        text=short(ai_answers.remembered),
+        text=truncate_external_text(ai_answers.remembered),
         sources=(),
         steps=ai_answers.trace,
-        answered=(answered_by(usage, "Local memory"),),
+        answered=(identify_answering_service(usage, "Local memory"),),
     )
 
 
-def answered_by(usage: Usage, here: str) -> AnsweredBy:
+def identify_answering_service(usage: Usage, here: str) -> AnsweredBy:
     """Return which service answered. An answer computed locally is never attributed to AWS.
 
     Args:
@@ -159,17 +159,17 @@ def answered_by(usage: Usage, here: str) -> AnsweredBy:
         by=usage.service or here,
         kind=usage.provenance.kind,
         source=usage.provenance.source,
-        fell_back=short(usage.fell_back),
+        fell_back=truncate_external_text(usage.fell_back),
     )
 
 
-def _source(passage: Passage) -> SourceRow:
+def _source(passage: Passage) -> SourcePassageRow:
     notes = [f"relevance {passage.score:.2f}, rated by the search"] if passage.score is not None else []
-    notes += [f"of {text.date_time(passage.updated_at)} UTC"] if passage.updated_at else []
-    return SourceRow(
-        title=short(passage.title),
-        text=short(passage.text),
-        where="" if passage.where in passage.title else short(passage.where),
+    notes += [f"of {text.format_utc_date_time(passage.updated_at)} UTC"] if passage.updated_at else []
+    return SourcePassageRow(
+        title=truncate_external_text(passage.title),
+        text=truncate_external_text(passage.text),
+        where="" if passage.where in passage.title else truncate_external_text(passage.where),
         link=passage.where if _is_https(passage.where) else "",
         note=", ".join(notes),
     )
@@ -180,7 +180,7 @@ def _is_https(address: str) -> bool:
 
     External text could contain a `javascript:` URL.
     """
-    if len(address) > LONGEST_LINK or not address.isprintable() or any(sign.isspace() for sign in address):
+    if len(address) > MAX_LINK_LENGTH or not address.isprintable() or any(sign.isspace() for sign in address):
         return False
     try:
         parts = urlsplit(address)
@@ -189,6 +189,6 @@ def _is_https(address: str) -> bool:
     return parts.scheme == "https" and bool(parts.hostname) and parts.username is None
 
 
-def short(said: str) -> str:
+def truncate_external_text(said: str) -> str:
     """Truncate external text to the maximum length that a page shows."""
-    return said if len(said) <= MOST_TEXT else f"{said[:MOST_TEXT]}..."
+    return said if len(said) <= MAX_TEXT_LENGTH else f"{said[:MAX_TEXT_LENGTH]}..."

@@ -5,16 +5,16 @@ from typing import NamedTuple
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.labels import CauseLabel, LearnedWeight, LocalWeights, StatedFault
-from incident_commander.core.diagnosis.stated_faults import concluded_faults, diagnosed_fault
+from incident_commander.core.diagnosis.stated_faults import find_diagnosed_fault, list_concluded_faults
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.model_texts import UNNAMED
 from incident_commander.diagnosis.learning.local_weights import MAX_RULES
-from incident_commander.incidents.event_text.base import capitalised
-from incident_commander.incidents.event_text.words import label_action, label_words
+from incident_commander.incidents.event_text.base import capitalise_prose
+from incident_commander.incidents.event_text.words import describe_cause_label, describe_label_action
 
 from ..local_times import Verbatim
-from ..pages.address import incident_href
+from ..pages.address import build_incident_href
 
 SHOWN_TEACHERS = 3
 """How many incidents are linked for each weight; `GET /api/learning` returns all of them."""
@@ -81,10 +81,10 @@ class LabelView(Value):
     said: str = ""
 
 
-def learning_view(learned: LocalWeights) -> LearningView:
+def build_learning_view(learned: LocalWeights) -> LearningView:
     labels = {
         each.incident: LabelRow(
-            incident=each.incident, title=each.title, href=incident_href(each.incident), said=_said(each)
+            incident=each.incident, title=each.title, href=build_incident_href(each.incident), said=_said(each)
         )
         for each in learned.labels
     }
@@ -92,7 +92,7 @@ def learning_view(learned: LocalWeights) -> LearningView:
     return LearningView(summary=_summary(learned), weights=weights, labels=tuple(labels.values()))
 
 
-def label_view(record: IncidentRecord) -> LabelView:
+def build_cause_label_view(record: IncidentRecord) -> LabelView:
     """Return the cause that a person has given for an incident, and the answers that a person can confirm."""
     answers, label = _answers(record), record.label
     said = f"{_said(label)} {label.unusable}".rstrip() if label else ""
@@ -102,14 +102,14 @@ def label_view(record: IncidentRecord) -> LabelView:
     return LabelView(buttons=tuple(each.button for each in answers), form=form, said=said)
 
 
-def label_notice(label: CauseLabel) -> str:
+def format_cause_label_notice(label: CauseLabel) -> str:
     """Return the confirmation message for a person who has confirmed or corrected a cause."""
-    done = f"{capitalised(label_action(label))}: {label_words(label)}."
+    done = f"{capitalise_prose(describe_label_action(label))}: {describe_cause_label(label)}."
     return f"{done} {label.unusable or 'The agents will use it to improve future diagnoses.'}"
 
 
 def _said(label: CauseLabel) -> str:
-    return f"{label.by} {label_action(label)}: {label_words(label)}."
+    return f"{label.by} {describe_label_action(label)}: {describe_cause_label(label)}."
 
 
 class _Answer(NamedTuple):
@@ -122,12 +122,12 @@ def _answers(record: IncidentRecord) -> list[_Answer]:
     standing, found = record.standing_investigation, record.diagnosis
     has_conclusion = standing is not None and standing.is_decided
     answers = []
-    if found and (diagnosed := diagnosed_fault(found)):
+    if found and (diagnosed := find_diagnosed_fault(found)):
         words = "Confirm the built-in diagnosis" if has_conclusion else "Confirm"
         answers.append(_Answer(ConfirmButton(text=words, diagnosis=found.content_digest()), (diagnosed,)))
     if standing is None or not has_conclusion:
         return answers
-    concluded, number = concluded_faults(standing), str(standing.number)
+    concluded, number = list_concluded_faults(standing), str(standing.number)
     if answers and answers[0].faults == concluded:
         return [_Answer(ConfirmButton(text="Confirm", model_investigation=number), concluded)]
     of_model = _Answer(ConfirmButton(text="Confirm the model's conclusion", model_investigation=number), concluded)
@@ -147,10 +147,10 @@ def _form(faults: Sequence[StatedFault]) -> CorrectionForm:
 def _summary(learned: LocalWeights) -> str:
     if not learned.labels:
         return "The default weights are in use. To adjust them, confirm or correct the cause on an incident's page."
-    labelled = text.counted(len(learned.labels), "labelled incident")
+    labelled = text.format_count(len(learned.labels), "labelled incident")
     if not learned.weights:
         return f"The default weights are in use. Learning from {labelled} did not change them."
-    changed = text.counted(len(learned.weights), "weight")
+    changed = text.format_count(len(learned.weights), "weight")
     return f"Learning from {labelled} has changed {changed}. At most {MAX_RULES} weights can change."
 
 
@@ -161,7 +161,7 @@ def _weight(weight: LearnedWeight, labels: dict[str, LabelRow]) -> WeightRow:
         rule=weight.rule,
         description=weight.description,
         change=f"The weight changed from {weight.shipped:.2f} to {weight.local:.2f}, so this evidence counts "
-        f"{text.share(factor)} {direction}.",
+        f"{text.format_probability(factor)} {direction}.",
         taught_by=tuple(labels[each] for each in weight.taught_by[:SHOWN_TEACHERS]),
         more=f"and {more} more" if more > 0 else "",
     )

@@ -6,10 +6,10 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import QuorumRule
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
-from incident_commander.incidents.voting.faults import FaultChange, standing
+from incident_commander.core.texts.reader_zone import format_local_date_time
+from incident_commander.incidents.voting.faults import FaultChange, find_active_voter_faults
 
-from .rounds import RoundView, round_views
+from .rounds import RoundView, build_round_views
 
 
 class LiveVote(Value):
@@ -29,7 +29,7 @@ class LiveVote(Value):
     rounds: tuple[RoundView, ...] = ()
 
 
-def live_vote(record: IncidentRecord, rule: QuorumRule, changes: Sequence[FaultChange]) -> LiveVote:
+def build_live_vote(record: IncidentRecord, rule: QuorumRule, changes: Sequence[FaultChange]) -> LiveVote:
     """Return the vote on a real incident. Each round includes the faults that were active when that round began.
 
     Args:
@@ -40,16 +40,16 @@ def live_vote(record: IncidentRecord, rule: QuorumRule, changes: Sequence[FaultC
         incident=incident.id,
         title=incident.title,
         status=incident.status,
-        status_text=text.sentence(incident.status.replace("_", " ")),
-        began=local_date_time(incident.began_at),
+        status_text=text.format_as_label(incident.status.replace("_", " ")),
+        began=format_local_date_time(incident.began_at),
         rounds=_rounds(record, rule, changes),
     )
 
 
 def _rounds(record: IncidentRecord, rule: QuorumRule, changes: Sequence[FaultChange]) -> tuple[RoundView, ...]:
     views: list[RoundView] = []
-    for place, view in enumerate(round_views(record, rule, {})):
+    for place, view in enumerate(build_round_views(record, rule, {})):
         began = record.stage_event("stage.started", "deliberate", view.round)
-        stood = standing(each for each in changes if began is None or each.at <= began.recorded_at)
-        views.append(round_views(record, rule, stood)[place] if stood else view)
+        stood = find_active_voter_faults(each for each in changes if began is None or each.at <= began.recorded_at)
+        views.append(build_round_views(record, rule, stood)[place] if stood else view)
     return tuple(views)

@@ -8,10 +8,10 @@ from incident_commander.core.diagnosis.pins import Pin
 from incident_commander.core.diagnosis.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local
-from incident_commander.incidents.postmortem.markdown import plain
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.incidents.postmortem.markdown import escape_markdown
 
-from ..investigate.plots import line_count
+from ..investigate.plots import format_line_count
 from .timeline import TimelineRow
 
 _MAX_QUOTATION_LENGTH = 600
@@ -37,7 +37,7 @@ class _Description(NamedTuple):
     quotation: str
 
 
-def timeline_with_pins(rows: Sequence[TimelineRow], pins: Sequence[Pin]) -> tuple[TimelineRow, ...]:
+def add_pins_to_timeline(rows: Sequence[TimelineRow], pins: Sequence[Pin]) -> tuple[TimelineRow, ...]:
     """Insert each pin at its item's time into a timeline whose newest row comes first."""
     merged = list(rows)
     for pin in pins:
@@ -46,7 +46,7 @@ def timeline_with_pins(rows: Sequence[TimelineRow], pins: Sequence[Pin]) -> tupl
     return tuple(merged)
 
 
-def postmortem_with_pins(markdown: str, pins: Sequence[Pin]) -> str:
+def add_pins_to_postmortem(markdown: str, pins: Sequence[Pin]) -> str:
     """Add a section with the pins to a postmortem, if there are any."""
     if not pins:
         return markdown
@@ -54,7 +54,7 @@ def postmortem_with_pins(markdown: str, pins: Sequence[Pin]) -> str:
     return "\n\n".join((before.rstrip(), _HEADING, *map(_markdown, pins))) + f"\n{next_heading}{after}"
 
 
-def summary_with_pin(summary: TelemetrySummary, pins: Sequence[Pin], item_id: str) -> TelemetrySummary:
+def add_pin_to_summary(summary: TelemetrySummary, pins: Sequence[Pin], item_id: str) -> TelemetrySummary:
     """Add the pinned copy of an item to a summary that no longer has the item, and extend the window to cover it."""
     pin = next((each for each in pins if each.item.id == item_id), None)
     if pin is None or summary.item(item_id) is not None:
@@ -67,7 +67,7 @@ def _timeline_row(pin: Pin) -> TimelineRow:
     described = _describe(pin.item)
     return TimelineRow(
         sequence=0,
-        at=f"{local(pin.at):%H:%M:%S}",
+        at=f"{convert_to_reader_zone(pin.at):%H:%M:%S}",
         moment=pin.at.isoformat(),
         kind="pin",
         actor=f"Pinned by {pin.by}",
@@ -85,8 +85,10 @@ def _markdown(pin: Pin) -> str:
     Like the rest of the document, it is in UTC. The page converts the times when it shows the document.
     """
     described = _describe(pin.item)
-    heading = f"**{plain(described.title)}**, {pin.at.day} {pin.at:%b %H:%M:%S} UTC."
-    paragraph = " ".join(filter(None, (heading, plain(described.figures), f"Pinned by {plain(pin.by)}.")))
+    heading = f"**{escape_markdown(described.title)}**, {pin.at.day} {pin.at:%b %H:%M:%S} UTC."
+    paragraph = " ".join(
+        filter(None, (heading, escape_markdown(described.figures), f"Pinned by {escape_markdown(pin.by)}."))
+    )
     return f"{paragraph}\n\n    {described.quotation}"
 
 
@@ -102,7 +104,7 @@ def _describe(item: Item) -> _Description:
         case "fact":
             name, figures, quoted = "Finding", "", item.text
     title = f"{name} in {item.service}" if item.service else name
-    return _Description(title, figures, text.one_line(quoted, _MAX_QUOTATION_LENGTH))
+    return _Description(title, figures, text.format_as_one_line(quoted, _MAX_QUOTATION_LENGTH))
 
 
 def _levels(item: MetricItem) -> str:
@@ -114,5 +116,5 @@ def _levels(item: MetricItem) -> str:
 
 
 def _counts(item: LogItem) -> str:
-    earlier = "" if item.before is None else f", and {line_count(item.before, item.is_sampled)} before"
-    return f"The pattern had {line_count(item.since, item.is_sampled)} after the problem began{earlier}."
+    earlier = "" if item.before is None else f", and {format_line_count(item.before, item.is_sampled)} before"
+    return f"The pattern had {format_line_count(item.since, item.is_sampled)} after the problem began{earlier}."

@@ -12,7 +12,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS
 from incident_commander.incidents.event_text.words import ROUND_WORDS
 
-from .decision import QuorumView, RejectionRow, VoteRow, quorum_view
+from .decision import QuorumView, RejectionRow, VoteRow, build_quorum_view
 
 FAULT_WORDS: Mapping[VoterFault, str] = {
     "lie": "made to lie",
@@ -69,7 +69,9 @@ class RoundView(Value):
     meaning: str = ""
 
 
-def round_views(record: IncidentRecord, rule: QuorumRule, faults: Mapping[Voter, VoterFault]) -> tuple[RoundView, ...]:
+def build_round_views(
+    record: IncidentRecord, rule: QuorumRule, faults: Mapping[Voter, VoterFault]
+) -> tuple[RoundView, ...]:
     """Return every round in which a ballot was cast or counted, oldest first.
 
     Args:
@@ -78,7 +80,7 @@ def round_views(record: IncidentRecord, rule: QuorumRule, faults: Mapping[Voter,
     views: list[RoundView] = []
     for until in _ends(record.events):
         part = IncidentRecord(record.incident, record.events[:until])
-        quorum = quorum_view(part, rule)
+        quorum = build_quorum_view(part, rule)
         if quorum.state != "none" and quorum.round > (views[-1].round if views else 0):
             views.append(_round(record, quorum, rule, faults))
     return tuple(views)
@@ -107,11 +109,13 @@ def _round(
         votes=cast_rows(quorum.votes, faults),
         refused=refused_rows(quorum.rejected),
         quarantined=tuple(
-            quarantine_text(each, practice=record.incident.traits.simulated)
-            for each in _quarantined(record.events)
+            describe_quarantine(each, practice=record.incident.traits.simulated)
+            for each in _list_quarantines(record.events)
             if each.round == quorum.round
         ),
-        meaning=meaning(quorum.state == "reached", rule, len(faults)) if quorum.state in ("reached", "failed") else "",
+        meaning=explain_vote_result(quorum.state == "reached", rule, len(faults))
+        if quorum.state in ("reached", "failed")
+        else "",
     )
 
 
@@ -134,26 +138,26 @@ def refused_rows(rejected: Sequence[RejectionRow]) -> tuple[RefusedRow, ...]:
     return tuple(
         RefusedRow(
             voter=voter,
-            label=text.sentence(voter),
+            label=text.format_as_label(voter),
             reason=reason,
-            ballots=text.counted(len(details), "vote"),
+            ballots=text.format_count(len(details), "vote"),
             details=tuple(dict.fromkeys(details)),
         )
         for (voter, reason), details in alike.items()
     )
 
 
-def quarantine_text(quarantined: Quarantined, *, practice: bool) -> str:
+def describe_quarantine(quarantined: Quarantined, *, practice: bool) -> str:
     """Describe who is quarantined, why and for how long.
 
     A quarantine from a practice run applies to that incident only.
     """
     short = practice or quarantined.until == "incident"
     lasts = "for the rest of this incident" if short else "until a person releases it"
-    return f"{text.sentence(quarantined.voter)} is quarantined {lasts}: {text.words(quarantined.reason)}"
+    return f"{text.format_as_label(quarantined.voter)} is quarantined {lasts}: {text.format_identifier(quarantined.reason)}"
 
 
-def meaning(certified: bool, rule: QuorumRule, faulty: int) -> str:
+def explain_vote_result(certified: bool, rule: QuorumRule, faulty: int) -> str:
     """Explain what a vote's result means given the number of faulty voters.
 
     Return an empty string if no voter is faulty.
@@ -161,7 +165,7 @@ def meaning(certified: bool, rule: QuorumRule, faulty: int) -> str:
     honest = rule.n - faulty
     if not faulty:
         return ""
-    said = tolerance_text(rule, faulty)
+    said = describe_fault_tolerance(rule, faulty)
     if faulty <= rule.f:
         if certified:
             return f"{said} The other agents have enough votes to decide."
@@ -176,7 +180,7 @@ def meaning(certified: bool, rule: QuorumRule, faulty: int) -> str:
     return f"{said} No plan has {rule.required} votes, so no action runs and a person is notified."
 
 
-def tolerance_text(rule: QuorumRule, faulty: int) -> str:
+def describe_fault_tolerance(rule: QuorumRule, faulty: int) -> str:
     """Describe how many agents are faulty, compared with how many the vote tolerates."""
     count = f"{faulty} of {rule.n} agents {'is' if faulty == 1 else 'are'} faulty"
     return (
@@ -184,5 +188,5 @@ def tolerance_text(rule: QuorumRule, faulty: int) -> str:
     )
 
 
-def _quarantined(events: Sequence[Event]) -> tuple[Quarantined, ...]:
+def _list_quarantines(events: Sequence[Event]) -> tuple[Quarantined, ...]:
     return tuple(Quarantined.model_validate(event.payload) for event in events if event.kind == "agent.quarantined")

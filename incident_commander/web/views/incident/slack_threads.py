@@ -9,23 +9,23 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
-from incident_commander.core.base import IncidentId, JsonObject, utc_now
+from incident_commander.core.base import IncidentId, JsonObject, get_utc_now
 from incident_commander.core.llm.questions import Exchange, LocalAnswer
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Unit, UnknownIncident
-from incident_commander.core.store.upkeep.outage import despite_outages
-from incident_commander.incidents.slack.message import answer_message
+from incident_commander.core.store.upkeep.outage import retry_during_outage
+from incident_commander.incidents.slack.message import build_answer_message
 from incident_commander.incidents.slack.threads import (
-    Mention,
+    SlackMention,
     add_waiting,
-    incident_of,
+    find_thread_incident,
     link_thread,
+    list_unanswered_mentions,
     update_waiting,
-    waiting,
 )
 from incident_commander.oncall.channels import SlackOverHttps, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
-from incident_commander.oncall.incident_text import page_of
+from incident_commander.oncall.incident_text import build_incident_url
 
 from ..limited import record_for_messages
 from ..operations import Operations
@@ -37,8 +37,8 @@ PAUSE_SECONDS = 1.5
 """The pause between calls to Slack. Slack allows 50 updates a minute and one message a second, and approval requests
 share these limits.
 """
-MOST_ATTEMPTS = 4
-TOO_OLD = timedelta(hours=1)
+MAX_ATTEMPTS = 4
+MAX_QUESTION_AGE = timedelta(hours=1)
 """The age at which a waiting question is discarded. Questions can reach this age during an outage, for example."""
 _INCIDENT = re.compile(r"(?:https?://\S*/)?\b(inc-\w+)\S*", re.ASCII)
 _NOT_ALLOWED = "You cannot ask questions here, because you are not in IC_SLACK_APPROVERS."
@@ -70,13 +70,13 @@ class SlackThreads:
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     _resume_at: float = 0.0
 
-    async def receive(self, mention: Mention) -> bool:
+    async def receive(self, mention: SlackMention) -> bool:
         """Store a question. Return False if it is a duplicate or comes from another channel.
 
         Raises TooManyQuestions if too many questions are waiting.
         """
         async with self.operations.database.read() as unit:
-            incident = await incident_of(unit, mention.thread)
+            incident = await find_thread_incident(unit, mention.thread)
         if incident is None and mention.channel != self.channel:
             return False
         async with self.operations.database.write() as unit:
@@ -95,24 +95,26 @@ class SlackThreads:
             while True:
                 answering = {thread: task for thread, task in answering.items() if not task.done()}
                 async with self.operations.database.read() as unit:
-                    mentions = await waiting(unit)
+                    mentions = await list_unanswered_mentions(unit)
                 for each in mentions:
                     if each.thread not in answering:
                         answering[each.thread] = tasks.create_task(self._answer(each))
                 await asyncio.sleep(LOOK_SECONDS)
 
-    async def _answer(self, mention: Mention) -> None:
-        link = page_of(self.page, mention.incident) if mention.incident else ""
+    async def _answer(self, mention: SlackMention) -> None:
+        link = build_incident_url(self.page, mention.incident) if mention.incident else ""
         try:
-            if utc_now() - mention.received_at < TOO_OLD:
+            if get_utc_now() - mention.received_at < MAX_QUESTION_AGE:
                 async with contextlib.aclosing(self._answers(mention)) as answers:
                     async for each in answers:
-                        mention = await self._show(mention, answer_message(each, link), is_final=not each.is_running)
+                        mention = await self._show(
+                            mention, build_answer_message(each, link), is_final=not each.is_running
+                        )
         except Exception:  # if the question stayed, its reply could be posted again and again
             log.exception("incident=<%s> | an answer could not be sent to Slack", mention.incident)
         await self._store(mention, is_done=True)
 
-    async def _answers(self, mention: Mention) -> AsyncGenerator[Exchange, None]:
+    async def _answers(self, mention: SlackMention) -> AsyncGenerator[Exchange, None]:
         if not self._may_ask(mention) or not mention.incident:
             yield _notice(_NO_INCIDENT if self._may_ask(mention) else _NOT_ALLOWED)
             return
@@ -127,11 +129,11 @@ class SlackThreads:
             log.exception("incident=<%s> | a question from Slack could not be answered", mention.incident)
             yield _notice(_FAILED)
 
-    async def _show(self, mention: Mention, message: JsonObject, *, is_final: bool) -> Mention:
+    async def _show(self, mention: SlackMention, message: JsonObject, *, is_final: bool) -> SlackMention:
         """Post or update the reply. Partial answers are skipped when they would exceed Slack's rate limit."""
         if mention.reply_ts and not is_final and self._resume_at - time.monotonic() > self.pause_seconds:
             return mention
-        for attempt in range(MOST_ATTEMPTS if is_final else 1):
+        for attempt in range(MAX_ATTEMPTS if is_final else 1):
             async with self._turn:
                 await asyncio.sleep(self._resume_at - time.monotonic())
                 wait_seconds = self.pause_seconds
@@ -146,7 +148,7 @@ class SlackThreads:
                     self._resume_at = time.monotonic() + wait_seconds
         return mention
 
-    async def _send(self, mention: Mention, message: JsonObject) -> Mention:
+    async def _send(self, mention: SlackMention, message: JsonObject) -> SlackMention:
         if mention.reply_ts:
             await self.slack.update(Posted(mention.channel, mention.reply_ts), message)
             return mention
@@ -154,18 +156,18 @@ class SlackThreads:
         await self._store(replied)  # After a restart, the same reply is completed.
         return replied
 
-    async def _store(self, mention: Mention, *, is_done: bool = False) -> None:
+    async def _store(self, mention: SlackMention, *, is_done: bool = False) -> None:
         async def store() -> None:
             async with self.operations.database.write() as unit:
                 await update_waiting(unit, mention, is_done=is_done)
 
-        await despite_outages(store)
+        await retry_during_outage(store)
 
-    def _may_ask(self, mention: Mention) -> bool:
+    def _may_ask(self, mention: SlackMention) -> bool:
         return not self.approvers or mention.user in self.approvers
 
 
-async def _link_named(unit: Unit, mention: Mention) -> IncidentId | None:
+async def _link_named(unit: Unit, mention: SlackMention) -> IncidentId | None:
     """If the message contains an incident's ID or URL, link the thread to that incident."""
     if named := _INCIDENT.search(mention.text):
         with contextlib.suppress(UnknownIncident):

@@ -7,9 +7,9 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Evidence
 from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
-from incident_commander.incidents.collecting.cited_metrics import cited_metric
+from incident_commander.incidents.collecting.cited_metrics import find_cited_metric
 
-from ..charts import Series, draw
+from ..charts import ChartSeries, draw_line_chart
 
 _BEFORE = timedelta(minutes=20)
 """How much of the time before the observation is shown."""
@@ -22,9 +22,9 @@ class Sparkline(Value):
     label: str = ""
 
 
-def sparkline(evidence: Evidence, traces: Sequence[MetricTrace]) -> Sparkline:
+def draw_sparkline(evidence: Evidence, traces: Sequence[MetricTrace]) -> Sparkline:
     """Plot the metric that the evidence is about, if it is one of `traces`."""
-    trace = cited_metric(evidence, traces)
+    trace = find_cited_metric(evidence, traces)
     if trace is None:
         return Sparkline()
     first = max(0, int((evidence.when - _BEFORE - trace.start).total_seconds() / trace.interval_seconds))
@@ -32,9 +32,9 @@ def sparkline(evidence: Evidence, traces: Sequence[MetricTrace]) -> Sparkline:
     known = [value for value in values if value is not None]
     if len(known) < 2:
         return Sparkline()
-    series = (Series(name="", tone="ours", values=values),)
-    (curve,) = draw("", "", "", series, interval_seconds=trace.interval_seconds, unit=trace.unit).curves
-    low, high = (text.quantity(value, trace.unit) for value in (min(known), max(known)))
+    series = (ChartSeries(name="", tone="ours", values=values),)
+    (curve,) = draw_line_chart("", "", "", series, interval_seconds=trace.interval_seconds, unit=trace.unit).curves
+    low, high = (text.format_quantity(value, trace.unit) for value in (min(known), max(known)))
     start = trace.start + timedelta(seconds=first * trace.interval_seconds)
-    name = f"{trace.service} {text.metric_text(trace.metric)}"
+    name = f"{trace.service} {text.format_metric_name(trace.metric)}"
     return Sparkline(path=curve.path, label=f"{name} from {start:%H:%M} UTC: lowest {low}, highest {high}")

@@ -5,7 +5,7 @@ from typing import Literal
 from incident_commander.core.base import Value
 from incident_commander.core.incident import STAGES, Stage
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.event_text.words import stage_words
+from incident_commander.incidents.event_text.words import format_stage_name
 
 
 class StageRow(Value):
@@ -17,7 +17,7 @@ class StageRow(Value):
     state_text: str
 
 
-def stage_rows(record: IncidentRecord) -> tuple[StageRow, ...]:
+def build_stage_rows(record: IncidentRecord) -> tuple[StageRow, ...]:
     """Return the ten stages of the newest investigation: done, in progress, pending or not needed."""
     newest = record.newest_investigation
     idle = record.incident.stage is None and newest.stage_event("stage.finished", "communicate") is not None
@@ -34,4 +34,4 @@ def _stage(record: IncidentRecord, stage: Stage, over: bool) -> StageRow:
     else:
         state = "skipped" if over else "pending"
     state_text = {"done": "done", "active": "in progress", "pending": "to come", "skipped": "not needed"}
-    return StageRow(name=stage, label=stage_words(stage), state=state, state_text=state_text[state])
+    return StageRow(name=stage, label=format_stage_name(stage), state=state, state_text=state_text[state])

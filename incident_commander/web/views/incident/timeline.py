@@ -11,14 +11,14 @@ from incident_commander.core.event import Event, EventKind
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local
-from incident_commander.incidents.event_text import Tone, event_text
-from incident_commander.incidents.event_text.incidents import ESCALATED, closing_of
-from incident_commander.incidents.postmortem.alert_history import counted_names
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone
+from incident_commander.incidents.event_text import Tone, describe_ledger_event
+from incident_commander.incidents.event_text.incidents import ESCALATED, parse_closing_event
+from incident_commander.incidents.postmortem.alert_history import format_name_counts
 
-from ..local_times import Verbatim, local_text
+from ..local_times import Verbatim, localise_text_times
 
-MOST_ROWS = 200
+MAX_RECENT_ROWS = 200
 """The number of recent events that are always shown. Important older events are added, up to about twice this total."""
 _PARTS = frozenset(
     ("ingest", "response", "consensus", "policy", "gate", "executor", "memory", "paging", "practice company")
@@ -31,7 +31,7 @@ _ALERT_VERBS: dict[EventKind, str] = {
     "alert.moved": "moved to another incident",
 }
 _WRITTEN_FIELDS = ("text", "title", "summary", "name", "from", "to", "message")
-_SHORTEST_RUN = 3
+_MIN_ALERTS_TO_COMBINE = 3
 _FINDINGS: tuple[EventKind, ...] = (
     "round.opened", "anomalies.detected", "memory.recalled", "diagnosis.made", "predictions.made", "plans.proposed",
     "ballot.cast", "quorum.reached", "quorum.failed", "authorisation.decided",
@@ -62,7 +62,7 @@ class TimelineRow(Value):
     quotation: Verbatim = Field(default="", exclude_if=lambda quotation: not quotation)
 
 
-def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
+def build_timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     """Return the timeline rows of an incident, newest first. Notes are always included, however old they are.
 
     Consecutive alerts are summarised in one row. Consecutive investigations that found nothing new are also summarised
@@ -78,12 +78,12 @@ def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     summaries |= {run[-1].sequence: _repeats_row(run) for run in repeats}
     rows: list[TimelineRow] = []
     for age, event in enumerate(reversed(_by_time(record))):
-        has_room = len(rows) < 2 * MOST_ROWS
+        has_room = len(rows) < 2 * MAX_RECENT_ROWS
         if has_room and event.sequence in summaries:
             rows.append(summaries[event.sequence])
         matters = event.sequence not in folded and event.kind not in (*_STEPS, "ballot.cast")
-        if age < MOST_ROWS or (matters and has_room) or event.kind == "incident.noted":
-            row = _without_paging(timeline_row(_counted_outcomes(event, record), record.all_plans), record)
+        if age < MAX_RECENT_ROWS or (matters and has_room) or event.kind == "incident.noted":
+            row = _without_paging(build_timeline_row(_counted_outcomes(event, record), record.all_plans), record)
             rows.append(row.updated({"tone": "quiet"}) if event.sequence in folded else row)
     return tuple(rows)
 
@@ -94,31 +94,31 @@ def _without_paging(row: TimelineRow, record: IncidentRecord) -> TimelineRow:
     return row.updated({"title": "Needs a responder"}) if is_withheld else row
 
 
-def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
+def build_timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
     """Convert an event to a row, with its time on the incident's clock.
 
     Args:
         plans: The candidate plans, so that a vote shows its plan's name instead of the digest.
     """
-    title, detail, tone = event_text(event, plans)
-    written = written_by_people(event)
+    title, detail, tone = describe_ledger_event(event, plans)
+    written = list_verbatim_texts(event)
     return TimelineRow(
         sequence=event.sequence,
-        at=text.clock_time(local(event.occurred_at)),
+        at=text.format_utc_time(convert_to_reader_zone(event.occurred_at)),
         moment=event.occurred_at.isoformat(),
         kind=event.kind,
         actor="" if event.actor in title else _actor(event.actor),
-        title=local_text(title, event.occurred_at, written),
-        detail=local_text(detail, event.occurred_at, written),
+        title=localise_text_times(title, event.occurred_at, written),
+        detail=localise_text_times(detail, event.occurred_at, written),
         tone=tone,
     )
 
 
-def written_by_people(event: Event) -> list[str]:
+def list_verbatim_texts(event: Event) -> list[str]:
     """Return the texts in an event that came from a person or from an alert, and that must be shown unchanged."""
     fields = (*_WRITTEN_FIELDS, "reason") if _actor(event.actor) == event.actor else _WRITTEN_FIELDS
     texts = [written for name in fields if isinstance(written := event.payload.get(name), str)]
-    closing = closing_of(event) if event.kind == "incident.status_changed" else None
+    closing = parse_closing_event(event) if event.kind == "incident.status_changed" else None
     return [*texts, closing.comment] if closing else texts
 
 
@@ -144,7 +144,7 @@ def _by_time(record: IncidentRecord) -> list[Event]:
 
 
 def _actor(actor: str) -> str:
-    return f"{text.sentence(actor)} agent" if actor in text.AGENT_WORK else "" if actor in _PARTS else actor
+    return f"{text.format_as_label(actor)} agent" if actor in text.AGENT_WORK else "" if actor in _PARTS else actor
 
 
 def _repeated_investigations(events: Sequence[Event]) -> Iterator[list[Event]]:
@@ -213,22 +213,26 @@ def _alert_runs(events: Sequence[Event]) -> Iterator[list[Event]]:
     ):
         alerts = list(stretch) if is_alert else []
         for kind in _ALERT_VERBS if alerts else ():
-            if len(run := [each for each in alerts if each.kind == kind]) >= _SHORTEST_RUN:
+            if len(run := [each for each in alerts if each.kind == kind]) >= _MIN_ALERTS_TO_COMBINE:
                 yield run
 
 
 def _alerts_row(run: Sequence[Event]) -> TimelineRow:
-    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, starting at {text.clock_time(local(run[0].occurred_at))}"
-    names = counted_names((str(each.payload.get("name", "")) for each in run), 4)
-    return timeline_row(run[-1]).updated({"sequence": -run[0].sequence, "title": title, "detail": names})
+    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, starting at {text.format_utc_time(convert_to_reader_zone(run[0].occurred_at))}"
+    names = format_name_counts((str(each.payload.get("name", "")) for each in run), 4)
+    return build_timeline_row(run[-1]).updated({"sequence": -run[0].sequence, "title": title, "detail": names})
 
 
 def _repeats_row(run: Sequence[Event]) -> TimelineRow:
     count = sum(map(_renews, run))
-    again = "again" if count == 1 else f"{count:,} more times since {text.clock_time(local(run[0].occurred_at))}"
+    again = (
+        "again"
+        if count == 1
+        else f"{count:,} more times since {text.format_utc_time(convert_to_reader_zone(run[0].occurred_at))}"
+    )
     return TimelineRow(
         sequence=-run[0].sequence,
-        at=text.clock_time(local(run[-1].occurred_at)),
+        at=text.format_utc_time(convert_to_reader_zone(run[-1].occurred_at)),
         moment=run[-1].occurred_at.isoformat(),
         kind="round.opened",
         actor="",

@@ -4,22 +4,22 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 from incident_commander.core.alert import Alert
-from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary, item_id
+from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary, build_summary_item_id
 from incident_commander.core.privacy.redaction import redact_field
 from incident_commander.core.telemetry import AlertSignal
 from incident_commander.core.texts import wording as text
 
-from .excerpts import with_short_words
+from .excerpts import shorten_long_words
 
 _MAX_CHARACTERS = 140
 
 
-def distinguishing_labels(summary: TelemetrySummary, alerts: Iterable[Alert]) -> dict[str, str]:
+def find_distinguishing_labels(summary: TelemetrySummary, alerts: Iterable[Alert]) -> dict[str, str]:
     """Return the labels in which each alert of a summary differs from others of the same name, by its item's ID."""
     by_name = defaultdict[str, dict[str, set[tuple[str, str]]]](dict)
     ids = {item.id for item in summary.items}
     for signal in map(AlertSignal.of, alerts):
-        if (id := item_id("alert", signal.key)) in ids:
+        if (id := build_summary_item_id("alert", signal.key)) in ids:
             by_name[signal.name][id] = set(signal.labels)
     distinguishing: dict[str, str] = {}
     for labels_by_id in by_name.values():
@@ -29,5 +29,5 @@ def distinguishing_labels(summary: TelemetrySummary, alerts: Iterable[Alert]) ->
 
 
 def _written(labels: Iterable[tuple[str, str]]) -> str:
-    pairs = (f"{name}={with_short_words(redact_field(name, value))}" for name, value in sorted(labels))
-    return text.one_line(", ".join(pairs), _MAX_CHARACTERS)
+    pairs = (f"{name}={shorten_long_words(redact_field(name, value))}" for name, value in sorted(labels))
+    return text.format_as_one_line(", ".join(pairs), _MAX_CHARACTERS)

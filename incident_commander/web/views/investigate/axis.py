@@ -8,7 +8,7 @@ from typing import Self
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item, TelemetrySummary
 from incident_commander.core.telemetry import MetricTrace
-from incident_commander.core.texts.reader_zone import local, zone_name
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
 
 from ..charts import Tick
 
@@ -55,7 +55,7 @@ class Axis:
         What a live query has read from before the window is shown only if its time is selected.
         """
         start = summary.window.start.timestamp()
-        queried = list(filter(None, (trace_of(item) for item in summary.items if item.id in summary.queried)))
+        queried = list(filter(None, (get_item_trace(item) for item in summary.items if item.id in summary.queried)))
         end = max(summary.window.end.timestamp(), start + MIN_SECONDS, *map(_end_of, queried))
         earliest = min((start, *(each.start.timestamp() for each in queried)))
         if period and min(end, period[1]) - max(earliest, period[0]) >= MIN_SECONDS:
@@ -72,22 +72,26 @@ class Axis:
 
     def clock(self, moment: datetime) -> str:
         """Write a time to the second. Add its date unless it is on the day on which the axis ends."""
-        is_same_day = local(moment).date() == local(_moment(self.end)).date()
-        return f"{local(moment):%H:%M:%S}" if is_same_day else f"{local(moment):%d %b %H:%M:%S}"
+        is_same_day = convert_to_reader_zone(moment).date() == convert_to_reader_zone(_moment(self.end)).date()
+        return (
+            f"{convert_to_reader_zone(moment):%H:%M:%S}"
+            if is_same_day
+            else f"{convert_to_reader_zone(moment):%d %b %H:%M:%S}"
+        )
 
     @property
     def text(self) -> str:
         """The time range in words."""
         start, end = _moment(self.start), _moment(self.end)
-        return f"{self.clock(start)} to {self.clock(end)} {zone_name(end)}"
+        return f"{self.clock(start)} to {self.clock(end)} {format_zone_name(end)}"
 
     def view(self, onset: datetime, alerted_at: datetime) -> AxisView:
         """Return the axis with its ticks and its two marks."""
         return AxisView(
             start=self.start,
             end=self.end,
-            zone=getattr(local(onset).tzinfo, "key", "UTC"),
-            zone_name=zone_name(onset),
+            zone=getattr(convert_to_reader_zone(onset).tzinfo, "key", "UTC"),
+            zone_name=format_zone_name(onset),
             ticks=self._ticks(),
             onset=self.percent(onset.timestamp()),
             alert=self.percent(alerted_at.timestamp()),
@@ -98,17 +102,19 @@ class Axis:
         step = next(
             (each for each in _TICK_SECONDS if each >= shortest), math.ceil(shortest / _DAY_SECONDS) * _DAY_SECONDS
         )
-        offset = local(_moment(self.start)).utcoffset()
+        offset = convert_to_reader_zone(_moment(self.start)).utcoffset()
         shift = int(offset.total_seconds()) if offset else 0  # ticks are at round times of the reader's clock
         first = math.ceil((self.start + shift) / step) * step - shift
         layout = "%H:%M:%S" if step < _MINUTE_SECONDS else "%H:%M"
         if step >= _DAY_SECONDS:
             layout = "%d %b"
         times = range(first, math.ceil(self.start + _LAST_TICK_SHARE * (self.end - self.start)), step)
-        return tuple(Tick(at=self.percent(each), text=local(_moment(each)).strftime(layout)) for each in times)
+        return tuple(
+            Tick(at=self.percent(each), text=convert_to_reader_zone(_moment(each)).strftime(layout)) for each in times
+        )
 
 
-def trace_of(item: Item) -> MetricTrace | None:
+def get_item_trace(item: Item) -> MetricTrace | None:
     """Return the values of a metric, or the counts of a log pattern. Other items have neither."""
     if item.kind == "metric":
         return item.trace

@@ -21,8 +21,8 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
 from ..local_times import Verbatim
-from ..model.steps import data_blocks, source_in_words
-from ..model.suggestions import citations_of, key_of
+from ..model.steps import describe_citation_source, parse_data_blocks
+from ..model.suggestions import compute_citation_key, list_model_citations
 
 _MIN_SHARED_WORDS = 0.75
 """The share of words that two texts must have in common to be about the same thing. Masked values can differ."""
@@ -49,17 +49,17 @@ class OpenedCitation(Value):
     service: str = ""
 
 
-def opened_citation(record: IncidentRecord, summary: TelemetrySummary, key: str) -> OpenedCitation:
+def find_opened_citation(record: IncidentRecord, summary: TelemetrySummary, key: str) -> OpenedCitation:
     """Return the citation with a key, and its item. The record and the summary must be those of the reader."""
     if not key:
         return OpenedCitation()
     for investigation in reversed(record.model_investigations):
-        for citation in citations_of(investigation):
-            if key_of(citation) == key:
+        for citation in list_model_citations(investigation):
+            if compute_citation_key(citation) == key:
                 item = cited_item(citation, investigation, summary)
                 return OpenedCitation(
                     line=citation.line,
-                    source=source_in_words(citation.source),
+                    source=describe_citation_source(citation.source),
                     item=item.id if item else "",
                     service=citation.service or "",
                 )
@@ -89,7 +89,7 @@ def _heading(citation: Citation, investigation: ModelInvestigation) -> str:
         said = line.partition(": ")[2] if section != "alerts" else line
         return bool(_CHANGE.match(said)) if section == "changes" else not _DETAIL.match(said)
 
-    for name, lines in (block for step in investigation.steps for block in data_blocks(step)):
+    for name, lines in (block for step in investigation.steps for block in parse_data_blocks(step)):
         if name.partition(", from ")[0] == section and citation.line in lines:
             above = reversed(lines[: lines.index(citation.line) + 1])
             return next(filter(is_heading, above), citation.line)
@@ -129,7 +129,7 @@ def _names(line: str, item: MetricItem) -> bool:
     """Return whether a line names a series, either as its exporter does or in words."""
     metric, service = item.trace.metric, item.service or ""
     instance = item.name.removeprefix(metric)
-    spellings = (metric, text.metric_of(metric, service))
+    spellings = (metric, text.format_service_metric(metric, service))
     has_metric = any(re.search(rf"(?<![\w{{\"]){re.escape(each)}(?![\w{{])", line, re.IGNORECASE) for each in spellings)
     return has_metric and instance in line
 

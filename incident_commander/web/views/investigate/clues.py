@@ -6,10 +6,10 @@ from incident_commander.core.texts import wording as text
 
 from ..local_times import Verbatim
 from .axis import Axis
-from .excerpts import excerpt
-from .filtering import best_line
-from .rows import EVENT_NAMES, meaning_of, short_name
-from .selection import Selection
+from .excerpts import extract_log_excerpt
+from .filtering import select_best_log_line
+from .rows import EVENT_NAMES, format_item_meaning, shorten_metric_name
+from .selection import InvestigateSelection
 
 MAX_CLUES = 3
 _MAX_CHARACTERS = 240
@@ -33,13 +33,13 @@ class ClueRow(Value):
     href: str
 
 
-def clue_rows(summary: TelemetrySummary, selection: Selection) -> tuple[ClueRow, ...]:
+def build_clue_rows(summary: TelemetrySummary, selection: InvestigateSelection) -> tuple[ClueRow, ...]:
     """Return the clues that a person should look at first. The filters do not change them."""
     axis = Axis.of(summary)
     return tuple(_clue_row(item, axis, selection) for id in summary.clues[:MAX_CLUES] if (item := summary.item(id)))
 
 
-def _clue_row(item: Item, axis: Axis, selection: Selection) -> ClueRow:
+def _clue_row(item: Item, axis: Axis, selection: InvestigateSelection) -> ClueRow:
     match item.kind:
         case "metric":
             said, quote = _of_metric(item)
@@ -52,15 +52,15 @@ def _clue_row(item: Item, axis: Axis, selection: Selection) -> ClueRow:
             said, quote = item.text if is_named else f"{item.service}: {item.text}", ""
     return ClueRow(
         id=item.id,
-        text=text.one_line(said, _MAX_CHARACTERS),
-        quote=text.one_line(quote, _MAX_CHARACTERS),
+        text=text.format_as_one_line(said, _MAX_CHARACTERS),
+        quote=text.format_as_one_line(quote, _MAX_CHARACTERS),
         began=axis.clock(item.began) if item.began else "",
         href=selection.href(item=item.id),
     )
 
 
 def _of_metric(item: MetricItem) -> tuple[str, str]:
-    name = short_name(item)
+    name = shorten_metric_name(item)
     if item.before and item.since and item.before != item.since:
         change = f"went from {item.before} to {item.since}"
     elif item.before and not item.since:
@@ -70,13 +70,13 @@ def _of_metric(item: MetricItem) -> tuple[str, str]:
     else:
         change = "changed"
     if item.meaning:
-        return meaning_of(item), f"{item.name} {change}"
+        return format_item_meaning(item), f"{item.name} {change}"
     subject = f"{name} of {item.service}" if item.service else name
     return f"{subject} {change}", "" if name == item.name else item.name
 
 
 def _of_log(item: LogItem, axis: Axis) -> tuple[str, str]:
-    line = best_line(item, axis)
+    line = select_best_log_line(item, axis)
     trend = _TRENDS["usual" if item.before is None else item.trend]
-    quote = excerpt(line.text if line else item.template, _MAX_LINE_CHARACTERS)
-    return meaning_of(item) or f"{item.service or 'A service'} {trend}", quote
+    quote = extract_log_excerpt(line.text if line else item.template, _MAX_LINE_CHARACTERS)
+    return format_item_meaning(item) or f"{item.service or 'A service'} {trend}", quote

@@ -4,14 +4,14 @@ from incident_commander.core.diagnosis.telemetry_summary import ServiceSummary, 
 from incident_commander.core.texts import wording as text
 
 from ..pages.incident.telemetry_access import TelemetryAccess
-from .overview import some_names
-from .selection import Selection
+from .overview import abbreviate_name_list
+from .selection import InvestigateSelection
 
 NOTHING_MATCHES = "Nothing that is stored matches this selection."
 _KINDS = {"metrics": "metric", "logs": "log"}
 
 
-def why_hidden(access: TelemetryAccess, selection: Selection, signal: str) -> str:
+def explain_hidden_lane(access: TelemetryAccess, selection: InvestigateSelection, signal: str) -> str:
     """Return a sentence if the reader may see none of the selected `metrics`, `logs` or `changes`."""
     if signal == "logs" and (access.is_guest or access.logs == ()):
         return "You do not have access to the logs of this incident."
@@ -21,34 +21,36 @@ def why_hidden(access: TelemetryAccess, selection: Selection, signal: str) -> st
     return ""
 
 
-def others_hidden(access: TelemetryAccess, selection: Selection, signal: str) -> str:
+def explain_hidden_services(access: TelemetryAccess, selection: InvestigateSelection, signal: str) -> str:
     """Return a sentence if the selection covers services that the reader may not see."""
     is_limited = access.is_limited or (signal == "logs" and access.logs is not None)
     is_partly_hidden = is_limited and not selection.service
     return f"You do not have access to the {signal} of other services." if is_partly_hidden else ""
 
 
-def why_nothing_matches(summary: TelemetrySummary, selection: Selection, signal: str) -> str:
+def explain_no_matches(summary: TelemetrySummary, selection: InvestigateSelection, signal: str) -> str:
     """Say from which of the selected services the `metrics` or the `logs` were read, and from which they were not."""
-    services = _selected(summary, selection)
+    services = _list_selected_services(summary, selection)
     read = [each.name for each in services if _was_read(summary, each, signal)]
     unread = [each.name for each in services if each.name not in read and (selection.service or not each.is_machine)]
     sentences = []
     if read:
-        sentences.append(f"The {signal} of {some_names(read)} were read, but nothing stored matches this selection.")
+        sentences.append(
+            f"The {signal} of {abbreviate_name_list(read)} were read, but nothing stored matches this selection."
+        )
     if unread:
-        sentences.append(f"No {signal} were collected from {some_names(unread)}.")
-    return text.paragraph(*sentences) or NOTHING_MATCHES
+        sentences.append(f"No {signal} were collected from {abbreviate_name_list(unread)}.")
+    return text.join_sentences(*sentences) or NOTHING_MATCHES
 
 
-def never_collected(summary: TelemetrySummary, selection: Selection, signal: str) -> str:
+def explain_uncollected_signal(summary: TelemetrySummary, selection: InvestigateSelection, signal: str) -> str:
     """Return a sentence if a service is selected whose `metrics` or `logs` were never collected."""
-    services = _selected(summary, selection) if selection.service else []
+    services = _list_selected_services(summary, selection) if selection.service else []
     is_missing = any(not _was_read(summary, each, signal) for each in services)
-    return why_nothing_matches(summary, selection, signal) if is_missing else ""
+    return explain_no_matches(summary, selection, signal) if is_missing else ""
 
 
-def _selected(summary: TelemetrySummary, selection: Selection) -> list[ServiceSummary]:
+def _list_selected_services(summary: TelemetrySummary, selection: InvestigateSelection) -> list[ServiceSummary]:
     if summary.is_partial:  # it does not say what was read
         return []
     return [each for each in summary.services if not selection.service or selection.is_service(each.name)]

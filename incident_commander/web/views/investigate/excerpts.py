@@ -20,24 +20,24 @@ _CAUSE_FIRST = "Caused by: "
 """How the text of a stack trace begins when the log reader has moved its innermost exception to the front."""
 
 
-def excerpt(line: str, max_characters: int, search: str = "") -> str:
+def extract_log_excerpt(line: str, max_characters: int, search: str = "") -> str:
     """Return the telling part of a log line. If a search has found the line, the result includes a word that it found.
 
     The time and the level are left out, because a row shows them. A line that is still too long loses its plain
     fields, and then its middle.
     """
-    whole = text.one_line(line, len(line))
-    short = _with_fewer_fields(with_short_words(_PREFIX.sub("", whole)), max_characters)
+    whole = text.format_as_one_line(line, len(line))
+    short = _with_fewer_fields(shorten_long_words(_PREFIX.sub("", whole)), max_characters)
     was_cut = whole.endswith("…")  # so its real end is not stored
-    short = _fitted(short, max_characters, keeps_end=not was_cut and not whole.startswith(_CAUSE_FIRST))
+    short = _shorten_line(short, max_characters, keeps_end=not was_cut and not whole.startswith(_CAUSE_FIRST))
     found = [word for word in search.lower().replace("|", " ").split() if word in whole.lower()]
     if not found or any(word in short.lower() for word in found):
         return short
     start = max(0, whole.lower().find(found[0]) - round(max_characters * _START_SHARE))
-    return text.one_line(f"…{whole[start:]}" if start else whole, max_characters)
+    return text.format_as_one_line(f"…{whole[start:]}" if start else whole, max_characters)
 
 
-def with_short_words(words: str) -> str:
+def shorten_long_words(words: str) -> str:
     """Leave out the middle of long IDs, and of other long words such as URLs and tokens."""
     words = _LONG_ID.sub(lambda id: f"{id[0][:_ID_END_CHARACTERS]}…{id[0][-_ID_END_CHARACTERS:]}", words)
     return " ".join(map(_short_word, words.split(" ")))
@@ -58,7 +58,7 @@ def _with_fewer_fields(line: str, max_characters: int) -> str:
     return line
 
 
-def _fitted(line: str, max_characters: int, *, keeps_end: bool) -> str:
+def _shorten_line(line: str, max_characters: int, *, keeps_end: bool) -> str:
     """Shorten a line at spaces."""
     if len(line) <= max_characters:
         return line

@@ -12,11 +12,17 @@ from incident_commander.core.texts import wording as text
 from ..local_times import Verbatim
 from ..pages.incident.telemetry_access import TelemetryAccess
 from .axis import Axis
-from .empty_lanes import NOTHING_MATCHES, never_collected, others_hidden, why_hidden, why_nothing_matches
-from .filtering import has_changed, is_in_range, log_matches, mentions, metric_matches
-from .overview import why_unread
-from .rows import EVENT_NAMES, ItemRow, alert_row, item_row, short_name
-from .selection import Selection
+from .empty_lanes import (
+    NOTHING_MATCHES,
+    explain_hidden_lane,
+    explain_hidden_services,
+    explain_no_matches,
+    explain_uncollected_signal,
+)
+from .filtering import has_changed, is_in_range, matches_log_search, matches_metric_search, mentions_service
+from .overview import explain_unread_signal
+from .rows import EVENT_NAMES, ItemRow, build_item_row, convert_to_alert_row, shorten_metric_name
+from .selection import InvestigateSelection
 
 MAX_ROWS = {"alerts": 2, "changes": 3, "metrics": 12, "logs": 6, "facts": 4}
 """The number of rows with which each lane opens."""
@@ -27,7 +33,7 @@ _MAX_MARKERS = 60
 _MAX_MARKER_CHARACTERS = 80
 
 
-class Marker(Value):
+class EventMarker(Value):
     """An event on the time axis, `at` percent from the left."""
 
     at: float
@@ -35,7 +41,7 @@ class Marker(Value):
     href: str
 
 
-class Lane(Value):
+class EventLane(Value):
     """The rows of one kind.
 
     Attributes:
@@ -48,7 +54,7 @@ class Lane(Value):
     note: str = ""
     more: str = ""
     more_href: str = ""
-    markers: tuple[Marker, ...] = ()
+    markers: tuple[EventMarker, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,11 +62,11 @@ class Lanes:
     """Builds the lanes for one selection. Each lane shows its most telling items, and the linked item in any case."""
 
     summary: TelemetrySummary
-    selection: Selection
+    selection: InvestigateSelection
     axis: Axis
     access: TelemetryAccess
 
-    def alerts(self, labels: Mapping[str, str]) -> Lane:
+    def alerts(self, labels: Mapping[str, str]) -> EventLane:
         """Return the metrics of the alerts. They are never filtered, because the other rows are compared with them.
 
         Args:
@@ -71,18 +77,20 @@ class Lanes:
         rows, name_above = [], ""
         for row in lane.rows:
             item = items[row.id]
-            rows.append(alert_row(row, item, labels.get(row.id, ""), repeats_name=item.alert == name_above))
+            rows.append(convert_to_alert_row(row, item, labels.get(row.id, ""), repeats_name=item.alert == name_above))
             name_above = item.alert
         return lane.updated({"rows": tuple(rows)})
 
-    def changes(self) -> Lane:
+    def changes(self) -> EventLane:
         """Return the deployments, restarts and other events, in the order in which they happened."""
         stored = [item for item in self.summary.items if item.kind == "event"]
         found = [item for item in stored if self._is_selected(item)]
         markers = (
-            Marker(
+            EventMarker(
                 at=self.axis.percent(item.began.timestamp()),
-                text=text.one_line(f"{EVENT_NAMES[item.event]}: {item.service or item.text}", _MAX_MARKER_CHARACTERS),
+                text=text.format_as_one_line(
+                    f"{EVENT_NAMES[item.event]}: {item.service or item.text}", _MAX_MARKER_CHARACTERS
+                ),
                 href=self.selection.href(item=item.id),
             )
             for item in found
@@ -94,36 +102,42 @@ class Lanes:
         note = lane.note if lane.rows else self._why_empty("changes", empty)
         return lane.updated({"markers": tuple(markers)[:_MAX_MARKERS], "note": note})
 
-    def metrics(self) -> Lane:
+    def metrics(self) -> EventLane:
         """Return the metrics that changed, in the order in which they began, or those that the search finds."""
         search = self.selection.metric_search
         stored = [item for item in self.summary.items if item.kind == "metric" and not item.alert]
         if search:
             found = [
-                item for item in stored if metric_matches(item, search) and self.selection.includes_service_of(item)
+                item
+                for item in stored
+                if matches_metric_search(item, search) and self.selection.includes_service_of(item)
             ]
             lane = self._lane("metrics", stored, found)
         else:
             found = [item for item in stored if self._is_selected(item)]
             changed = found if self.axis.is_selected else [item for item in found if self._stands_out(item)]
-            lane = self._lane("metrics", stored, found, _varied(changed), is_in_time_order=True)
+            lane = self._lane("metrics", stored, found, _remove_repeated_metrics(changed), is_in_time_order=True)
         return self._explained(lane, "metrics", "None of these metrics changed." if found else "")
 
-    def logs(self) -> Lane:
+    def logs(self) -> EventLane:
         """Return the new, rising and stopped log patterns, or those that the search finds.
 
         The patterns of a selected service are followed by those of other services that mention it.
         """
         search, service = self.selection.log_search, self.selection.service
         stored = [item for item in self.summary.items if item.kind == "log"]
-        matching = [item for item in stored if is_in_range(item, self.axis) and log_matches(item, search)]
+        matching = [item for item in stored if is_in_range(item, self.axis) and matches_log_search(item, search)]
         found = [item for item in matching if self.selection.includes_service_of(item)]
-        found += (item for item in matching if not self.selection.includes_service_of(item) and mentions(item, service))
+        found += (
+            item
+            for item in matching
+            if not self.selection.includes_service_of(item) and mentions_service(item, service)
+        )
         changed = [item for item in found if search or self._stands_out(item)]
         lane = self._lane("logs", stored, found, changed)
         return self._explained(lane, "logs", "No log pattern is new, rising or stopped." if found else "")
 
-    def facts(self) -> Lane:
+    def facts(self) -> EventLane:
         """Return the abnormal states that have no plot."""
         stored = [item for item in self.summary.items if item.kind == "fact"]
         return self._lane("facts", stored, [item for item in stored if self._is_selected(item)])
@@ -134,24 +148,24 @@ class Lanes:
     def _stands_out(self, item: Item) -> bool:
         return has_changed(item) or item.id in self.summary.queried
 
-    def _explained(self, lane: Lane, signal: str, unchanged: str) -> Lane:
+    def _explained(self, lane: EventLane, signal: str, unchanged: str) -> EventLane:
         """Add a note on what is missing.
 
         Args:
             unchanged: What to say if items match the selection but none of them is shown. Empty if none match.
         """
-        missing = never_collected(self.summary, self.selection, signal)
+        missing = explain_uncollected_signal(self.summary, self.selection, signal)
         if lane.rows:
-            return lane.updated({"note": text.paragraph(missing, lane.note)})
-        empty = missing or unchanged or why_nothing_matches(self.summary, self.selection, signal)
+            return lane.updated({"note": text.join_sentences(missing, lane.note)})
+        empty = missing or unchanged or explain_no_matches(self.summary, self.selection, signal)
         return lane.updated({"note": self._why_empty(signal, empty)})
 
     def _why_empty(self, signal: str, empty: str) -> str:
         """Explain an empty lane, so that neither hidden data nor a failure to read is mistaken for a quiet system."""
-        if hidden := why_hidden(self.access, self.selection, signal):
+        if hidden := explain_hidden_lane(self.access, self.selection, signal):
             return hidden
-        others = others_hidden(self.access, self.selection, signal)
-        return text.paragraph(why_unread(self.summary, signal), empty, others)
+        others = explain_hidden_services(self.access, self.selection, signal)
+        return text.join_sentences(explain_unread_signal(self.summary, signal), empty, others)
 
     def _lane(
         self,
@@ -161,7 +175,7 @@ class Lanes:
         notable: Sequence[Item] | None = None,
         *,
         is_in_time_order: bool = False,
-    ) -> Lane:
+    ) -> EventLane:
         """Return a lane that opens with the first `notable` items, and can be expanded to all that were `found`.
 
         Expanding a lane adds rows below the first ones, so that nothing moves under the reader.
@@ -176,19 +190,19 @@ class Lanes:
         shown_ids = {item.id for item in shown}
         wanted = (*self.selection.added, *self.selection.opened, self.selection.item)
         shown += (item for item in stored if item.id in wanted and item.id not in shown_ids)
-        return Lane(
-            rows=tuple(item_row(item, self.axis, self.selection, self.summary.window) for item in shown),
+        return EventLane(
+            rows=tuple(build_item_row(item, self.axis, self.selection, self.summary.window) for item in shown),
             note=_left_out(len(others) - MAX_EXPANDED_ROWS) if is_expanded else "",
             more=_more(len(others), is_expanded),
             more_href=self.selection.toggled("more", name),
         )
 
 
-def _varied(items: Sequence[MetricItem]) -> list[MetricItem]:
+def _remove_repeated_metrics(items: Sequence[MetricItem]) -> list[MetricItem]:
     """Leave out repeats, such as the same metric of ten machines."""
     seen, varied = Counter[str](), []
     for item in items:
-        seen[name := short_name(item)] += 1
+        seen[name := shorten_metric_name(item)] += 1
         if seen[name] <= _MAX_OF_ONE_METRIC:
             varied.append(item)
     return varied
@@ -201,4 +215,4 @@ def _more(others: int, is_expanded: bool) -> str:
 
 
 def _left_out(count: int) -> str:
-    return f"To find the other {text.counted(count, 'row')}, search or select a service." if count > 0 else ""
+    return f"To find the other {text.format_count(count, 'row')}, search or select a service." if count > 0 else ""

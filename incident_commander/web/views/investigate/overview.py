@@ -7,7 +7,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item, ServiceState, TelemetrySummary
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import failed_and_unconnected
+from incident_commander.core.texts.missing_data import partition_gaps
 from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.incidents.summaries.content.weights import ROUTINE_WEIGHT
 
@@ -37,34 +37,32 @@ class OverviewView(Value):
     gaps: tuple[str, ...] = ()
 
 
-def overview_view(summary: TelemetrySummary, access: TelemetryAccess) -> OverviewView:
+def build_telemetry_overview(summary: TelemetrySummary, access: TelemetryAccess) -> OverviewView:
     """Summarise the telemetry of the whole incident. The filters do not change the result."""
-    failed, unconnected = failed_and_unconnected(summary.gaps)
+    failed, unconnected = partition_gaps(summary.gaps)
     return OverviewView(
         abnormal=_abnormal(summary, access),
         normal=_normal(summary, access),
         unread=_unread(summary, failed, unconnected),
         has_healthy=bool(_names(summary, "normal")),
         has_failures=bool(failed),
-        gaps=tuple(dict.fromkeys(map(_explained, (*failed, *unconnected))))[:_MAX_GAPS],
+        gaps=tuple(dict.fromkeys(map(_explain_gap, (*failed, *unconnected))))[:_MAX_GAPS],
     )
 
 
-def why_unread(summary: TelemetrySummary, signal: str) -> str:
+def explain_unread_signal(summary: TelemetrySummary, signal: str) -> str:
     """Return a sentence if a kind of telemetry was not read completely, or else an empty string."""
     gaps = [gap for gap in summary.gaps if gap.signal == signal]
     if failure := next((gap for gap in gaps if not lacks_source(gap)), None):
-        return (
-            f"Not all {signal} could be read: {text.full_stop(text.one_line(failure.reason, _MAX_REASON_CHARACTERS))}"
-        )
+        return f"Not all {signal} could be read: {text.add_full_stop(text.format_as_one_line(failure.reason, _MAX_REASON_CHARACTERS))}"
     return f"No source of {signal} is connected." if gaps else ""
 
 
-def some_names(names: Sequence[str]) -> str:
+def abbreviate_name_list(names: Sequence[str]) -> str:
     """List the first few names, and count the others."""
     if len(names) <= _MAX_NAMES:
-        return text.listed(names)
-    return text.listed([*names[: _MAX_NAMES - 1], f"{len(names) - _MAX_NAMES + 1} more"])
+        return text.join_with_and(names)
+    return text.join_with_and([*names[: _MAX_NAMES - 1], f"{len(names) - _MAX_NAMES + 1} more"])
 
 
 def _abnormal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
@@ -72,17 +70,17 @@ def _abnormal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
     rows = (item for item in summary.items if item.kind in _NOUNS and not (item.kind == "metric" and item.alert))
     changed = list(filter(has_changed, rows))
     counts = Counter[str](item.kind for item in changed)
-    found = text.listed([text.counted(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]])
+    found = text.join_with_and([text.format_count(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]])
     clear = [item for item in changed if item.weight >= ROUTINE_WEIGHT]
     if not clear:
         slight = f"There are slight changes in {found}." if found else ""
-        return text.paragraph(_without_clear_changes(summary, access), slight)
+        return text.join_sentences(_without_clear_changes(summary, access), slight)
     services = _services_of(clear)
     if not services:
         return f"{found}."
     if set(_services_of(changed)) == set(services):
-        return f"{found} in {some_names(services)}."
-    return f"{found}, with the clearest changes in {some_names(services)}."
+        return f"{found} in {abbreviate_name_list(services)}."
+    return f"{found}, with the clearest changes in {abbreviate_name_list(services)}."
 
 
 def _services_of(items: Sequence[Item]) -> list[str]:
@@ -95,8 +93,8 @@ def _without_clear_changes(summary: TelemetrySummary, access: TelemetryAccess) -
     is_partial = access.is_limited or access.logs is not None
     if alerting:
         others = "nothing else that you have access to" if is_partial else "no other metric or log pattern"
-        return f"An alert fired for {some_names(alerting)}, but {others} stands out."
-    if services := some_names(_names(summary, "abnormal")):
+        return f"An alert fired for {abbreviate_name_list(alerting)}, but {others} stands out."
+    if services := abbreviate_name_list(_names(summary, "abnormal")):
         shown = "nothing that you have access to" if is_partial else "no stored metric or log pattern"
         return f"Something is abnormal in {services}, but {shown} shows it."
     if is_partial:
@@ -108,7 +106,7 @@ def _without_clear_changes(summary: TelemetrySummary, access: TelemetryAccess) -
 
 def _normal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
     if normal := _names(summary, "normal"):
-        return f"Nothing stands out in what was read from {some_names(normal)}."
+        return f"Nothing stands out in what was read from {abbreviate_name_list(normal)}."
     if access.is_limited:
         return "No service that you can see is known to be healthy."
     return "No service is known to be healthy."
@@ -117,21 +115,21 @@ def _normal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
 def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Sequence[Gap]) -> str:
     sentences = []
     if failed:
-        reason = text.one_line(failed[0].reason, _MAX_REASON_CHARACTERS).removesuffix(".")
+        reason = text.format_as_one_line(failed[0].reason, _MAX_REASON_CHARACTERS).removesuffix(".")
         others = len({gap.reason for gap in failed}) - 1
-        more = f" (and {text.counted(others, 'other failure')})" if others else ""
-        sentences.append(text.as_sentence(reason + more))
+        more = f" (and {text.format_count(others, 'other failure')})" if others else ""
+        sentences.append(text.format_clause_as_sentence(reason + more))
     if names := _names(summary, "unread"):
-        sentences.append(f"No telemetry from {some_names(names)}.")
+        sentences.append(f"No telemetry from {abbreviate_name_list(names)}.")
     # Calls can also be learned from logs and configuration. If the map shows some, the topology is not missing.
     missing = (gap.signal for gap in unconnected if gap.signal != "topology" or not summary.calls)
-    if signals := list(dict.fromkeys(map(text.signal_word, missing))):
-        sentences.append(f"No source is connected for {text.listed(signals)}.")
-    return text.paragraph(*sentences) or "No source reported a failure."
+    if signals := list(dict.fromkeys(map(text.format_signal_name, missing))):
+        sentences.append(f"No source is connected for {text.join_with_and(signals)}.")
+    return text.join_sentences(*sentences) or "No source reported a failure."
 
 
-def _explained(gap: Gap) -> str:
-    return text.paragraph(text.as_sentence(gap.reason), text.as_sentence(gap.remedy))
+def _explain_gap(gap: Gap) -> str:
+    return text.join_sentences(text.format_clause_as_sentence(gap.reason), text.format_clause_as_sentence(gap.remedy))
 
 
 def _names(summary: TelemetrySummary, state: ServiceState) -> list[str]:

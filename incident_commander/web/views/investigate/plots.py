@@ -40,7 +40,9 @@ class Plot(Value):
     step: float = 1
 
 
-def line_plot(trace: MetricTrace, axis: Axis, threshold: float | None = None, *, is_abnormal: bool = False) -> Plot:
+def draw_line_plot(
+    trace: MetricTrace, axis: Axis, threshold: float | None = None, *, is_abnormal: bool = False
+) -> Plot:
     """Draw the part of a metric that is on the axis. The line is broken where values are missing."""
     places = _places(trace, axis.start - trace.interval_seconds, axis.end + trace.interval_seconds)
     values = [trace.values[place] for place in places]
@@ -59,22 +61,22 @@ def line_plot(trace: MetricTrace, axis: Axis, threshold: float | None = None, *,
             path = "L".join(f"{x} {y}" for x, y in _corners(points))
             line += f"M{path}h0"  # with h0, a single value is drawn as a dot
             area += f"M{points[0][0]} {HEIGHT}L{path}V{HEIGHT}Z"
-    lowest, highest, last = (quantity(each, trace.unit) for each in (min(known), max(known), known[-1]))
+    lowest, highest, last = (format_plot_value(each, trace.unit) for each in (min(known), max(known), known[-1]))
     return Plot(
         line=line,
         area=area,
         limit="" if threshold is None else f"M0 {height(threshold)}H{WIDTH}",
-        scale=" to ".join(quantity(each, trace.unit) for each in dict.fromkeys((bottom or top, top))),
+        scale=" to ".join(format_plot_value(each, trace.unit) for each in dict.fromkeys((bottom or top, top))),
         label=f"The lowest value is {lowest}, the highest is {highest}, and the last is {last}.",
-        readings="|".join("" if value is None else quantity(value, trace.unit) for value in values),
+        readings="|".join("" if value is None else format_plot_value(value, trace.unit) for value in values),
         first=axis.percent(_time(trace, places[0])),
         step=_step(trace, axis),
     )
 
 
-def bar_plot(counts: MetricTrace, axis: Axis, *, is_sampled: bool) -> Plot:
+def draw_bar_plot(counts: MetricTrace, axis: Axis, *, is_sampled: bool) -> Plot:
     """Draw the buckets of a log pattern that overlap the axis."""
-    places = buckets(counts, axis)
+    places = find_overlapping_buckets(counts, axis)
     values = [counts.values[place] for place in places]
     if all(value is None for value in values):
         return Plot()
@@ -83,37 +85,37 @@ def bar_plot(counts: MetricTrace, axis: Axis, *, is_sampled: bool) -> Plot:
     counted = ((place, value) for place, value in zip(places, values, strict=True) if value)
     heights = {place: max(_MIN_BAR_HEIGHT, round(HEIGHT * value / most)) for place, value in counted}
     bars = (f"M{_across(counts, place, axis)} {HEIGHT}v-{high}h{width}V{HEIGHT}Z" for place, high in heights.items())
-    highest = line_count(most, is_sampled)
+    highest = format_line_count(most, is_sampled)
     return Plot(
         area="".join(bars),
-        label=f"Each bar covers {text.duration(counts.interval_seconds)}. The highest has {highest}.",
-        readings="|".join("" if value is None else line_count(value, is_sampled) for value in values),
+        label=f"Each bar covers {text.format_duration(counts.interval_seconds)}. The highest has {highest}.",
+        readings="|".join("" if value is None else format_line_count(value, is_sampled) for value in values),
         first=axis.percent(_time(counts, places[0] + 0.5)),
         step=step,
     )
 
 
-def line_count(count: float, is_sampled: bool) -> str:
+def format_line_count(count: float, is_sampled: bool) -> str:
     """Format a number of log lines. The number in a sample is only a lower bound."""
-    lines = text.counted(round(count), "line")
+    lines = text.format_count(round(count), "line")
     if not is_sampled:
         return lines
     return f"at least {lines}" if round(count) else "no sampled lines"
 
 
-def quantity(value: float, unit: str) -> str:
+def format_plot_value(value: float, unit: str) -> str:
     """Format a value with its unit. A number that would not fit beside a plot gets an exponent."""
-    return f"{value:.3g}" if abs(value) >= _MIN_WITH_EXPONENT else text.quantity(value, unit)
+    return f"{value:.3g}" if abs(value) >= _MIN_WITH_EXPONENT else text.format_quantity(value, unit)
 
 
-def buckets(counts: MetricTrace, axis: Axis) -> range:
+def find_overlapping_buckets(counts: MetricTrace, axis: Axis) -> range:
     """Return the indices of the buckets that overlap the axis. A bucket begins at the time of its value."""
     first = math.floor((axis.start - counts.start.timestamp()) / counts.interval_seconds)
     end = math.ceil((axis.end - counts.start.timestamp()) / counts.interval_seconds)
     return range(max(0, first), min(len(counts.values), end))
 
 
-def values_between(trace: MetricTrace, start: float, end: float) -> list[float]:
+def list_values_between(trace: MetricTrace, start: float, end: float) -> list[float]:
     """Return the known values from one moment up to another, both in seconds since the epoch."""
     places = _places(trace, start, end)
     return [value for value in trace.values[places.start : max(0, places.stop)] if value is not None]

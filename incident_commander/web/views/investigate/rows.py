@@ -2,7 +2,7 @@
 
 import re
 
-from incident_commander.core.base import Value, utc_now
+from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.diagnosis.telemetry_summary import (
     EventItem,
     EventKind,
@@ -15,13 +15,13 @@ from incident_commander.core.diagnosis.telemetry_summary import (
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts import wording as text
 
-from ..local_times import Verbatim, local_text
+from ..local_times import Verbatim, localise_text_times
 from .axis import Axis
-from .excerpts import excerpt, with_short_words
-from .filtering import best_line, compared, lines_in_range
-from .plots import Plot, bar_plot, buckets, line_count, line_plot, quantity
-from .selection import Selection
-from .unread import UnreadStretch, unread_stretches
+from .excerpts import extract_log_excerpt, shorten_long_words
+from .filtering import compare_with_baseline, count_lines_in_range, select_best_log_line
+from .plots import Plot, draw_bar_plot, draw_line_plot, find_overlapping_buckets, format_line_count, format_plot_value
+from .selection import InvestigateSelection
+from .unread import UnreadStretch, find_unread_stretches
 
 EVENT_NAMES: dict[EventKind, str] = {
     "deploy": "Deployment",
@@ -97,7 +97,7 @@ class ItemRow(Value):
     is_added: bool = False
 
 
-def item_row(item: Item, axis: Axis, selection: Selection, collected: Window) -> ItemRow:
+def build_item_row(item: Item, axis: Axis, selection: InvestigateSelection, collected: Window) -> ItemRow:
     """Return the row of an item, drawn on the axis. `collected` is the window of its summary."""
     row = ItemRow(
         id=item.id,
@@ -105,7 +105,7 @@ def item_row(item: Item, axis: Axis, selection: Selection, collected: Window) ->
         service=item.service or "",
         began=axis.clock(item.began) if item.began else "",
         at=axis.percent(item.began.timestamp()) if item.began else -1,
-        unread=unread_stretches(item, axis, collected),
+        unread=find_unread_stretches(item, axis, collected),
         notes=(f"This points at {item.about}.",) if item.about and item.about != item.service else (),
         href=selection.href(item=item.id),
         service_href=selection.href(service=item.service)
@@ -125,10 +125,10 @@ def item_row(item: Item, axis: Axis, selection: Selection, collected: Window) ->
             return _fact_row(row, item)
 
 
-def alert_row(row: ItemRow, item: MetricItem, labels: str, *, repeats_name: bool) -> ItemRow:
+def convert_to_alert_row(row: ItemRow, item: MetricItem, labels: str, *, repeats_name: bool) -> ItemRow:
     """Turn a metric's row into that of an alert. `repeats_name` says whether the row above is about the same rule."""
     badge = "Alert" if item.alert in item.name else item.alert
-    title = short_name(item) if labels else with_short_words(item.name)
+    title = shorten_metric_name(item) if labels else shorten_long_words(item.name)
     if repeats_name and labels:
         badge, title = "Same alert", ""
     return row.updated(
@@ -143,23 +143,23 @@ def alert_row(row: ItemRow, item: MetricItem, labels: str, *, repeats_name: bool
     )
 
 
-def short_name(item: MetricItem) -> str:
+def shorten_metric_name(item: MetricItem) -> str:
     """Return the name of a metric without its labels and its instance."""
     return _LABELS.split(item.name, maxsplit=1)[0]
 
 
-def meaning_of(item: MetricItem | LogItem) -> str:
+def format_item_meaning(item: MetricItem | LogItem) -> str:
     """Return an item's meaning with a capital letter, unless it begins with the name of a service."""
     begins_with_name = item.meaning.startswith(tuple(filter(None, (item.service, item.about))))
     return item.meaning if begins_with_name else item.meaning[:1].upper() + item.meaning[1:]
 
 
-def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection) -> ItemRow:
+def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: InvestigateSelection) -> ItemRow:
     is_added, tone = item.id in selection.added, "changed" if item.weight else "normal"
-    plot = line_plot(item.trace, axis, item.threshold, is_abnormal=item.weight > 0)
+    plot = draw_line_plot(item.trace, axis, item.threshold, is_abnormal=item.weight > 0)
     figures = _metric_figures(item, axis)
     if item.threshold is not None:
-        figures += f", threshold {quantity(item.threshold, item.trace.unit)}"
+        figures += f", threshold {format_plot_value(item.threshold, item.trace.unit)}"
     can_be_added = is_added or (selection.metric_search and not item.alert)
     return row.updated(
         {
@@ -167,7 +167,9 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
             "title": item.name,
             "figures": figures,
             "plot": plot,
-            "notes": tuple(filter(None, (text.full_stop(meaning_of(item)), item.help, plot.label, *row.notes))),
+            "notes": tuple(
+                filter(None, (text.add_full_stop(format_item_meaning(item)), item.help, plot.label, *row.notes))
+            ),
             "add_href": selection.toggled("metric", item.id) if can_be_added else "",
             "is_added": is_added,
         }
@@ -176,16 +178,16 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
 
 def _metric_figures(item: MetricItem, axis: Axis) -> str:
     before, since = item.before, item.since
-    if axis.is_selected and (comparison := compared(item, axis)) and comparison.differs:
-        before, since = (quantity(each, item.trace.unit) for each in (comparison.before, comparison.during))
+    if axis.is_selected and (comparison := compare_with_baseline(item, axis)) and comparison.differs:
+        before, since = (format_plot_value(each, item.trace.unit) for each in (comparison.before, comparison.during))
     return before if before == since else f"{before or 'no data'} → {since or 'no data'}"
 
 
-def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> ItemRow:
+def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: InvestigateSelection) -> ItemRow:
     search = selection.log_search or ("" if selection.includes_service_of(item) else selection.service)
-    line = best_line(item, axis, search)
+    line = select_best_log_line(item, axis, search)
     tone = "bad" if item.level.lower() in _ERROR_LEVELS else "changed"
-    notes = [text.full_stop(meaning_of(item)), _totals(item), *row.notes]
+    notes = [text.add_full_stop(format_item_meaning(item)), _totals(item), *row.notes]
     if item.is_sampled:
         notes.append("The source may have more of these lines than were read.")
     return row.updated(
@@ -193,8 +195,8 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
             "tone": "normal" if item.trend == "usual" else tone,
             "badge": _log_badge(item),
             "figures": _log_figures(item, axis),
-            "plot": bar_plot(item.counts, axis, is_sampled=item.is_sampled) if item.counts else Plot(),
-            "quote": excerpt(line.text if line else item.template, _MAX_QUOTED_CHARACTERS, search),
+            "plot": draw_bar_plot(item.counts, axis, is_sampled=item.is_sampled) if item.counts else Plot(),
+            "quote": extract_log_excerpt(line.text if line else item.template, _MAX_QUOTED_CHARACTERS, search),
             "notes": tuple(filter(None, notes)),
             "template": item.template if "<*>" in item.template or not item.lines else "",
             "lines": tuple(LineRow(at=axis.clock(each.at), text=each.text) for each in item.lines),
@@ -212,20 +214,20 @@ def _log_badge(item: LogItem) -> str:
 
 
 def _log_figures(item: LogItem, axis: Axis) -> str:
-    if axis.is_selected and item.counts and not buckets(item.counts, axis):
+    if axis.is_selected and item.counts and not find_overlapping_buckets(item.counts, axis):
         return "not read in this range"
-    if axis.is_selected and (count := lines_in_range(item, axis)) is not None:
-        return f"{line_count(count, item.is_sampled)} in this range"
+    if axis.is_selected and (count := count_lines_in_range(item, axis)) is not None:
+        return f"{format_line_count(count, item.is_sampled)} in this range"
     if item.trend == "rising":
-        return f"{line_count(item.since, item.is_sampled)} since the onset"
-    return line_count((item.before or 0) + item.since, item.is_sampled)
+        return f"{format_line_count(item.since, item.is_sampled)} since the onset"
+    return format_line_count((item.before or 0) + item.since, item.is_sampled)
 
 
 def _totals(item: LogItem) -> str:
-    since = f"Since the onset: {line_count(item.since, item.is_sampled)}."
+    since = f"Since the onset: {format_line_count(item.since, item.is_sampled)}."
     if item.before is None:
         return f"{since} No earlier logs were collected for comparison, so these lines may be normal."
-    return f"Before the onset: {line_count(item.before, item.is_sampled)}. {since}"
+    return f"Before the onset: {format_line_count(item.before, item.is_sampled)}. {since}"
 
 
 def _event_row(row: ItemRow, item: EventItem) -> ItemRow:
@@ -236,5 +238,5 @@ def _event_row(row: ItemRow, item: EventItem) -> ItemRow:
 
 
 def _fact_row(row: ItemRow, item: FactItem) -> ItemRow:
-    title = local_text(item.text, item.began or utc_now())
+    title = localise_text_times(item.text, item.began or get_utc_now())
     return row.updated({"tone": "changed", "badge": ORIGIN_NAMES[item.origin], "title": title})

@@ -6,14 +6,14 @@ from urllib.parse import urlencode
 
 from incident_commander.core.diagnosis.telemetry_summary import Item
 
-from ..pages.address import Address
+from ..pages.address import PageAddress
 
 _TARGETS = ("item", "cite", "open")
 """The parameters that show a row although the filters hide it. Any other change of the selection removes them."""
 
 
 @dataclass(frozen=True, slots=True)
-class Selection:
+class InvestigateSelection:
     """The filters of the Investigate tab.
 
     Attributes:
@@ -25,7 +25,7 @@ class Selection:
         expanded: The lists that show more than their first rows.
     """
 
-    address: Address
+    address: PageAddress
     service: str
     period: tuple[int, int] | None
     log_search: str
@@ -36,7 +36,7 @@ class Selection:
     expanded: tuple[str, ...]
 
     @classmethod
-    def of(cls, address: Address) -> Self:
+    def of(cls, address: PageAddress) -> Self:
         """Read the selection of an address, whose parameters are already validated."""
         return cls(
             address=address,
@@ -44,10 +44,10 @@ class Selection:
             period=(int(address.get("from")), int(address.get("to"))) if address.get("from") else None,
             log_search=address.get("q"),
             metric_search=address.get("find"),
-            added=_listed(address, "metric"),
+            added=_split_list_parameter(address, "metric"),
             item=address.get("item"),
-            opened=_listed(address, "open"),
-            expanded=_listed(address, "more"),
+            opened=_split_list_parameter(address, "open"),
+            expanded=_split_list_parameter(address, "more"),
         )
 
     def href(self, **changes: str) -> str:
@@ -58,7 +58,7 @@ class Selection:
 
     def toggled(self, parameter: str, value: str) -> str:
         """Return the query string that adds a value to a parameter's list, or removes it if it is in the list."""
-        values = _listed(self.address, parameter)
+        values = _split_list_parameter(self.address, parameter)
         changed = [each for each in values if each != value] if value in values else [*values, value]
         return self.href(**{parameter: ",".join(changed)})
 
@@ -71,5 +71,5 @@ class Selection:
         return not self.service or self.is_service(item.service) or self.is_service(item.about)
 
 
-def _listed(address: Address, parameter: str) -> tuple[str, ...]:
+def _split_list_parameter(address: PageAddress, parameter: str) -> tuple[str, ...]:
     return tuple(filter(None, address.get(parameter).split(",")))

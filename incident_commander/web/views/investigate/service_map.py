@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import ServiceSummary, TelemetrySummary
 
-from ..pages.topology import MOST_NODES, Node, TopologyView, laid_out
-from .selection import Selection
+from ..pages.topology import MAX_NODES, TopologyNode, TopologyView, lay_out_services
+from .selection import InvestigateSelection
 
 _MAX_LISTED, _MAX_EXPANDED = 18, 200
 """The number of services that are shown at first, and after the viewer has asked for more."""
@@ -15,7 +15,7 @@ _STATES = {"alerting": "alerting", "abnormal": "abnormal", "unread": "no telemet
 _TROUBLED = ("alerting", "abnormal")
 
 
-class ServiceRow(Value):
+class ServiceMapRow(Value):
     """A service that can be selected. If it is on the drawing, `x` and `y` locate its centre, in percent."""
 
     name: str
@@ -38,15 +38,15 @@ class ServiceMap(Value):
     """
 
     graph: TopologyView = TopologyView()
-    drawn: tuple[ServiceRow, ...] = ()
-    troubled: tuple[ServiceRow, ...] = ()
-    others: tuple[ServiceRow, ...] = ()
-    hosts: tuple[ServiceRow, ...] = ()
+    drawn: tuple[ServiceMapRow, ...] = ()
+    troubled: tuple[ServiceMapRow, ...] = ()
+    others: tuple[ServiceMapRow, ...] = ()
+    hosts: tuple[ServiceMapRow, ...] = ()
     more: str = ""
     more_href: str = ""
 
 
-def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
+def build_service_map(summary: TelemetrySummary, selection: InvestigateSelection) -> ServiceMap:
     """Return the map. A service keeps its place when it is selected."""
     services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
     graph = _drawing(summary, services)
@@ -74,21 +74,21 @@ def _drawing(summary: TelemetrySummary, services: Sequence[ServiceSummary]) -> T
     troubled = {service.name for service in services if _state(service) in _TROUBLED}
     near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
     in_calls = (service.name for service in services if service.name in connected)
-    candidates = sorted(in_calls, key=lambda name: name not in near)[:MOST_NODES]
+    candidates = sorted(in_calls, key=lambda name: name not in near)[:MAX_NODES]
     calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
     if not calls:
         return TopologyView()
     names = [name for name in candidates if any(name in call for call in calls)]
-    return laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls)
+    return lay_out_services(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls)
 
 
 def _state(service: ServiceSummary) -> str:
     return "alerting" if service.is_alerting else service.state
 
 
-def _row(service: ServiceSummary, selection: Selection, node: Node | None = None) -> ServiceRow:
+def _row(service: ServiceSummary, selection: InvestigateSelection, node: TopologyNode | None = None) -> ServiceMapRow:
     is_selected = selection.is_service(service.name)
-    row = ServiceRow(
+    row = ServiceMapRow(
         name=service.name,
         state=_state(service),
         note=_STATES[_state(service)],

@@ -4,12 +4,12 @@ from urllib.parse import urlencode
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.incidents.summaries.searching import Found, LiveQuery
+from incident_commander.incidents.summaries.searching import LiveQuery, LiveQueryResult
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
-from ..pages.address import Address
+from ..pages.address import PageAddress
 from ..pages.incident.data import IncidentData
-from .selection import Selection
+from .selection import InvestigateSelection
 
 _MAX_GAPS = 2
 
@@ -31,9 +31,9 @@ class SourceQueryView(Value):
     metric_search: str = ""
 
 
-def source_query_view(data: IncidentData, address: Address) -> SourceQueryView:
+def build_source_query_view(data: IncidentData, address: PageAddress) -> SourceQueryView:
     """Return the form, filled in with the selected service and the searches of the address."""
-    incident, selection = data.record.incident, Selection.of(address)
+    incident, selection = data.record.incident, InvestigateSelection.of(address)
     if data.live is None or data.is_blind or incident.ended_at is not None or incident.risk is not None:
         return SourceQueryView()
     known = (each.name for each in (data.summary.services if data.summary else ()))
@@ -50,7 +50,7 @@ def source_query_view(data: IncidentData, address: Address) -> SourceQueryView:
     )
 
 
-def result_query_string(query: LiveQuery, found: Found) -> str:
+def build_result_query_string(query: LiveQuery, found: LiveQueryResult) -> str:
     """Return the query string with which the tab shows what a query has found.
 
     A query without matches selects its search and its time range too, so that no earlier result stays on the page.
@@ -67,20 +67,23 @@ def result_query_string(query: LiveQuery, found: Found) -> str:
     return urlencode({name: value for name, value in parameters.items() if value}, safe=",")
 
 
-def result_text(query: LiveQuery, found: Found, *, may_read_all: bool) -> str:
+def describe_query_result(query: LiveQuery, found: LiveQueryResult, *, may_read_all: bool) -> str:
     """Say what a query has searched, what matched, and what it could not read.
 
     Args:
         may_read_all: Whether the person may read all services. The reason for a gap can name any of them.
     """
-    gaps = [text.as_sentence(f"not everything could be read: {each.reason}") for each in found.gaps[:_MAX_GAPS]]
+    gaps = [
+        text.format_clause_as_sentence(f"not everything could be read: {each.reason}")
+        for each in found.gaps[:_MAX_GAPS]
+    ]
     if gaps and not may_read_all:
         gaps = ["Not everything could be read from the source."]
-    return text.paragraph(_matches(query, found), *_limits(query, found), *gaps)
+    return text.join_sentences(_matches(query, found), *_limits(query, found), *gaps)
 
 
-def _matches(query: LiveQuery, found: Found) -> str:
-    period = text.duration(found.window.seconds // 60 * 60)
+def _matches(query: LiveQuery, found: LiveQueryResult) -> str:
+    period = text.format_duration(found.window.seconds // 60 * 60)
     if not found.read:
         return f"No {query.signal} of {query.service} could be found for the {period} around the incident."
     searched = f"Searched {_what_was_searched(query, found)} of {query.service} over {period}"
@@ -91,14 +94,14 @@ def _matches(query: LiveQuery, found: Found) -> str:
     return f"{searched}, and found {found.matched:,} with “{query.search}”."
 
 
-def _what_was_searched(query: LiveQuery, found: Found) -> str:
+def _what_was_searched(query: LiveQuery, found: LiveQueryResult) -> str:
     """Logs have no count, because a source that searches its lines does not return all of the others."""
     if query.signal == "metrics":
         return f"{found.read:,} series"
     return "a sample of the logs" if found.is_sampled else "the logs"
 
 
-def _limits(query: LiveQuery, found: Found) -> list[str]:
+def _limits(query: LiveQuery, found: LiveQueryResult) -> list[str]:
     kind = "patterns" if query.signal == "logs" else "series"
     limits = {
         f"Only the first {len(found.items)} {kind} were added. Use more words to find the others.": found.is_cut,

@@ -3,18 +3,18 @@
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.texts import wording as text
-from incident_commander.oncall.incident_text import next_step
+from incident_commander.oncall.incident_text import describe_next_step
 
 from ..local_times import Verbatim
-from ..pages.address import Address
+from ..pages.address import PageAddress
 from ..pages.incident.data import IncidentData
-from .alert_labels import distinguishing_labels
+from .alert_labels import find_distinguishing_labels
 from .axis import Axis, AxisView
-from .excerpts import with_short_words
-from .lanes import Lane, Lanes
-from .overview import OverviewView, overview_view
-from .selection import Selection
-from .service_map import ServiceMap, service_map
+from .excerpts import shorten_long_words
+from .lanes import EventLane, Lanes
+from .overview import OverviewView, build_telemetry_overview
+from .selection import InvestigateSelection
+from .service_map import ServiceMap, build_service_map
 
 _NOT_FOUND = "The linked item is not shown. It is no longer stored, or it belongs to a service that you cannot read."
 _ONLY_OWN_SERVICES = "You see only the services that you have access to."
@@ -58,32 +58,32 @@ class InvestigateView(Value):
     services: ServiceMap = ServiceMap()
     filters: tuple[Filter, ...] = ()
     axis: AxisView = AxisView()
-    alerts: Lane = Lane()
-    changes: Lane = Lane()
-    metrics: Lane = Lane()
-    logs: Lane = Lane()
-    facts: Lane = Lane()
+    alerts: EventLane = EventLane()
+    changes: EventLane = EventLane()
+    metrics: EventLane = EventLane()
+    logs: EventLane = EventLane()
+    facts: EventLane = EventLane()
     href: str = ""
     focused: str = ""
     coverage: str = ""
 
 
-def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
+def build_investigate_view(data: IncidentData, address: PageAddress) -> InvestigateView:
     """Return the tab for the selection in the address. It reads only the stored summary, and never a source."""
-    summary, selection = data.summary, Selection.of(address)
+    summary, selection = data.summary, InvestigateSelection.of(address)
     if summary is None or not summary.items:
         nothing, detail = _why_nothing(data, address)
-        overview = overview_view(summary, data.access) if summary and summary.gaps else OverviewView()
+        overview = build_telemetry_overview(summary, data.access) if summary and summary.gaps else OverviewView()
         return InvestigateView(nothing=nothing, nothing_detail=detail, overview=overview)
     axis = Axis.of(summary, selection.period)
     lanes = Lanes(summary, selection, axis, data.access)
     return InvestigateView(
         notices=_notices(data, summary, selection, axis),
-        overview=overview_view(summary, data.access),
-        services=service_map(summary, selection),
+        overview=build_telemetry_overview(summary, data.access),
+        services=build_service_map(summary, selection),
         filters=_filters(selection, axis),
         axis=axis.view(summary.onset, data.record.began_at),
-        alerts=lanes.alerts(distinguishing_labels(summary, data.alerts)),
+        alerts=lanes.alerts(find_distinguishing_labels(summary, data.alerts)),
         changes=lanes.changes(),
         metrics=lanes.metrics(),
         logs=lanes.logs(),
@@ -94,7 +94,7 @@ def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
     )
 
 
-def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
+def decide_tab_precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
     """Put Investigate first if a diagnosis with telemetry has found no cause, and no model or person has named one."""
     record, opinion = data.record, data.record.model_opinion
     if record.diagnosis is None or record.incident.risk is not None:
@@ -105,11 +105,11 @@ def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
         return Precedence()
     if record.incident.ended_at is not None:
         return Precedence(is_first=True)
-    step = with_short_words(text.full_stop(next_step(record)))
+    step = shorten_long_words(text.add_full_stop(describe_next_step(record)))
     return Precedence(is_first=True, opens=has_clues and not awaits_approval, next_step=step)
 
 
-def _why_nothing(data: IncidentData, address: Address) -> tuple[str, str]:
+def _why_nothing(data: IncidentData, address: PageAddress) -> tuple[str, str]:
     if data.record.incident.risk is not None:
         return "There is nothing to investigate", "This page tracks a fix for a predicted outage, not an incident."
     if data.is_blind:
@@ -130,7 +130,9 @@ def _is_being_summarised(data: IncidentData) -> bool:
     return is_due and (data.summary is None or data.summary.is_partial)
 
 
-def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection, axis: Axis) -> tuple[str, ...]:
+def _notices(
+    data: IncidentData, summary: TelemetrySummary, selection: InvestigateSelection, axis: Axis
+) -> tuple[str, ...]:
     notices = []
     if _is_being_summarised(data):
         notices.append("The logs and the other metrics appear here when they have been summarised.")
@@ -149,7 +151,7 @@ def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection
     return tuple(notices)
 
 
-def _filters(selection: Selection, axis: Axis) -> tuple[Filter, ...]:
+def _filters(selection: InvestigateSelection, axis: Axis) -> tuple[Filter, ...]:
     filters = []
     if selection.service:
         filters.append(Filter(label=selection.service, href=selection.href(service="")))
@@ -167,4 +169,4 @@ def _coverage(summary: TelemetrySummary) -> str:
         parts.append(f"{series:,} of the {summary.series_read:,} series")
     if lines < summary.lines_read:
         parts.append(f"{lines:,} of the {summary.lines_read:,} log lines")
-    return f"This page shows and searches {text.listed(parts)} that were read." if parts else ""
+    return f"This page shows and searches {text.join_with_and(parts)} that were read." if parts else ""

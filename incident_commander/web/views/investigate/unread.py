@@ -9,7 +9,7 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.telemetry_summary import Item
 from incident_commander.core.telemetry import Window
 
-from .axis import Axis, trace_of
+from .axis import Axis, get_item_trace
 
 
 class UnreadStretch(Value):
@@ -20,13 +20,13 @@ class UnreadStretch(Value):
     text: str
 
 
-def unread_stretches(item: Item, axis: Axis, collected: Window) -> tuple[UnreadStretch, ...]:
+def find_unread_stretches(item: Item, axis: Axis, collected: Window) -> tuple[UnreadStretch, ...]:
     """Return the stretches before and after the time that was read for an item, if they are longer than one sample.
 
     Args:
         collected: The window of the summary. A metric that has no values in a part of it was read, but not reported.
     """
-    trace = trace_of(item)
+    trace = get_item_trace(item)
     if trace is None:
         return ()
     start = trace.start.timestamp()

@@ -5,7 +5,11 @@ from typing import Self
 from incident_commander.core.base import Value
 from incident_commander.core.llm.investigation import Confidence, Outcome
 from incident_commander.core.llm.opinion import Agreement, ModelOpinion
-from incident_commander.core.texts.model_texts import answer_line, opinion_title, suggested_phrase
+from incident_commander.core.texts.model_texts import (
+    format_answer_line,
+    format_opinion_title,
+    format_suggested_cause_phrase,
+)
 
 
 class OpinionView(Value):
@@ -38,10 +42,10 @@ class OpinionView(Value):
             leads=opinion.leads,
             outcome=opinion.conclusion.outcome,
             confidence=opinion.conclusion.confidence,
-            title=opinion_title(opinion),
+            title=format_opinion_title(opinion),
             summary=opinion.conclusion.summary,
-            faults=tuple(map(suggested_phrase, opinion.faults)),
+            faults=tuple(map(format_suggested_cause_phrase, opinion.faults)),
             built_in_checks=opinion.agreement,
             continues=opinion.continues,
-            text=answer_line(opinion),
+            text=format_answer_line(opinion),
         )

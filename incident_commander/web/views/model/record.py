@@ -5,7 +5,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.incidents.impact.model_record import ModelRecord
 
 from ..local_times import Verbatim
-from ..pages.address import incident_href
+from ..pages.address import build_incident_href
 
 RECORD_TITLE = "Model record"
 WHAT_COUNTS = (
@@ -40,34 +40,42 @@ class ModelRecordRow(Value):
     corrected: tuple[CorrectedRow, ...]
 
 
-def model_record_row(record: ModelRecord) -> ModelRecordRow:
+def build_model_record_row(record: ModelRecord) -> ModelRecordRow:
     """Return the figures of a model's record, each with its denominator."""
     listed = len(record.corrected_incidents)
     newest = f"the newest {listed} of " if listed < record.corrected else ""
     return ModelRecordRow(
         model=record.model or "Unnamed model",
         source=record.source,
-        figures=(_concluded(record), _confirmed(record), _fixes(record), _time_to_answer(record), _cost(record)),
+        figures=(
+            _build_conclusions_figure(record),
+            _build_confirmed_figure(record),
+            _fixes(record),
+            _time_to_answer(record),
+            _cost(record),
+        ),
         corrected_title=f"Corrected incidents ({newest}{record.corrected:,})",
         corrected=tuple(
-            CorrectedRow(title=each.title, href=incident_href(each.id), opened=f"{each.opened_at:%Y-%m-%d %H:%M} UTC")
+            CorrectedRow(
+                title=each.title, href=build_incident_href(each.id), opened=f"{each.opened_at:%Y-%m-%d %H:%M} UTC"
+            )
             for each in record.corrected_incidents
         ),
     )
 
 
-def _concluded(record: ModelRecord) -> RecordFigure:
-    note = f"The model was asked about {text.counted(record.incidents, 'incident')}."
+def _build_conclusions_figure(record: ModelRecord) -> RecordFigure:
+    note = f"The model was asked about {text.format_count(record.incidents, 'incident')}."
     if without := record.incidents - record.concluded:
         note += f" In {without:,}, it could not tell, failed or has not finished."
     return RecordFigure(name="Conclusions", text=f"{record.concluded:,} of {record.incidents:,}", note=note)
 
 
-def _confirmed(record: ModelRecord) -> RecordFigure:
+def _build_confirmed_figure(record: ModelRecord) -> RecordFigure:
     name, reviewed = "Confirmed by people", record.confirmed + record.corrected
     if not record.concluded:
         return _without_conclusion(name)
-    conclusions = text.counted(record.concluded, "conclusion")
+    conclusions = text.format_count(record.concluded, "conclusion")
     if not reviewed:
         note = f"People reviewed 0 of {conclusions}. Confirm or correct one under Root cause on its incident's page."
         return RecordFigure(name=name, text="Not reviewed", note=note, known=False)
@@ -77,7 +85,7 @@ def _confirmed(record: ModelRecord) -> RecordFigure:
 
 def _fixes(record: ModelRecord) -> RecordFigure:
     name, fixes = "Fixes that held", record.fixes
-    proposed = f"The model proposed a fix in {fixes.incidents:,} of {text.counted(record.incidents, 'incident')}."
+    proposed = f"The model proposed a fix in {fixes.incidents:,} of {text.format_count(record.incidents, 'incident')}."
     if not (tried := fixes.held + fixes.reopened + fixes.failed):
         return RecordFigure(name=name, text="None tried", note=proposed, known=False)
     note = (
@@ -92,25 +100,25 @@ def _time_to_answer(record: ModelRecord) -> RecordFigure:
     if times.median_seconds is None or times.p90_seconds is None or times.median_investigation_seconds is None:
         return _without_conclusion(name)
     note = (
-        f"This is the median of {text.counted(record.concluded, 'incident')}, from detection to the first conclusion. "
-        f"The 90th percentile is {text.duration(times.p90_seconds)}. "
-        f"The median investigation took {text.duration(times.median_investigation_seconds)}."
+        f"This is the median of {text.format_count(record.concluded, 'incident')}, from detection to the first conclusion. "
+        f"The 90th percentile is {text.format_duration(times.p90_seconds)}. "
+        f"The median investigation took {text.format_duration(times.median_investigation_seconds)}."
     )
-    return RecordFigure(name=name, text=text.duration(times.median_seconds), note=note)
+    return RecordFigure(name=name, text=text.format_duration(times.median_seconds), note=note)
 
 
 def _cost(record: ModelRecord) -> RecordFigure:
     name, cost = "Cost", record.cost
-    calls, incidents = text.counted(cost.calls, "call"), text.counted(record.incidents, "incident")
+    calls, incidents = text.format_count(cost.calls, "call"), text.format_count(record.incidents, "incident")
     if not cost.calls:
         return RecordFigure(name=name, text="No answered calls", note="The model answered no call.", known=False)
     unpriced = f"The price of {cost.unpriced_calls:,} of {calls} in {incidents} is not known."
     if cost.usd is None:
         return RecordFigure(name=name, text="Unknown", note=unpriced, known=False)
     if cost.unpriced_calls:
-        return RecordFigure(name=name, text=f"At least {text.exact_usd(cost.usd)}", note=unpriced)
-    note = f"This is {text.exact_usd(cost.usd / record.incidents)} per incident, for {calls} in {incidents}."
-    return RecordFigure(name=name, text=text.exact_usd(cost.usd), note=note)
+        return RecordFigure(name=name, text=f"At least {text.format_exact_usd(cost.usd)}", note=unpriced)
+    note = f"This is {text.format_exact_usd(cost.usd / record.incidents)} per incident, for {calls} in {incidents}."
+    return RecordFigure(name=name, text=text.format_exact_usd(cost.usd), note=note)
 
 
 def _without_conclusion(name: str) -> RecordFigure:

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from incident_commander.core.base import Value
-from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ModelInvestigation, Step
+from incident_commander.core.llm.investigation import TOOL_UNAVAILABLE, ConversationStep, ModelInvestigation
 from incident_commander.core.texts import wording as text
 
 
@@ -70,33 +70,33 @@ _COMPONENT = re.compile(r"^([^\s\[]+)(?: \([^)\n]*\))?: ", re.MULTILINE)
 _LEFT_OUT = re.compile(r"^\[\d+ more (?:lines|metrics) were left out\]$", re.MULTILINE)
 
 
-def step_lines(investigation: ModelInvestigation) -> tuple[StepLine, ...]:
+def build_step_lines(investigation: ModelInvestigation) -> tuple[StepLine, ...]:
     """Describe what the model read, the claims that were rejected and its answers, oldest first."""
     components = _listed_components(investigation.steps)
     lines = (_line(number, step, components) for number, step in enumerate(investigation.steps))
     return tuple(each for each in lines if each.text)
 
 
-def is_tool_call(step: Step) -> bool:
+def is_tool_call(step: ConversationStep) -> bool:
     """Return whether a step is a call to a tool, rather than a note that a tool is missing."""
     return step.kind == "tool" and step.title != TOOL_UNAVAILABLE
 
 
-def data_blocks(step: Step) -> list[tuple[str, list[str]]]:
+def parse_data_blocks(step: ConversationStep) -> list[tuple[str, list[str]]]:
     """Return the name and the lines of each block of data that the model received in a step."""
     if step.kind not in ("question", "tool"):
         return []
     return [(html.unescape(name), html.unescape(lines).split("\n")) for name, lines in _BLOCK.findall(step.text)]
 
 
-def source_in_words(source: str) -> str:
+def describe_citation_source(source: str) -> str:
     """Say where a cited line comes from. The call is included if the line cannot be understood without its query."""
     section, _, call = source.partition(", from ")
     words = TOOL_WORDS.get(call.partition(" ")[0])
     return f"From the {section} that the model looked up" if words and "{}" in words.did else f"From the {source}"
 
 
-def _line(number: int, step: Step, components: Mapping[str, str]) -> StepLine:
+def _line(number: int, step: ConversationStep, components: Mapping[str, str]) -> StepLine:
     said = found = ""
     if step.judgement is not None:
         said = f"{step.judgement.service}: {_ROLES[step.judgement.role]}"
@@ -111,7 +111,7 @@ def _line(number: int, step: Step, components: Mapping[str, str]) -> StepLine:
     return StepLine(number=number, kind=step.kind, text=said, found=found)
 
 
-def _tool_call(step: Step, components: Mapping[str, str]) -> tuple[str, str]:
+def _tool_call(step: ConversationStep, components: Mapping[str, str]) -> tuple[str, str]:
     """Return what a call did, and how much it found."""
     name, has_arguments, arguments = step.title.partition(" {")
     if not has_arguments:  # as in a step that was redacted for the reader
@@ -120,7 +120,7 @@ def _tool_call(step: Step, components: Mapping[str, str]) -> tuple[str, str]:
         return f"{step.service}: called {name}", ""
     if (words := TOOL_WORDS.get(name)) is None:
         return step.summary or f"Called the tool {name}", ""
-    lines = [line for _, block in data_blocks(step) for line in block]
+    lines = [line for _, block in parse_data_blocks(step) for line in block]
     subject = _subject("{" + arguments, {**_names_in(lines), **components})
     return step.summary or words.did.format(subject), _found(step, words, lines)
 
@@ -133,7 +133,7 @@ def _subject(arguments: str, components: Mapping[str, str]) -> str:
     return components.get(str(asked).lower(), "one component") if asked else "all components"
 
 
-def _found(step: Step, words: _Words, lines: Sequence[str]) -> str:
+def _found(step: ConversationStep, words: _Words, lines: Sequence[str]) -> str:
     if not words.unit:
         return ""
     if not lines:
@@ -142,11 +142,11 @@ def _found(step: Step, words: _Words, lines: Sequence[str]) -> str:
     if not count:
         return "nothing found"
     is_cut = _LEFT_OUT.search(step.text) is not None
-    return f"{'at least ' if is_cut else ''}{text.counted(count, words.unit)}"
+    return f"{'at least ' if is_cut else ''}{text.format_count(count, words.unit)}"
 
 
-def _listed_components(steps: Sequence[Step]) -> dict[str, str]:
-    blocks = (block for step in steps if step.kind == "question" for block in data_blocks(step))
+def _listed_components(steps: Sequence[ConversationStep]) -> dict[str, str]:
+    blocks = (block for step in steps if step.kind == "question" for block in parse_data_blocks(step))
     return _names_in([line for name, lines in blocks if name == "components" for line in lines])
 
 

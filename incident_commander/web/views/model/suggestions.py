@@ -5,20 +5,20 @@ from collections.abc import Iterable
 from datetime import datetime
 
 from incident_commander.core.base import Value
-from incident_commander.core.diagnosis.telemetry_summary import item_id
+from incident_commander.core.diagnosis.telemetry_summary import build_summary_item_id
 from incident_commander.core.fixes.approval_options import open_options
 from incident_commander.core.fixes.plan import Action, Receipt
 from incident_commander.core.llm.investigation import Citation, ModelInvestigation, SuggestedCause
-from incident_commander.core.llm.proposals import proposal_of, why_not_requested
+from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.model_texts import conclusion_text, suggested_phrase
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
 
-from ..incident.decision import side_effect
+from ..incident.decision import describe_side_effect
 from ..local_times import ModelText, Verbatim
-from .progress import doing, investigations_at, start_time
-from .steps import source_in_words
+from .progress import describe_model_activity, list_model_investigations, start_time
+from .steps import describe_citation_source
 
 
 class CitedLine(Value):
@@ -29,7 +29,7 @@ class CitedLine(Value):
     key: str
 
 
-class Offer(Value):
+class OfferedAction(Value):
     """An action that a person can order.
 
     Attributes:
@@ -58,7 +58,7 @@ class SuggestionRow(Value):
     explanation: ModelText = ""
     cited: tuple[CitedLine, ...] = ()
     check_next: ModelText = ""
-    offers: tuple[Offer, ...] = ()
+    offers: tuple[OfferedAction, ...] = ()
 
 
 class SuggestionsView(Value):
@@ -81,9 +81,9 @@ class SuggestionsView(Value):
     proposal: str = ""
 
 
-def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
+def build_suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
     """Return the model's current suggestions, and the state of the newest investigation."""
-    if not (investigations := investigations_at(record, now)):
+    if not (investigations := list_model_investigations(record, now)):
         return SuggestionsView()
     newest, standing = investigations[-1], record.standing_investigation
     is_settled = is_cause_settled(record)
@@ -91,16 +91,16 @@ def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
     may_order = is_open and record.incident.traits.staffed and not is_settled and not record.is_acting(now)
     view = SuggestionsView(investigated=True, running=not newest.ended, leads=not is_settled)
     if standing is None or not standing.has_answer:
-        status = f"There is no suggestion. {newest.ended}" if newest.ended else doing(newest)
+        status = f"There is no suggestion. {newest.ended}" if newest.ended else describe_model_activity(newest)
         return view.updated({"status": status, "leads": is_open and not is_settled})
     is_outdated = is_settled and (standing.conclusion is None or record.label is not None)
     status = "A cause has been confirmed since the model made this suggestion." if is_outdated else ""
     causes = tuple(_row(record, each, _offers(record, each) if may_order else ()) for each in standing.suggestions)
     return view.updated(
         {
-            "rows": causes or conclusion_rows(standing),
+            "rows": causes or build_conclusion_rows(standing),
             "by": f"{standing.model or 'The model'}, {start_time(standing)}",
-            "status": status if newest.ended else doing(newest),
+            "status": status if newest.ended else describe_model_activity(newest),
             "proposal": _proposal(record, standing),
         }
     )
@@ -114,52 +114,55 @@ def is_cause_settled(record: IncidentRecord) -> bool:
     return record.label is not None or (is_confirmed and not differs)
 
 
-def conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, ...]:
+def build_conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, ...]:
     """Return the ranked causes of an investigation's conclusion, or one row for a conclusion without a cause."""
     if (conclusion := investigation.conclusion) is None:
         return ()
     return tuple(map(_cause_row, investigation.suggestions)) or (
         SuggestionRow(
-            title=conclusion_text(conclusion, ()),
+            title=describe_model_conclusion(conclusion, ()),
             explanation=conclusion.explanation,
-            cited=cited_lines(conclusion.citations),
+            cited=build_cited_lines(conclusion.citations),
             check_next=conclusion.check_next,
         ),
     )
 
 
-def cited_lines(citations: Iterable[Citation]) -> tuple[CitedLine, ...]:
+def build_cited_lines(citations: Iterable[Citation]) -> tuple[CitedLine, ...]:
     """Return the full text of each quoted line, without duplicates."""
-    lines = (CitedLine(line=each.line, source=source_in_words(each.source), key=key_of(each)) for each in citations)
+    lines = (
+        CitedLine(line=each.line, source=describe_citation_source(each.source), key=compute_citation_key(each))
+        for each in citations
+    )
     return tuple(dict.fromkeys(lines))
 
 
-def citations_of(investigation: ModelInvestigation) -> list[Citation]:
+def list_model_citations(investigation: ModelInvestigation) -> list[Citation]:
     """Return each line that an investigation cites, once."""
     judgements = (*investigation.suggestions, *(step.judgement for step in investigation.steps if step.judgement))
     of_conclusion = investigation.conclusion.citations if investigation.conclusion else ()
     cited = (*of_conclusion, *(each for judgement in judgements for each in judgement.citations))
-    return list({key_of(each): each for each in cited}.values())
+    return list({compute_citation_key(each): each for each in cited}.values())
 
 
-def key_of(citation: Citation) -> str:
+def compute_citation_key(citation: Citation) -> str:
     """Return the key of a citation. It is the same for every reader who may see the citation."""
-    return item_id("citation", citation.service, citation.line)
+    return build_summary_item_id("citation", citation.service, citation.line)
 
 
 def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
     if (fix := standing.fix) is None:
         return ""
-    proposal = proposal_of(standing)
-    refused = why_not_requested(record, proposal) if proposal else fix.withheld
-    return text.paragraph(
-        f"The model chose this fix: {text.full_stop(text.plan_text(fix.plan))}",
+    proposal = find_proposal(standing)
+    refused = explain_refused_proposal(record, proposal) if proposal else fix.withheld
+    return text.join_sentences(
+        f"The model chose this fix: {text.add_full_stop(text.plan_text(fix.plan))}",
         refused and f"Approval was not requested. {refused}",
         fix.reason and f"The model's unverified reason: {fix.reason}",
     )
 
 
-def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[Offer, ...]) -> SuggestionRow:
+def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[OfferedAction, ...]) -> SuggestionRow:
     """Return the row of a cause. It has no details if the agents found the same cause."""
     own, row = record.diagnosis.cause if record.diagnosis else None, _cause_row(cause)
     is_same_cause = own is not None and (own.service, own.fault) == (cause.service, cause.fault)
@@ -167,22 +170,22 @@ def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[Offer, ...
         return row.updated({"offers": offers})
     verb = "also considers the agents' cause" if record.disagreement else "agrees with the agents"
     return SuggestionRow(
-        title=f"The model {verb}: {suggested_phrase(cause)}.", confidence=row.confidence, offers=offers
+        title=f"The model {verb}: {format_suggested_cause_phrase(cause)}.", confidence=row.confidence, offers=offers
     )
 
 
 def _cause_row(cause: SuggestedCause) -> SuggestionRow:
-    phrase = suggested_phrase(cause)
+    phrase = format_suggested_cause_phrase(cause)
     return SuggestionRow(
         title=f"At the same time: {phrase}" if cause.is_simultaneous else f"{phrase[:1].upper()}{phrase[1:]}",
         confidence=f"{cause.confidence.capitalize()} confidence" if cause.confidence else "",
         explanation=cause.explanation,
-        cited=cited_lines(cause.citations),
+        cited=build_cited_lines(cause.citations),
         check_next=cause.check_next,
     )
 
 
-def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[Offer, ...]:
+def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[OfferedAction, ...]:
     """Return the actions to offer for a cause.
 
     An action is excluded if it is awaiting approval or has been tried since the incident was last opened.
@@ -192,13 +195,13 @@ def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[Offer, ...]:
     left_out: list[Action | None] = [Receipt.model_validate(each.payload).action for each in since]
     left_out += [each.plan.action for each in open_options(record)]
     return tuple(
-        Offer(
-            text=text.action_text(action),
+        OfferedAction(
+            text=text.describe_action(action),
             action=action.name,
             target=action.target,
             arguments=json.dumps(action.arguments),
-            effect=side_effect(action.name, action.target),
-            reason=f"The model suggested {cause_phrase(cause.fault, cause.service)}.",
+            effect=describe_side_effect(action.name, action.target),
+            reason=f"The model suggested {format_fault_phrase(cause.fault, cause.service)}.",
         )
         for action in cause.actions
         if action not in left_out

@@ -4,19 +4,19 @@ from datetime import datetime
 from itertools import groupby
 
 from incident_commander.core.base import Value
-from incident_commander.core.llm.investigation import ModelInvestigation, Step
+from incident_commander.core.llm.investigation import ConversationStep, ModelInvestigation
 from incident_commander.core.llm.usage import Usage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.fault_texts import cause_phrase
+from incident_commander.core.texts.fault_texts import format_fault_phrase
 
 from ..local_times import Verbatim
-from ..usage_text import cost_text, tokens_text
-from .progress import doing, investigations_at, start_time
-from .steps import is_tool_call, step_lines
-from .suggestions import CitedLine, SuggestionRow, cited_lines, conclusion_rows
+from ..usage_text import describe_call_cost, describe_token_usage
+from .progress import describe_model_activity, list_model_investigations, start_time
+from .steps import build_step_lines, is_tool_call
+from .suggestions import CitedLine, SuggestionRow, build_cited_lines, build_conclusion_rows
 
-MOST_INVESTIGATIONS = 5
+MAX_INVESTIGATIONS = 5
 """The number of recent investigations that are shown. The API returns all of them."""
 
 _KINDS = {
@@ -29,7 +29,7 @@ _KINDS = {
 """The label of each kind of step, and the text of the link that expands the step's details."""
 
 
-class StepRow(Value):
+class ModelStepRow(Value):
     """One step.
 
     Attributes:
@@ -50,7 +50,7 @@ class ExaminedRow(Value):
     """The investigation steps for one service. `service` is empty for steps that concern no particular service."""
 
     service: str
-    steps: tuple[StepRow, ...]
+    steps: tuple[ModelStepRow, ...]
 
 
 class TraceRow(Value):
@@ -74,13 +74,13 @@ class TraceRow(Value):
     conclusion: tuple[SuggestionRow, ...] = ()
 
 
-def trace_rows(record: IncidentRecord, now: datetime, *, recorded: bool = False) -> tuple[TraceRow, ...]:
+def build_model_trace_rows(record: IncidentRecord, now: datetime, *, recorded: bool = False) -> tuple[TraceRow, ...]:
     """Return the investigations, newest first."""
-    shown = investigations_at(record, now)[-MOST_INVESTIGATIONS:]
+    shown = list_model_investigations(record, now)[-MAX_INVESTIGATIONS:]
     return tuple(_trace(each, recorded) for each in reversed(shown))
 
 
-def without_trace(record: IncidentRecord) -> str:
+def explain_missing_model_trace(record: IncidentRecord) -> str:
     """Describe why no model investigated an incident. Return an empty string if there was an investigation."""
     if record.model_investigations:
         return ""
@@ -95,14 +95,14 @@ def without_trace(record: IncidentRecord) -> str:
 def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
     answered = next((each.provenance for each in reversed(investigation.usage) if not each.error), None)
     counts = (
-        text.counted(len(investigation.usage), "model call"),
-        text.counted(sum(map(is_tool_call, investigation.steps)), "tool call"),
-        text.counted(len(investigation.rejected), "rejected claim"),
-        text.counted(investigation.tokens, "token") if investigation.tokens else "",
-        cost_text([each for step in investigation.steps for each in step.usage if each.service is not None]),
+        text.format_count(len(investigation.usage), "model call"),
+        text.format_count(sum(map(is_tool_call, investigation.steps)), "tool call"),
+        text.format_count(len(investigation.rejected), "rejected claim"),
+        text.format_count(investigation.tokens, "token") if investigation.tokens else "",
+        describe_call_cost([each for step in investigation.steps for each in step.usage if each.service is not None]),
     )
     started = f"started at {start_time(investigation)}"
-    in_words = {each.number: each.in_one_line for each in step_lines(investigation)}
+    in_words = {each.number: each.in_one_line for each in build_step_lines(investigation)}
     continued = "" if investigation.continues is None else f", continuing investigation {investigation.continues}"
     return TraceRow(
         title=f"Investigation {investigation.number}, {started}{continued}",
@@ -112,7 +112,7 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         outcome=_outcome(investigation),
         totals=", ".join(filter(None, counts)),
         running=not investigation.ended,
-        conclusion=conclusion_rows(investigation),
+        conclusion=build_conclusion_rows(investigation),
         examined=tuple(
             ExaminedRow(
                 service=service or "", steps=tuple(_step(step, in_words.get(number, "")) for number, step in steps)
@@ -124,16 +124,16 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
 
 def _outcome(investigation: ModelInvestigation) -> str:
     if not investigation.ended:
-        return doing(investigation)
+        return describe_model_activity(investigation)
     if investigation.conclusion is not None:
         return investigation.ended
-    causes = text.listed([cause_phrase(each.fault, each.service) for each in investigation.suggestions])
+    causes = text.join_with_and([format_fault_phrase(each.fault, each.service) for each in investigation.suggestions])
     return f"{f'Suggested by the model: {causes}.' if causes else 'There is no suggestion.'} {investigation.ended}"
 
 
-def _step(step: Step, in_words: str) -> StepRow:
+def _step(step: ConversationStep, in_words: str) -> ModelStepRow:
     label, opens = _KINDS[step.kind]
-    row = StepRow(kind=step.kind, label=label, title=step.title)
+    row = ModelStepRow(kind=step.kind, label=label, title=step.title)
     if step.kind == "call":
         calls = (_call(each) for each in step.usage if each.service is not None)
         return row.updated({"notes": tuple(filter(None, (*calls, step.text)))})
@@ -143,7 +143,7 @@ def _step(step: Step, in_words: str) -> StepRow:
             found.check_next and f"Check next: {found.check_next}",
             found.next_service and f"The model asked to examine {found.next_service} next.",
         )
-        return row.updated({"notes": tuple(filter(None, notes)), "cited": cited_lines(found.citations)})
+        return row.updated({"notes": tuple(filter(None, notes)), "cited": build_cited_lines(found.citations)})
     if is_tool_call(step) and step.text:
         row = row.updated({"title": in_words, "notes": (step.title,)})
     return row.updated({"data": step.text, "opens": opens})
@@ -153,9 +153,9 @@ def _call(usage: Usage) -> str:
     is_counted = usage.input_tokens is not None or usage.output_tokens is not None
     parts = (
         usage.model or usage.service,
-        text.milliseconds(usage.latency_ms) if usage.latency_ms else "",
-        tokens_text(usage.input_tokens, usage.output_tokens) if is_counted else "",
-        "from the cache" if usage.cached else cost_text([usage]),
+        text.format_milliseconds(usage.latency_ms) if usage.latency_ms else "",
+        describe_token_usage(usage.input_tokens, usage.output_tokens) if is_counted else "",
+        "from the cache" if usage.cached else describe_call_cost([usage]),
         "failed" if usage.error else "",
     )
     return " · ".join(filter(None, parts))

@@ -4,14 +4,14 @@ from datetime import datetime
 
 from incident_commander.core.base import Value
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.model_texts import conclusion_text
+from incident_commander.core.texts.model_texts import describe_model_conclusion
 
-from .progress import doing, investigations_at
-from .steps import StepLine, step_lines
-from .suggestions import CitedLine, citations_of, cited_lines
+from .progress import describe_model_activity, list_model_investigations
+from .steps import StepLine, build_step_lines
+from .suggestions import CitedLine, build_cited_lines, list_model_citations
 
 
-class ModelWork(Value):
+class ModelWorkView(Value):
     """The newest investigation by a model. `status` is empty if there is none.
 
     Attributes:
@@ -25,15 +25,15 @@ class ModelWork(Value):
     cited: tuple[CitedLine, ...] = ()
 
 
-def model_work(record: IncidentRecord, now: datetime) -> ModelWork:
+def summarise_model_work(record: IncidentRecord, now: datetime) -> ModelWorkView:
     """Return the steps and the citations of an incident's newest investigation."""
-    if not (investigations := investigations_at(record, now)):
-        return ModelWork()
+    if not (investigations := list_model_investigations(record, now)):
+        return ModelWorkView()
     newest = investigations[-1]
-    status = conclusion_text(newest.conclusion, newest.suggestions) if newest.conclusion else newest.ended
-    return ModelWork(
-        status=status or doing(newest),
+    status = describe_model_conclusion(newest.conclusion, newest.suggestions) if newest.conclusion else newest.ended
+    return ModelWorkView(
+        status=status or describe_model_activity(newest),
         running=not newest.ended,
-        steps=tuple(each for each in step_lines(newest) if f"{each.text}." != status),
-        cited=cited_lines(citations_of(newest)),
+        steps=tuple(each for each in build_step_lines(newest) if f"{each.text}." != status),
+        cited=build_cited_lines(list_model_citations(newest)),
     )

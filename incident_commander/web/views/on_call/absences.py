@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 from incident_commander.core.base import Value
 from incident_commander.core.oncall.absence import Absence
-from incident_commander.oncall.duty.absences.decisions import Decision, Situation
+from incident_commander.oncall.duty.absences.decisions import AbsenceDecision, AbsenceSituation
 from incident_commander.oncall.duty.absences.requests import Actor
-from incident_commander.oncall.duty.absences.shifts import AbsentShift, limits_of, shifts_in
+from incident_commander.oncall.duty.absences.shifts import AbsentShift, describe_absence_limits, list_absence_shifts
 from incident_commander.oncall.duty.absences.stored import StoredAbsence
 
 MAX_LISTED = 100
@@ -36,20 +36,20 @@ class AbsenceList(Value):
     next_offset: int | None = None
 
 
-def absence_list(situation: Situation, reader: Actor, part: slice) -> AbsenceList:
+def build_absence_list(situation: AbsenceSituation, reader: Actor, part: slice) -> AbsenceList:
     """Return a part of the current and future absences."""
     current = sorted(situation.current, key=lambda each: each.starts_at)
-    listed = tuple(absence_overview(situation, each, reader) for each in current[part])
+    listed = tuple(build_absence_overview(situation, each, reader) for each in current[part])
     return AbsenceList(absences=listed, next_offset=part.stop if part.stop < len(current) else None)
 
 
-def absence_overview(situation: Situation, absence: StoredAbsence, reader: Actor) -> AbsenceOverview:
+def build_absence_overview(situation: AbsenceSituation, absence: StoredAbsence, reader: Actor) -> AbsenceOverview:
     """Return an absence as the reader may see it."""
-    shifts = shifts_in(situation.on_call, absence, situation.now)
-    return _overview(absence, reader, shifts, limits_of(situation.routing, absence, situation.now))
+    shifts = list_absence_shifts(situation.on_call, absence, situation.now)
+    return _overview(absence, reader, shifts, describe_absence_limits(situation.routing, absence, situation.now))
 
 
-def decided_overview(decision: Decision, reader: Actor) -> AbsenceOverview:
+def build_decided_absence_overview(decision: AbsenceDecision, reader: Actor) -> AbsenceOverview:
     """Return the result of a change to an absence."""
     return _overview(decision.absence, reader, decision.shifts, decision.warnings)
 

@@ -4,12 +4,12 @@ from collections.abc import Mapping
 from typing import Literal
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.messages import as_sentence
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.messages import format_as_sentence
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.oncall.channels.addresses import Method
-from incident_commander.oncall.personal.connecting import provider_templates
+from incident_commander.oncall.personal.connecting import select_provider_templates
 from incident_commander.oncall.personal.providers import METHODS, MailServer, Provider, TwilioSender
-from incident_commander.oncall.personal.templates import Template, senders_of
+from incident_commander.oncall.personal.templates import ChannelTemplate, select_paging_templates
 from incident_commander.oncall.phone_health import NO_FAILURES, PhoneFailures
 from incident_commander.oncall.routes.directory import Directory, PagedAddress, Recipient
 from incident_commander.oncall.template_failures import TemplateFailure
@@ -51,21 +51,21 @@ class ProviderRow(Value):
     settings: dict[str, str]
 
 
-def address_rows(
+def build_address_rows(
     recipient: Recipient, tested: TestedAddresses, phones: PhoneFailures = NO_FAILURES, *, is_admin: bool
 ) -> list[AddressRow]:
     """Return a person's addresses in the order in which they are paged, with the result of their last test page."""
     return [_address_row(paged, tested, phones, is_admin=is_admin) for paged in recipient.distinct_addresses]
 
 
-def provider_rows(
-    templates: Mapping[str, Template], directory: Directory, failures: Mapping[str, TemplateFailure]
+def build_provider_rows(
+    templates: Mapping[str, ChannelTemplate], directory: Directory, failures: Mapping[str, TemplateFailure]
 ) -> list[ProviderRow]:
     """Return Twilio and the mail server, for admins."""
     missing = {method for each in directory.named.values() for method in each.unconnected}
     rows = []
     for provider, methods in METHODS.items():
-        by_method = provider_templates(templates, provider)
+        by_method = select_provider_templates(templates, provider)
         own, problem = next(iter(by_method.values()), None), _last_failure(by_method, failures)
         settings = _twilio_settings(own) if provider == "twilio" else _mail_settings(own)
         sender = settings.get("number") or settings.get("sender")
@@ -95,7 +95,7 @@ def _address_row(paged: PagedAddress, tested: TestedAddresses, phones: PhoneFail
         return AddressRow(label=label, status="Not connected", state="skipped")
     test, failure = tested.last_test(paged.address), phones.get(paged.channel)
     if failure and not (test and test.reason == failure.reason):
-        return AddressRow(label=label, status=as_sentence(failure.reason), state="failed")
+        return AddressRow(label=label, status=format_as_sentence(failure.reason), state="failed")
     if test is None:
         return AddressRow(label=label, status="Never tested", state="never")
     if test.is_delivered:
@@ -104,29 +104,29 @@ def _address_row(paged: PagedAddress, tested: TestedAddresses, phones: PhoneFail
     return AddressRow(label=label, status=_RESULTS[test.state].format(reason=reason), state=test.state)
 
 
-def _last_failure(templates: Mapping[Method, Template], failures: Mapping[str, TemplateFailure]) -> str:
+def _last_failure(templates: Mapping[Method, ChannelTemplate], failures: Mapping[str, TemplateFailure]) -> str:
     failed = {method: failures[each.name] for method, each in templates.items() if each.name in failures}
     if not failed:
         return ""
     method, last = max(failed.items(), key=lambda each: each[1].at)
-    return f"The last {METHOD_LABELS[method].lower()} failed on {local_time(last.at, '%d %b at %H:%M')}: {last.reason}."
+    return f"The last {METHOD_LABELS[method].lower()} failed on {format_local_time(last.at, '%d %b at %H:%M')}: {last.reason}."
 
 
-def _twilio_settings(template: Template | None) -> dict[str, str]:
+def _twilio_settings(template: ChannelTemplate | None) -> dict[str, str]:
     account = TwilioSender.of(template) if template else TwilioSender()
     return {"sid": account.sid, "token": "", "number": account.number}
 
 
-def _mail_settings(template: Template | None) -> dict[str, str]:
+def _mail_settings(template: ChannelTemplate | None) -> dict[str, str]:
     server = MailServer.of(template) if template else MailServer()
     shown = ("host", "port", "encryption", "user", "sender")
     return {name: getattr(server, name) for name in shown} | {"password": ""}
 
 
-def _other_templates(templates: Mapping[str, Template], provider: Provider) -> list[str]:
+def _other_templates(templates: Mapping[str, ChannelTemplate], provider: Provider) -> list[str]:
     """Return a sentence for each of a provider's methods that a template for another service handles."""
     return [
         f"{METHOD_LABELS[method]}s use the channel template {template.name}."
-        for method, template in senders_of(templates.values()).items()
+        for method, template in select_paging_templates(templates.values()).items()
         if method in METHODS[provider] and not template.has_form
     ]

@@ -19,7 +19,7 @@ _LOOK_BACK_DAYS = (8, 64, 512, 4096, 32768)
 """How far back to look for the start of a running shift. Each step is tried only if the one before it is too short."""
 
 
-def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> bytes:
+def export_shift_calendar(on_call: OnCall, schedule: str, person: str, now: datetime) -> bytes:
     """Return the shifts with their overrides, in UTC. If `schedule` or `person` is empty, that filter is ignored."""
     calendar = icalendar.Calendar()
     calendar.add("VERSION", "2.0")

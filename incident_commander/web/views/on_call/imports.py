@@ -4,16 +4,16 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 
 from incident_commander.alerts.opsgenie.alerts import INTEGRATION
-from incident_commander.alerts.opsgenie.definitions import Definition, definition_of
-from incident_commander.alerts.opsgenie.imported_heartbeats import heartbeats_by_name, imported_heartbeats
+from incident_commander.alerts.opsgenie.definitions import Definition, read_heartbeat_definition
+from incident_commander.alerts.opsgenie.imported_heartbeats import load_heartbeats_by_name, load_imported_heartbeats
 from incident_commander.core.base import Value
 from incident_commander.core.store import Database, Heartbeat
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.reader_zone import local_time
-from incident_commander.core.texts.wording import counted
-from incident_commander.oncall.importing.conversion.heartbeats import ping_path
-from incident_commander.oncall.importing.report import FindingGroup, Report
-from incident_commander.oncall.importing.stored import last_import
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.core.texts.wording import format_count
+from incident_commander.oncall.importing.conversion.heartbeats import build_heartbeat_ping_path
+from incident_commander.oncall.importing.report import FindingGroup, ImportReport
+from incident_commander.oncall.importing.stored import read_last_import
 
 MAX_LISTED = 100
 """How many differences, warnings, changes to confirm or heartbeats the page lists."""
@@ -33,7 +33,7 @@ class ProblemRow(Value):
     text: str
 
 
-class GroupRow(Value):
+class FindingGroupRow(Value):
     """Similar findings.
 
     Attributes:
@@ -47,7 +47,7 @@ class GroupRow(Value):
     advice: str
 
 
-class ReportView(Value):
+class ImportReportView(Value):
     """The part of a report that the page shows. `tool` is empty if the change is not an import."""
 
     tool: str = ""
@@ -57,13 +57,13 @@ class ReportView(Value):
     is_proven: bool = False
     differences: list[str] = []
     not_compared: list[str] = []
-    urgent: list[GroupRow] = []
-    other: list[GroupRow] = []
+    urgent: list[FindingGroupRow] = []
+    other: list[FindingGroupRow] = []
     other_title: str = ""
     unlisted: str = ""
 
 
-class HeartbeatRow(Value):
+class ImportedHeartbeatRow(Value):
     """An imported heartbeat. `fingerprint` is empty unless it has been pinged and can be resumed."""
 
     name: str
@@ -78,44 +78,44 @@ class LastImportView(Value):
 
     summary: str = ""
     proof: str = ""
-    heartbeats: list[HeartbeatRow] = []
+    heartbeats: list[ImportedHeartbeatRow] = []
     heartbeats_note: str = ""
 
 
-def report_view(report: Report) -> ReportView:
+def build_import_report_view(report: ImportReport) -> ImportReportView:
     """Return a report with at most a few hundred lines, however large the organisation is."""
     unlisted = sum(max(0, len(groups) - MAX_GROUPS) for groups in (report.urgent, report.other))
-    return ReportView(
+    return ImportReportView(
         tool=report.tool,
         counts=[CountRow(heading=heading, number=f"{number:,}") for heading, number in report.counts.items()],
         is_unchanged=not report.changes,
         verdict=report.proof.verdict,
         is_proven=report.proof.is_complete,
-        differences=shortened(report.proof.differences),
-        not_compared=shortened(report.proof.not_compared),
+        differences=truncate_sentence_list(report.proof.differences),
+        not_compared=truncate_sentence_list(report.proof.not_compared),
         urgent=_group_rows(report.urgent),
         other=_group_rows(report.other),
         other_title=f"Other findings ({len(report.other):,})",
-        unlisted=f"The full report has {counted(unlisted, 'more group')} of findings." if unlisted else "",
+        unlisted=f"The full report has {format_count(unlisted, 'more group')} of findings." if unlisted else "",
     )
 
 
-def shortened(sentences: Sequence[str]) -> list[str]:
+def truncate_sentence_list(sentences: Sequence[str]) -> list[str]:
     """Return the first sentences, and one that counts the rest."""
     return [*map(_cut, sentences[:MAX_LISTED]), *filter(None, [_more(len(sentences) - MAX_LISTED)])]
 
 
-async def last_import_view(database: Database) -> LastImportView:
+async def build_last_import_view(database: Database) -> LastImportView:
     """Return the last import, with the heartbeats that can be resumed first and the active ones last."""
     async with database.read() as unit:
-        if (last := await last_import(unit)) is None:
+        if (last := await read_last_import(unit)) is None:
             return LastImportView()
-        imported = await imported_heartbeats(unit)
-        pinged = await heartbeats_by_name(unit) if imported else {}
+        imported = await load_imported_heartbeats(unit)
+        pinged = await load_heartbeats_by_name(unit) if imported else {}
     rows = [row for name, each in imported.items() for row in _heartbeat_rows(each.definition, pinged.get(name, ()))]
     rows.sort(key=lambda row: (row.is_active, not row.fingerprint, row.name))
     paused = len(imported.keys() - {row.name for row in rows if row.is_active})
-    note = f"{counted(paused, 'heartbeat')} {'is' if paused == 1 else 'are'} paused, and cannot page anybody."
+    note = f"{format_count(paused, 'heartbeat')} {'is' if paused == 1 else 'are'} paused, and cannot page anybody."
     return LastImportView(
         summary=f"{last.by} imported from {last.tool} on {_time(last.at)}.",
         proof=last.proof,
@@ -124,24 +124,24 @@ async def last_import_view(database: Database) -> LastImportView:
     )
 
 
-def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterator[HeartbeatRow]:
+def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterator[ImportedHeartbeatRow]:
     name = imported.name
     if not pinged:
-        yield HeartbeatRow(name=name, status=f"Waiting for its first ping at {ping_path(name)}")
+        yield ImportedHeartbeatRow(name=name, status=f"Waiting for its first ping at {build_heartbeat_ping_path(name)}")
     for heartbeat in pinged:
-        own = definition_of(heartbeat) or imported
+        own = read_heartbeat_definition(heartbeat) or imported
         key = f"Its API key's hash begins with {heartbeat.alert.annotations[INTEGRATION].split()[-1]}."
         if own.enabled:
             state = "Its pings have stopped." if heartbeat.missing else "Active."
-            yield HeartbeatRow(name=name, status=f"{state} {key}", is_active=True)
+            yield ImportedHeartbeatRow(name=name, status=f"{state} {key}", is_active=True)
             continue
         ping = f" Last ping on {_time(heartbeat.last_at)}." if heartbeat.received else ""
         minutes = str(own.period // timedelta(minutes=1)) if own.period else ""
         fingerprint = heartbeat.alert.fingerprint
-        yield HeartbeatRow(name=name, status=f"Paused.{ping} {key}", fingerprint=fingerprint, minutes=minutes)
+        yield ImportedHeartbeatRow(name=name, status=f"Paused.{ping} {key}", fingerprint=fingerprint, minutes=minutes)
 
 
-def _group_rows(groups: Sequence[FindingGroup]) -> list[GroupRow]:
+def _group_rows(groups: Sequence[FindingGroup]) -> list[FindingGroupRow]:
     rows = []
     previous_title = ""
     for group in groups[:MAX_GROUPS]:
@@ -150,13 +150,13 @@ def _group_rows(groups: Sequence[FindingGroup]) -> list[GroupRow]:
     return rows
 
 
-def _group_row(group: FindingGroup, title: str) -> GroupRow:
+def _group_row(group: FindingGroup, title: str) -> FindingGroupRow:
     problems = [
-        ProblemRow(subjects=_cut(some_of(each.subjects, MAX_PROBLEMS)), text=_cut(each.text))
+        ProblemRow(subjects=_cut(format_shortened_list(each.subjects, MAX_PROBLEMS)), text=_cut(each.text))
         for each in group.problems[:MAX_PROBLEMS]
     ]
     more = _more(len(group.problems) - MAX_PROBLEMS)
-    return GroupRow(title=title, problems=problems, more=more, advice=group.advice)
+    return FindingGroupRow(title=title, problems=problems, more=more, advice=group.advice)
 
 
 def _more(number: int) -> str:
@@ -168,4 +168,4 @@ def _cut(text: str) -> str:
 
 
 def _time(moment: datetime) -> str:
-    return local_time(moment, "%d %b %H:%M")
+    return format_local_time(moment, "%d %b %H:%M")

@@ -32,7 +32,7 @@ MIN_SEARCHABLE = 6
 
 
 @dataclass(frozen=True, slots=True)
-class Listing:
+class OnCallListing:
     """A tab, the words that its entries must contain, and a page. The other tabs list their first page."""
 
     tab: str = "schedules"
@@ -40,7 +40,7 @@ class Listing:
     page: int = 1
 
     @classmethod
-    def of(cls, query: Mapping[str, str], file: RoutingFile | None) -> "Listing":
+    def of(cls, query: Mapping[str, str], file: RoutingFile | None) -> "OnCallListing":
         """Return the listing that a URL's query asks for, or the nearest one that exists."""
         tab = query["tab"] if query.get("tab") in SECTIONS else "schedules"
         first = cls(tab, query.get("q", "").strip()[:MAX_SEARCH_CHARACTERS])

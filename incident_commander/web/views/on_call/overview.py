@@ -10,25 +10,25 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.event import INSTALLATION, EventKind
 from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database
-from incident_commander.core.texts.messages import as_sentence
-from incident_commander.incidents.event_text import event_text
-from incident_commander.oncall.duty.backups import missing_backups
-from incident_commander.oncall.duty.outlook import Outlook, snapshot
+from incident_commander.core.texts.messages import format_as_sentence
+from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.oncall.duty.backups import describe_missing_backups
+from incident_commander.oncall.duty.outlook import OnCallOutlook, copy_routing
 from incident_commander.oncall.duty.roster import WEEK, OnCall
-from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, subscription_keys
-from incident_commander.oncall.duty.threads import computed
+from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, load_subscription_keys
+from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.phone_health import describe_failures
 from incident_commander.oncall.routes.doubtful_numbers import describe_doubtful_numbers
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.oncall.routes.unconnected import unconnected_warning
+from incident_commander.oncall.routes.unconnected import check_unconnected_addresses
 from incident_commander.oncall.schedules.model import Schedule
 from incident_commander.oncall.schedules.shifts import AHEAD
 from incident_commander.oncall.service import Notifications
 
-from .listing import Listing, Section
+from .listing import OnCallListing, Section
 
 SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"
-MOST_CHANGES = 10
+MAX_CHANGES = 10
 MAX_LISTED = 1000
 """How many schedules, people and shared channels one overview lists, of each."""
 TWO_WEEKS = timedelta(days=14)
@@ -147,12 +147,12 @@ class OnCallOverview(Value):
     next_offset: int | None = Field(default=None, exclude_if=lambda offset: offset is None)
 
 
-async def overview(
+async def build_on_call_overview(
     database: Database,
     notifications: Notifications,
     server: str,
     now: datetime,
-    part: slice | Listing = slice(0, MAX_LISTED),
+    part: slice | OnCallListing = slice(0, MAX_LISTED),
 ) -> OnCallOverview:
     """Return the on-call overview as of `now`.
 
@@ -164,19 +164,24 @@ async def overview(
     found = OnCallOverview(routes_problem=notifications.routes_problem, routes_difference=difference)
     if notifications.routing.file is None:
         return found
-    keys = await subscription_keys(database)
+    keys = await load_subscription_keys(database)
     async with database.read() as unit:
-        events = await unit.ledger.newest_of(INSTALLATION, _CHANGES, MOST_CHANGES)
+        events = await unit.ledger.newest_of(INSTALLATION, _CHANGES, MAX_CHANGES)
         failures = describe_failures(await notifications.phone_health.read_failures(unit))
-    texts = ((event, event_text(event)) for event in sorted(events, key=lambda event: -event.sequence))
+    texts = ((event, describe_ledger_event(event)) for event in sorted(events, key=lambda event: -event.sequence))
     changes = tuple(OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts)
-    found = found.updated({"changes": changes, "phone_warnings": tuple(map(as_sentence, failures))})
-    routing = snapshot(notifications.routing)
-    return await computed(lambda: _with_routes(found, routing, keys, server, now, part), for_viewer=True)
+    found = found.updated({"changes": changes, "phone_warnings": tuple(map(format_as_sentence, failures))})
+    routing = copy_routing(notifications.routing)
+    return await compute_in_thread(lambda: _with_routes(found, routing, keys, server, now, part), for_viewer=True)
 
 
 def _with_routes(
-    found: OnCallOverview, routing: Routing, keys: SubscriptionKeys, server: str, now: datetime, part: slice | Listing
+    found: OnCallOverview,
+    routing: Routing,
+    keys: SubscriptionKeys,
+    server: str,
+    now: datetime,
+    part: slice | OnCallListing,
 ) -> OnCallOverview:
     def url(schedule: str = "", person: str = "") -> str:
         named = {"schedule": schedule} if schedule else {"person": person}
@@ -187,7 +192,7 @@ def _with_routes(
         return OnCallOverview()
 
     def shown(section: Section) -> list[str]:
-        return part.shown(file, section) if isinstance(part, Listing) else list(getattr(file, section))[part]
+        return part.shown(file, section) if isinstance(part, OnCallListing) else list(getattr(file, section))[part]
 
     longest = max(len(file.schedules), len(file.people), len(file.channels), len(file.teams))
     listed = {
@@ -195,7 +200,7 @@ def _with_routes(
         "has_routes": True,
         "routes_warnings": file.warnings,
         "unreachable": routing.unreachable(now),
-        "unconnected": unconnected_warning(routing.directory),
+        "unconnected": check_unconnected_addresses(routing.directory),
         "phone_warnings": tuple(filter(None, (*found.phone_warnings, describe_doubtful_numbers(routing.directory)))),
         "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in shown("schedules")),
         "people": tuple(
@@ -203,7 +208,9 @@ def _with_routes(
         ),
         "channels": tuple(_recipient(routing, name, "") for name in shown("channels")),
         "teams": tuple(TeamOverview(name=name, members=file.teams[name].members) for name in shown("teams")),
-        "missing_backups": tuple(missing_backups(Outlook(routing, now, now, now + WEEK), set(shown("schedules")))),
+        "missing_backups": tuple(
+            describe_missing_backups(OnCallOutlook(routing, now, now, now + WEEK), set(shown("schedules")))
+        ),
         "next_offset": part.stop if isinstance(part, slice) and part.stop < longest else None,
     }
     return found.updated(listed)
@@ -246,11 +253,11 @@ def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
 
 def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:
     channels = (channel for contact in routing.named[name].contacts for channel in contact.channels)
-    services = tuple(service_of(channel.removeprefix(f"{name}: ")) for channel in channels)
+    services = tuple(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
     return RecipientOverview(name=name, services=services, calendar_url=calendar_url)
 
 
-def service_of(channel: str) -> str:
+def parse_channel_service(channel: str) -> str:
     """Return the service name of a channel, such as `ntfy` for `ntfy://ntfy.example.com`."""
     template, is_personal, _ = channel.partition(" (personal)")
     return template if is_personal else channel.partition("://")[0].partition(" ")[0]

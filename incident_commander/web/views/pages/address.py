@@ -41,7 +41,7 @@ OF_PERIOD = ("results", "report")
 """The tabs of the Automation page that show a reporting period."""
 MORE_RISKS = ("20", "100")
 """The numbers of risks that a viewer can ask for."""
-LONGEST = 200
+MAX_PARAMETER_LENGTH = 200
 MAX_LISTED_ITEMS = 24
 """The number of added metrics, and that of open rows, that an address of the Investigate tab holds."""
 _EXPANDABLE = ("alerts", "changes", "metrics", "logs", "facts", "services")
@@ -60,7 +60,7 @@ _CHOICES = {
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class PageAddress:
     """A page and its parameters. Viewers with equal addresses see the same content.
 
     Attributes:
@@ -122,7 +122,7 @@ class Address:
         return PATHS[self.page] + (f"?{urlencode(self.parameters)}" if self.parameters else "")
 
 
-def incident_href(incident: str, tab: str = "") -> str:
+def build_incident_href(incident: str, tab: str = "") -> str:
     return INCIDENTS + quote(_printable(incident), safe="") + (f"?tab={tab}" if tab else "")
 
 
@@ -169,4 +169,4 @@ def _period(tab: str, query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
 
 
 def _printable(written: str) -> str:
-    return " ".join("".join(each if each.isprintable() else " " for each in written[:LONGEST]).split())
+    return " ".join("".join(each if each.isprintable() else " " for each in written[:MAX_PARAMETER_LENGTH]).split())

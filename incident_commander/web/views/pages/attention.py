@@ -2,10 +2,10 @@
 
 from incident_commander.core.base import Value
 from incident_commander.core.store import Unit
-from incident_commander.core.store.repositories.incident_list import Moment
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 
 from ..local_times import Verbatim
-from .address import incident_href, is_within
+from .address import build_incident_href, is_within
 
 _LOOKED_THROUGH = 10
 
@@ -18,7 +18,7 @@ class News(Value):
     href: str = ""
 
 
-async def newest_news(unit: Unit, moment: Moment, within: tuple[str, ...] | None = None) -> News:
+async def find_newest_announcement(unit: Unit, moment: ListingMoment, within: tuple[str, ...] | None = None) -> News:
     """Return the most recent announcement that still needs a person's attention."""
     events = (
         *await unit.ledger.recent("incident.opened", _LOOKED_THROUGH),
@@ -35,6 +35,6 @@ async def newest_news(unit: Unit, moment: Moment, within: tuple[str, ...] | None
             what = "Approval needed" if asks else f"New {incident.severity} incident"
             where = " in practice" if incident.traits.simulated else ""
             return News(
-                sequence=event.sequence, text=f"{what}{where}: {incident.title}", href=incident_href(incident.id)
+                sequence=event.sequence, text=f"{what}{where}: {incident.title}", href=build_incident_href(incident.id)
             )
     return News()

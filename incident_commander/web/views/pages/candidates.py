@@ -3,27 +3,27 @@
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from incident_commander.alerts.grouping.start import Onset, common_start
+from incident_commander.alerts.grouping.start import Onset, compute_incident_start
 from incident_commander.core.alert import is_worse
 from incident_commander.core.base import Fingerprint, IncidentId, Value
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import GROUPS, Filters
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import some_of
-from incident_commander.incidents.people.permission import incident_named
-from incident_commander.oncall.silences import moment
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.incidents.people.permission import parse_incident_reference
+from incident_commander.oncall.silences import read_silences_at
 
-from ..incident.alerts import day_and_time
+from ..incident.alerts import format_day_and_time
 from ..local_times import Verbatim
 
-MOST_SHOWN = 8
+MAX_SHOWN_CANDIDATES = 8
 _READ = 50
 """How many incidents of each group are ranked."""
 _CLOSE = timedelta(hours=1)
 
 
-class Candidate(Value):
+class IncidentCandidate(Value):
     """An incident in the picker.
 
     `why` explains why it is suggested, and `preview` describes the effect of choosing it.
@@ -37,9 +37,9 @@ class Candidate(Value):
     preview: str
 
 
-async def candidates(
+async def find_target_incidents(
     unit: Unit, own: Incident, search: str, alert: str, within: tuple[str, ...] | None, now: datetime
-) -> list[Candidate]:
+) -> list[IncidentCandidate]:
     """Return the other real incidents that can be chosen, with the most likely choice first.
 
     Incidents that have ended are included only in search results, and only for a merge.
@@ -50,8 +50,10 @@ async def candidates(
             into `own`.
         within: The services whose incidents the viewer may change; None for all.
     """
-    filters = Filters(text=incident_named(search) if "/incidents/" in search else search.strip(), within=within)
-    found, when = dict[IncidentId, Incident](), await moment(unit, now)
+    filters = Filters(
+        text=parse_incident_reference(search) if "/incidents/" in search else search.strip(), within=within
+    )
+    found, when = dict[IncidentId, Incident](), await read_silences_at(unit, now)
     for wanted in (filters, *(replace(filters, service=service) for service in own.services[:3])):
         for group in GROUPS:
             if group != "over" or (filters.text and not alert):
@@ -72,7 +74,7 @@ async def candidates(
         (Onset(each.alert.starts_at, each.alert.severity) for each in stored if each.incident_id == own.id), None
     )
     return [
-        Candidate(
+        IncidentCandidate(
             id=each.id,
             title=each.title,
             severity=each.severity,
@@ -80,16 +82,16 @@ async def candidates(
             why=", ".join(_ties(own, each)).capitalize(),
             preview=_changes(each, moved, "that", now) if moved else _merge(own, each, counts[each.id].total, now),
         )
-        for each in ranked[:MOST_SHOWN]
+        for each in ranked[:MAX_SHOWN_CANDIDATES]
     ]
 
 
 def _details(incident: Incident, alerts: int) -> tuple[str, ...]:
     return (
-        some_of(incident.services, 2),
+        format_shortened_list(incident.services, 2),
         incident.environment or "",
-        text.counted(alerts, "alert"),
-        f"started {day_and_time(incident.began_at)}",
+        text.format_count(alerts, "alert"),
+        f"started {format_day_and_time(incident.began_at)}",
         "ended" if incident.ended_at else "",
     )
 
@@ -109,7 +111,7 @@ def _merge(own: Incident, other: Incident, alerts: int, now: datetime) -> str:
     moves = "alert moves" if alerts == 1 else f"{alerts:,} alerts move"
     said = f"Its {moves} here." if other.ended_at else f"That incident is closed, and its {moves} here."
     said += f" {_changes(own, Onset(other.began_at, other.severity), 'this', now)}"
-    start = common_start(Onset(each.began_at, each.severity) for each in (own, other))
+    start = compute_incident_start(Onset(each.began_at, each.severity) for each in (own, other))
     if start > min(own.began_at, other.began_at):
         said += (
             " If older, less severe alerts are still firing after the outage ends, they move to a separate incident."
@@ -119,13 +121,13 @@ def _merge(own: Incident, other: Incident, alerts: int, now: datetime) -> str:
 
 def _changes(incident: Incident, joining: Onset, which: str, now: datetime) -> str:
     """Describe how a merge or a move would change the start time and severity of the receiving incident."""
-    start = common_start((joining, Onset(incident.began_at, incident.severity)))
-    said = f"The start of {which} incident stays at {day_and_time(start)}."
+    start = compute_incident_start((joining, Onset(incident.began_at, incident.severity)))
+    said = f"The start of {which} incident stays at {format_day_and_time(start)}."
     if start != incident.began_at:
         after, before = (
-            text.duration(max(60, (now - at).total_seconds() // 60 * 60)) for at in (start, incident.began_at)
+            text.format_duration(max(60, (now - at).total_seconds() // 60 * 60)) for at in (start, incident.began_at)
         )
-        said = f"The start of {which} incident changes to {day_and_time(start)}"
+        said = f"The start of {which} incident changes to {format_day_and_time(start)}"
         said += "." if after == before else f", so its duration becomes {after} instead of {before}."
     return (
         f"{said} Its severity rises to {joining.severity}." if is_worse(joining.severity, incident.severity) else said

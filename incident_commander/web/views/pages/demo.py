@@ -10,16 +10,16 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.stored_reasons import current_wording
-from incident_commander.core.texts.titles import capitalised_title, diagnosis_title
-from incident_commander.core.times import incident_times
-from incident_commander.demo.runs.demo import newest_demo
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.stored_reasons import update_stored_wording
+from incident_commander.core.texts.titles import format_capitalised_title, format_diagnosis_title
+from incident_commander.core.times import compute_incident_times
+from incident_commander.demo.runs.demo import find_newest_demo
 from incident_commander.incidents.collecting.snapshots import load_alerted
 
 from ..charts import ChartView, Tick
-from .address import incident_href
-from .incident.plots import plots
+from .address import build_incident_href
+from .incident.plots import draw_metric_plots
 
 SHOWN_FOR = timedelta(minutes=10)
 """How long a finished demo stays on /ops, measured from its start."""
@@ -40,7 +40,7 @@ class DemoStep(Value):
     state: Literal["done", "active", "pending"]
 
 
-class DemoView(Value):
+class RecentDemoView(Value):
     """The current or recent demo.
 
     `state` is empty if there is no demo. `href` is empty until the demo has an incident.
@@ -54,12 +54,14 @@ class DemoView(Value):
     sentence: str = ""
 
 
-async def demo_views(unit: Unit, now: datetime, within: tuple[str, ...] | None) -> tuple[DemoView, ChartView]:
+async def build_demo_views(
+    unit: Unit, now: datetime, within: tuple[str, ...] | None
+) -> tuple[RecentDemoView, ChartView]:
     """Return the panel and its plot. Both are empty for a viewer who may read only some services."""
-    demo = await newest_demo(unit) if within is None else None
+    demo = await find_newest_demo(unit) if within is None else None
     if demo is None or (not demo.is_running and (demo.incident is None or now - demo.run.started_at > SHOWN_FOR)):
-        return DemoView(), ChartView()
-    view = DemoView(state="running", run=demo.run.id)
+        return RecentDemoView(), ChartView()
+    view = RecentDemoView(state="running", run=demo.run.id)
     if (incident := demo.incident) is None:
         steps = tuple(DemoStep(label=label, state="pending") for label in STEPS)
         sentence = "A fault is being injected into the practice company, a simulated online shop."
@@ -69,7 +71,7 @@ async def demo_views(unit: Unit, now: datetime, within: tuple[str, ...] | None) 
         {
             "state": "running" if demo.is_running else "resolved" if incident.status == "resolved" else "ended",
             "title": incident.title,
-            "href": incident_href(incident.id),
+            "href": build_incident_href(incident.id),
             "steps": _steps(record),
             "sentence": _sentence(record),
         }
@@ -93,15 +95,15 @@ def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
 
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
-    diagnosed = _diagnosed(record.diagnosis or Diagnosis(verdict="inconclusive"))
+    diagnosed = _describe_diagnosis(record.diagnosis or Diagnosis(verdict="inconclusive"))
     fix = text.plan_text(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
-            return f"The demo ended without a fix: {current_wording(record.status_reason).removesuffix('.')}."
-        recovered_at = incident_times(record).recovered_at
+            return f"The demo ended without a fix: {update_stored_wording(record.status_reason).removesuffix('.')}."
+        recovered_at = compute_incident_times(record).recovered_at
         if recovered_at is None or recovered_at <= incident.began_at:
             return f"The agents resolved the incident. {diagnosed}"
-        took = text.time_between(incident.began_at, recovered_at)
+        took = text.format_time_between(incident.began_at, recovered_at)
         return (
             f"The agents resolved the incident. The shop recovered {took} after the alert, in simulated time. "
             f"{diagnosed}"
@@ -125,16 +127,16 @@ def _sentence(record: IncidentRecord) -> str:
             return "The fix is in place. The verification agent is checking whether the services recover."
 
 
-def _diagnosed(diagnosis: Diagnosis) -> str:
+def _describe_diagnosis(diagnosis: Diagnosis) -> str:
     if diagnosis.cause:
-        return f"Root cause: {diagnosis_title(diagnosis)}."
-    return text.paragraph(f"{capitalised_title(diagnosis)}.", missing_data(diagnosis))
+        return f"Root cause: {format_diagnosis_title(diagnosis)}."
+    return text.join_sentences(f"{format_capitalised_title(diagnosis)}.", describe_missing_data(diagnosis))
 
 
 def _plot(record: IncidentRecord, trace: MetricTrace) -> ChartView:
     samples = int((record.began_at + _PLOTTED_AFTER_ALERT - trace.start).total_seconds() / trace.interval_seconds) + 1
     padded = trace.updated({"values": trace.values + (None,) * (samples - len(trace.values))})
-    drawn = plots(record, Snapshot(traces=(padded,)))
+    drawn = draw_metric_plots(record, Snapshot(traces=(padded,)))
     if not drawn:
         return ChartView()
     # Minutes since the alert: the simulated time of day is not the viewer's.

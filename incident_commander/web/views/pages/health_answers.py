@@ -7,35 +7,35 @@ from incident_commander.core.diagnosis.findings import Anomaly, ChangedMetric, D
 from incident_commander.core.llm.investigation import SuggestedCause
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import evidence_statement, place_text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import suggested_phrase, without_untrusted_name
-from incident_commander.core.texts.titles import diagnosis_title
-from incident_commander.core.texts.wording import one_line
-from incident_commander.diagnosis.call_graph import mentioned
-from incident_commander.diagnosis.vocabulary import word_set
-from incident_commander.oncall.incident_text import cause_lines
+from incident_commander.core.texts.diagnosis_texts import describe_failing_service, format_evidence_sentence
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import format_suggested_cause_phrase, remove_untrusted_name
+from incident_commander.core.texts.titles import format_diagnosis_title
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
+from incident_commander.diagnosis.vocabulary import build_word_set
+from incident_commander.oncall.incident_text import format_cause_lines
 
 from ..model.suggestions import is_cause_settled
 from .incident.data import IncidentData
 
-MOST_SERVICES = 5
+MAX_SERVICES = 5
 _ABOUT_HEALTH = re.compile(
     r"\b(ok|okay|fine|good|(un)?healthy|health|up|down|alright|working|affected|impacted|involved|status|state|doing"
     r"|problems?|issues?|wrong|broken|slow|overloaded|failing|cause|culprit|blame|fault|alive|(un)?reachable|normal"
     r"|(what|how) about|how(.?s| is| are)|(is|was|could) (it|this))\b"
 )
 _KINDS = {
-    "database": word_set(
+    "database": build_word_set(
         "database databases db dbs postgres postgresql pg mysql mariadb sql rds aurora mongo mongodb dynamodb"
     ),
-    "cache": word_set("cache caches redis valkey memcached elasticache"),
-    "queue": word_set("queue queues broker rabbitmq kafka sqs nats"),
+    "cache": build_word_set("cache caches redis valkey memcached elasticache"),
+    "queue": build_word_set("queue queues broker rabbitmq kafka sqs nats"),
 }
 """The keywords in service and alert names that identify each kind of service."""
 
 
-def health_answer(question: str, data: IncidentData) -> str:
+def answer_health_question(question: str, data: IncidentData) -> str:
     """Return the state of the services that a question asks about, by name or by kind.
 
     Return an empty string if the question does not ask about any service.
@@ -48,35 +48,37 @@ def health_answer(question: str, data: IncidentData) -> str:
         for kind, services in by_kind.items()
         if not services
     ]
-    services = services_in(question, data)
+    services = find_mentioned_services(question, data)
     if not services:
         return " ".join(("This is not known.", *unknown)) if unknown else ""
     found = data.record.diagnosis
     at_fault = found and (found.cause or found.place)
     states = {service: _state_of(service, data) for service in services}
     ordered = sorted(services, key=lambda each: (not at_fault or each != at_fault.service, not states[each]))
-    shown, left_out = ordered[:MOST_SERVICES], len(ordered) - MOST_SERVICES
+    shown, left_out = ordered[:MAX_SERVICES], len(ordered) - MAX_SERVICES
     quiet = [service for service in shown if not states[service]]
     parts = [*(states[service] for service in shown), *_without_findings(quiet, data), *unknown]
     if left_out > 0:
-        parts.append(f"This answer leaves out {text.counted(left_out, 'more service')}. Ask about one by its name.")
-    if corrected := correction(data.record):
+        parts.append(
+            f"This answer leaves out {text.format_count(left_out, 'more service')}. Ask about one by its name."
+        )
+    if corrected := describe_corrected_cause(data.record):
         parts.insert(0, corrected)
     elif (opinion := data.record.model_opinion) and opinion.leads:
-        parts += cause_lines(data.record, opinion)
+        parts += format_cause_lines(data.record, opinion)
     elif found and found.cause and found.cause.service not in services:
         parts.append(_cause(found, data))
-    parts += (suggestion_text(each) for each in open_suggestions(data.record) if each.service in services)
+    parts += (describe_suggested_cause(each) for each in open_suggestions(data.record) if each.service in services)
     return " ".join(filter(None, parts))
 
 
-def services_in(question: str, data: IncidentData) -> list[ServiceName]:
+def find_mentioned_services(question: str, data: IncidentData) -> list[ServiceName]:
     """Return the incident's services that a question mentions, by name or by a word such as "database"."""
     named, by_kind = _asked_about(question, data)
     return list(dict.fromkeys((*named, *(name for services in by_kind.values() for name in services))))
 
 
-def correction(record: IncidentRecord) -> str:
+def describe_corrected_cause(record: IncidentRecord) -> str:
     """Return the root cause that a person has stated in place of the diagnosis.
 
     Return an empty string if there is no such correction.
@@ -85,7 +87,7 @@ def correction(record: IncidentRecord) -> str:
         return ""
     if label.service is None:
         return f"According to {label.by}, nothing was wrong."
-    return f"According to {label.by}, the root cause is in {text.listed(label.services)}."
+    return f"According to {label.by}, the root cause is in {text.join_with_and(label.services)}."
 
 
 def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
@@ -93,13 +95,13 @@ def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
     standing = record.standing_investigation
     if standing is None or is_cause_settled(record):
         return ()
-    return tuple(without_untrusted_name(each) for each in standing.suggestions if not each.agrees)
+    return tuple(remove_untrusted_name(each) for each in standing.suggestions if not each.agrees)
 
 
-def suggestion_text(cause: SuggestedCause) -> str:
+def describe_suggested_cause(cause: SuggestedCause) -> str:
     """Describe a cause that the model suggested, and state that it is not confirmed."""
-    explanation = text.full_stop(one_line(cause.explanation, 300))
-    return f"Suggested by the model, and not confirmed: {suggested_phrase(cause)}. {explanation}".rstrip()
+    explanation = text.add_full_stop(format_as_one_line(cause.explanation, 300))
+    return f"Suggested by the model, and not confirmed: {format_suggested_cause_phrase(cause)}. {explanation}".rstrip()
 
 
 def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], dict[str, list[ServiceName]]]:
@@ -115,7 +117,7 @@ def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], 
     known.update(each.service for each in (record.diagnosis.side_notes if record.diagnosis else ()))
     known.update(record.label.services if record.label else ())
     services = [ServiceName(name) for name in sorted(known)]
-    named = [name for name in services if mentioned(asked, [ServiceName(name.lower())])]
+    named = [name for name in services if find_service_names_in_text(asked, [ServiceName(name.lower())])]
     words = _parts(asked).difference(*map(_parts, named))
     by_kind = {}
     for kind, names in _KINDS.items():
@@ -129,19 +131,21 @@ def _state_of(service: str, data: IncidentData) -> str:
     """Describe what is wrong with a service. Return an empty string if no problem is known."""
     record, found = data.record, data.record.diagnosis
     is_over = record.incident.ended_at is not None
-    if correction(record):
+    if describe_corrected_cause(record):
         if record.label and service in record.label.services:
             return f"{service} {'was' if is_over else 'is'} affected by this incident."
     elif found and found.cause and found.cause.service == service:
         return _cause(found, data)
     elif found and found.place and found.place.service == service:
-        return text.paragraph(f"{place_text(found.place, ended=is_over)}.", missing_data(found))
+        return text.join_sentences(
+            f"{describe_failing_service(found.place, ended=is_over)}.", describe_missing_data(found)
+        )
     firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
     if firing:
-        return f"{service} has {text.counted(firing, 'firing alert')}."
+        return f"{service} has {text.format_count(firing, 'firing alert')}."
     changed: tuple[Anomaly | ChangedMetric, ...] = (*record.anomalies, *(found.also_changed if found else ()))
-    if abnormal := dict.fromkeys(text.metric_text(each.metric) for each in changed if each.service == service):
-        return f"These metrics of {service} were abnormal: {text.listed(tuple(abnormal)[:3])}."
+    if abnormal := dict.fromkeys(text.format_metric_name(each.metric) for each in changed if each.service == service):
+        return f"These metrics of {service} were abnormal: {text.join_with_and(tuple(abnormal)[:3])}."
     if service in data.services:
         return f"{service} {'was' if is_over else 'is'} affected by this incident."
     notes = [each for each in found.side_notes if each.service == service] if found else []
@@ -151,8 +155,8 @@ def _state_of(service: str, data: IncidentData) -> str:
 def _cause(found: Diagnosis, data: IncidentData) -> str:
     cause, verb = found.hypotheses[0], "was" if data.record.incident.ended_at else "is"
     sure = "" if found.verdict == "confirmed" else " probably"
-    title = f"The root cause {verb}{sure} in {cause.service}: {diagnosis_title(found)}."
-    return text.paragraph(title, evidence_statement(found))
+    title = f"The root cause {verb}{sure} in {cause.service}: {format_diagnosis_title(found)}."
+    return text.join_sentences(title, format_evidence_sentence(found))
 
 
 def _without_findings(services: list[ServiceName], data: IncidentData) -> list[str]:
@@ -163,10 +167,12 @@ def _without_findings(services: list[ServiceName], data: IncidentData) -> list[s
     unread = [each for each in services if each not in normal]
     parts = []
     if normal:
-        parts.append(f"No effect was seen on {text.listed(normal)}. The investigation found no abnormal metric there.")
+        parts.append(
+            f"No effect was seen on {text.join_with_and(normal)}. The investigation found no abnormal metric there."
+        )
     if unread:
         parts.append(
-            f"The state of {text.listed(unread)} is not known. This incident has no related alert, but the metrics "
+            f"The state of {text.join_with_and(unread)} is not known. This incident has no related alert, but the metrics "
             "needed to rule out a problem are missing."
         )
     return parts

@@ -1,9 +1,9 @@
 """Tells a viewer what is hidden from them in real incidents."""
 
-from .address import Address
+from .address import PageAddress
 
 
-def describe_hidden(address: Address) -> str:
+def describe_hidden(address: PageAddress) -> str:
     """Return one sentence about what is hidden and how to see it, or an empty string if nothing is hidden."""
     if address.log_access is None:
         return ""

@@ -12,14 +12,37 @@ from incident_commander.core.base import Value
 from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
-from incident_commander.core.store.repositories.incident_list import GROUPS, Filters, Group, Moment, Responder, Sorting
-from incident_commander.core.texts.reader_zone import local, zone_name
-from incident_commander.core.times import START_KINDS, incident_times
+from incident_commander.core.store.repositories.incident_list import (
+    GROUPS,
+    Filters,
+    Group,
+    ListedResponder,
+    ListingMoment,
+    Sorting,
+)
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.core.times import START_KINDS, compute_incident_times
 
-from .address import PATHS, PERIODS, Address
-from .incident_row import ENDINGS, GROUP_NAMES, IncidentRow, incident_row, incident_rows, with_alerts
+from .address import PATHS, PERIODS, PageAddress
+from .incident_row import (
+    ENDINGS,
+    GROUP_NAMES,
+    IncidentSummaryRow,
+    add_alert_details,
+    build_incident_row,
+    build_incident_rows,
+)
 
-__all__ = ["ENDINGS", "GroupRow", "IncidentRow", "ListView", "Listed", "SectionRow", "incident_list", "incident_row"]
+__all__ = [
+    "ENDINGS",
+    "IncidentGroupRow",
+    "IncidentListContent",
+    "IncidentSummaryRow",
+    "ListView",
+    "SectionRow",
+    "build_incident_list",
+    "build_incident_row",
+]
 
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
 OF_CALM_GROUP = 4
@@ -40,7 +63,7 @@ _FILTERS = {
 }  # fmt: skip
 
 
-class GroupRow(Value):
+class IncidentGroupRow(Value):
     """A group with the number of its incidents that match the filters."""
 
     name: str
@@ -83,12 +106,12 @@ class ListView(Value):
     position: str = ""
 
 
-class Listed(NamedTuple):
+class IncidentListContent(NamedTuple):
     """Everything that the list shows."""
 
     view: ListView
-    groups: tuple[GroupRow, ...]
-    rows: tuple[IncidentRow, ...]
+    groups: tuple[IncidentGroupRow, ...]
+    rows: tuple[IncidentSummaryRow, ...]
     sections: tuple[SectionRow, ...]
 
 
@@ -97,7 +120,7 @@ class _Section:
     group: str
     label: str
     total: int
-    rows: list[IncidentRow]
+    rows: list[IncidentSummaryRow]
     href: str
 
     def split(self, size: int, total: int, label: str, other: str) -> tuple["_Section", "_Section"]:
@@ -111,12 +134,14 @@ class _Section:
             _Section(self.group, other, self.total - total, self.rows[size:], self.href),
         )
 
-    def leading(self, test: Callable[[IncidentRow], bool]) -> int:
+    def leading(self, test: Callable[[IncidentSummaryRow], bool]) -> int:
         """Count the consecutive rows at the start of the section that pass `test`."""
         return len(list(takewhile(test, self.rows)))
 
 
-async def incident_list(unit: Unit, address: Address, moment: Moment, responder: Responder | None = None) -> Listed:
+async def build_incident_list(
+    unit: Unit, address: PageAddress, moment: ListingMoment, responder: ListedResponder | None = None
+) -> IncidentListContent:
     """Return the first incidents of each group, or one page of a group if the address specifies a group.
 
     With a `responder`, only that person's incidents are listed.
@@ -134,8 +159,8 @@ async def incident_list(unit: Unit, address: Address, moment: Moment, responder:
             most = OF_CALM_GROUP if is_overview and group in ("low", "over") else size
             found[group] = await unit.incident_list.page(filters, moment, group, sorting, most, (page - 1) * size)
         label, href = GROUP_NAMES[group], address.changed(status=group).href
-        groups.append(GroupRow(name=group, label=label, total=counts[group], href=href))
-        rows = await incident_rows(
+        groups.append(IncidentGroupRow(name=group, label=label, total=counts[group], href=href))
+        rows = await build_incident_rows(
             unit, found[group], group, may_read_model=address.within is None, is_signed_in=address.is_signed_in
         )
         if is_overview and group in ("needs_you", "low"):
@@ -146,15 +171,15 @@ async def incident_list(unit: Unit, address: Address, moment: Moment, responder:
     if address.page == "list" and sorting == "urgent" and not only:
         sections[:2] = _urgent_first(*sections[:2])
         sections[-1:] = await _today_first(unit, filters, moment, sections[-1], found["over"])
-    return Listed(
+    return IncidentListContent(
         _view(address, page, pages),
         tuple(groups),
-        await with_alerts(unit, [row for section in sections for row in section.rows], filters.text),
+        await add_alert_details(unit, [row for section in sections for row in section.rows], filters.text),
         tuple(_heading(section) for section in sections if section.rows),
     )
 
 
-def _filters(address: Address, moment: Moment) -> Filters:
+def _filters(address: PageAddress, moment: ListingMoment) -> Filters:
     period = PERIODS.get(address.get("since"))
     return Filters(
         practice=address.page == "practice",
@@ -167,7 +192,7 @@ def _filters(address: Address, moment: Moment) -> Filters:
     )
 
 
-def _is_old_warning(row: IncidentRow, now: datetime) -> bool:
+def _is_old_warning(row: IncidentSummaryRow, now: datetime) -> bool:
     is_warning = row.severity not in URGENT and not row.asks
     return is_warning and row.since != "" and now - datetime.fromisoformat(row.since) > FOLDED_AFTER
 
@@ -182,7 +207,7 @@ def _urgent_first(needs_you: _Section, taken: _Section) -> tuple[_Section, ...]:
 
 
 async def _today_first(
-    unit: Unit, filters: Filters, moment: Moment, over: _Section, incidents: list[Incident]
+    unit: Unit, filters: Filters, moment: ListingMoment, over: _Section, incidents: list[Incident]
 ) -> tuple[_Section, ...]:
     midnight = moment.now.replace(hour=0, minute=0, second=0, microsecond=0)
     shown = total = sum(each.ended_at is not None and each.ended_at >= midnight for each in incidents)
@@ -191,7 +216,7 @@ async def _today_first(
     return over.split(shown, total, "Resolved today", "Resolved earlier")
 
 
-async def _practice(unit: Unit, filters: Filters, moment: Moment) -> _Section:
+async def _practice(unit: Unit, filters: Filters, moment: ListingMoment) -> _Section:
     found = await unit.incident_list.recent_practice(filters, moment.now - PRACTICE_LISTED_FOR, PRACTICE_ROWS)
     ended = [each.id for each, _ in found if each.ended_at]
     events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
@@ -199,12 +224,12 @@ async def _practice(unit: Unit, filters: Filters, moment: Moment) -> _Section:
     return _Section("practice", "Practice", len(found), list(map(_practice_row, records)), PATHS["practice"])
 
 
-def _practice_row(record: IncidentRecord) -> IncidentRow:
-    incident, started_at = record.incident, incident_times(record).started_at
-    clock = "simulated time" if incident.clock == "simulated" else zone_name(started_at)
+def _practice_row(record: IncidentRecord) -> IncidentSummaryRow:
+    incident, started_at = record.incident, compute_incident_times(record).started_at
+    clock = "simulated time" if incident.clock == "simulated" else format_zone_name(started_at)
     waiting: Group = "needs_you" if incident.status == "escalated" else "working"
-    row = incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else waiting)
-    return row.updated({"group": "practice", "when": f"Started {local(started_at):%H:%M} {clock}"})
+    row = build_incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else waiting)
+    return row.updated({"group": "practice", "when": f"Started {convert_to_reader_zone(started_at):%H:%M} {clock}"})
 
 
 def _heading(section: _Section) -> SectionRow:
@@ -213,7 +238,7 @@ def _heading(section: _Section) -> SectionRow:
     return SectionRow(group=section.group, label=section.label, total=section.total, shown=shown, href=href)
 
 
-def _view(address: Address, page: int, pages: int) -> ListView:
+def _view(address: PageAddress, page: int, pages: int) -> ListView:
     return ListView(
         filters={name: address.get(name) for name in ("q", "status", "mine", *_FILTERS)},
         applied=tuple(

@@ -11,17 +11,17 @@ from incident_commander.core.incident import Incident, Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import Group
-from incident_commander.core.store.repositories.model_opinions import readable_opinions
-from incident_commander.core.store.search.finding import is_label, search_words
-from incident_commander.core.store.search.words import folded, indexed, terms
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.model_texts import answer_line
-from incident_commander.core.texts.reader_zone import local_time
-from incident_commander.core.texts.titles import capitalised_title
-from incident_commander.core.times import START_KINDS, incident_times
-from incident_commander.incidents.impact.facts import ending_of
+from incident_commander.core.store.repositories.model_opinions import load_readable_opinions
+from incident_commander.core.store.search.finding import is_label, parse_search_words
+from incident_commander.core.store.search.words import build_index_text, build_search_terms, fold_case_and_accents
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.model_texts import format_answer_line
+from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.times import START_KINDS, compute_incident_times
+from incident_commander.incidents.impact.facts import classify_ending
 
-from ..local_times import Verbatim, local_text
+from ..local_times import Verbatim, localise_text_times
 
 GROUP_NAMES: dict[Group, str] = {
     "needs_you": "Needs you", "taken": "Acknowledged", "working": "Agents at work", "low": "Low severity",
@@ -33,11 +33,11 @@ _STEP_OF: dict[Stage | None, int] = {
     "detect": 1, "diagnose": 2, "predict": 2, "propose": 3, "deliberate": 3, "authorise": 3, "execute": 4, "verify": 5,
 }  # fmt: skip
 _READ: tuple[EventKind, ...] = ("incident.status_changed", *START_KINDS)
-_LONGEST_LINE, _BEFORE_MATCH = 120, 3
+_MAX_SUMMARY_LENGTH, _BEFORE_MATCH = 120, 3
 """The maximum number of characters in a row's summary, and the number of words shown before a search match."""
 
 
-class IncidentRow(Value):
+class IncidentSummaryRow(Value):
     """A summary of an incident: the problem, its start time, who is affected and who has acknowledged it.
 
     Attributes:
@@ -77,9 +77,9 @@ class IncidentRow(Value):
     folded: bool = False
 
 
-async def incident_rows(
+async def build_incident_rows(
     unit: Unit, incidents: Sequence[Incident], group: Group, *, may_read_model: bool = False, is_signed_in: bool = False
-) -> list[IncidentRow]:
+) -> list[IncidentSummaryRow]:
     """Return the rows for the given incidents, which all belong to one group.
 
     Args:
@@ -87,41 +87,41 @@ async def incident_rows(
     """
     ended = [each.id for each in incidents if each.ended_at]
     events = await unit.ledger.of_incidents(ended, _READ) if ended else ()
-    rows = [incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
+    rows = [build_incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
     real = (each for each in incidents if each.traits.followed_up and each.ended_at is None)
     diagnosed = [each.id for each in real if each.verdict in ("confirmed", "likely")]
     made = await unit.ledger.newest_of_each(diagnosed, "diagnosis.made") if diagnosed else ()
     diagnoses = {str(each.incident_id): Diagnosis.model_validate(each.payload) for each in made}
-    summaries = {key: _line(capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
-    opinions = await readable_opinions(unit, incidents, may_read_model=may_read_model, is_signed_in=is_signed_in)
-    summaries |= {key: answer_line(each) for key, each in opinions.items() if not each.is_replaced}
+    summaries = {key: _line(format_capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
+    opinions = await load_readable_opinions(unit, incidents, may_read_model=may_read_model, is_signed_in=is_signed_in)
+    summaries |= {key: format_answer_line(each) for key, each in opinions.items() if not each.is_replaced}
     return [
-        row.updated({"summary": local_text(summaries.get(row.id, ""), incident.began_at)})
+        row.updated({"summary": localise_text_times(summaries.get(row.id, ""), incident.began_at)})
         for row, incident in zip(rows, incidents, strict=True)
     ]
 
 
-def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentRow:
+def build_incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentSummaryRow:
     """Build an incident's row without the details from its alerts.
 
     For an ended incident, `events` must include the kinds in _READ.
     """
     record = IncidentRecord(incident, tuple(each for each in events if each.kind in _READ))
-    times, end = incident_times(record), record.latest("incident.status_changed")
-    merged = end is not None and ending_of(end.key, end.payload) == "merged"
+    times, end = compute_incident_times(record), record.latest("incident.status_changed")
+    merged = end is not None and classify_ending(end.key, end.payload) == "merged"
     lasted = f", lasted {times.duration.text}" if times.duration and not merged else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The practice company has its own calendar, whose dates would only confuse.
-    began = "Simulated" if incident.clock == "simulated" else local_time(times.started_at, "%d %b %H:%M")
-    return IncidentRow(
+    began = "Simulated" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
+    return IncidentSummaryRow(
         id=incident.id,
         title=incident.title,
         severity=incident.severity,
         group=group,
         state="Merged" if merged else _state(incident, group),
         asks=incident.status == "awaiting_approval",
-        services=some_of(incident.services, 4),
-        other_services=some_of([each for each in incident.services if each not in incident.title], 2),
+        services=format_shortened_list(incident.services, 4),
+        other_services=format_shortened_list([each for each in incident.services if each not in incident.title], 2),
         environment=incident.environment or "",
         taken_by=incident.taken_by,
         initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
@@ -132,7 +132,9 @@ def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ())
     )
 
 
-async def with_alerts(unit: Unit, rows: Sequence[IncidentRow], search: str) -> tuple[IncidentRow, ...]:
+async def add_alert_details(
+    unit: Unit, rows: Sequence[IncidentSummaryRow], search: str
+) -> tuple[IncidentSummaryRow, ...]:
     """Add alert details to the rows, and show where the search matched if that is not already visible."""
     ids = [IncidentId(row.id) for row in rows]
     counts, leading = await unit.alerts.counts(ids), await unit.alerts.leading(ids)
@@ -162,13 +164,13 @@ def _state(incident: Incident, group: Group) -> str:
             return GROUP_NAMES[group]
 
 
-async def _match(unit: Unit, row: IncidentRow, search: str) -> dict[str, str]:
+async def _match(unit: Unit, row: IncidentSummaryRow, search: str) -> dict[str, str]:
     """Return the row fields that show where the search matched, for words that are not in the title or the services."""
-    shown = folded(f"{row.title} {row.other_services}")
-    words = [word for word in search_words(search) if folded(word) not in shown]
+    shown = fold_case_and_accents(f"{row.title} {row.other_services}")
+    words = [word for word in parse_search_words(search) if fold_case_and_accents(word) not in shown]
     plain = [word for word in words if not is_label(word)]
     for name, value in (("ID", row.id), ("Acknowledged by", row.taken_by), ("Environment", row.environment)):
-        if plain and all(folded(word) in folded(value) for word in plain):
+        if plain and all(fold_case_and_accents(word) in fold_case_and_accents(value) for word in plain):
             return {"found_in": name, "summary": value}
     # If no single alert or note has all the words, show one that has any.
     for wanted in (plain, *([word] for word in plain if len(plain) > 1)) if plain else ():
@@ -188,8 +190,8 @@ def _annotations(alert: Alert) -> list[str]:
 
 
 def _has(said: str, word: str) -> bool:
-    words = f" {indexed([said])}"
-    return all(f" {term.word}" in words for term in terms(word))
+    words = f" {build_index_text([said])}"
+    return all(f" {term.word}" in words for term in build_search_terms(word))
 
 
 def _excerpt(said: str, words: Sequence[str]) -> str:
@@ -201,5 +203,5 @@ def _excerpt(said: str, words: Sequence[str]) -> str:
 
 
 def _line(said: str) -> str:
-    line = " ".join(said[: 4 * _LONGEST_LINE].split())
-    return line if len(line) <= _LONGEST_LINE else f"{line[: _LONGEST_LINE - 1]}…"
+    line = " ".join(said[: 4 * _MAX_SUMMARY_LENGTH].split())
+    return line if len(line) <= _MAX_SUMMARY_LENGTH else f"{line[: _MAX_SUMMARY_LENGTH - 1]}…"

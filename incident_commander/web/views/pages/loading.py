@@ -9,51 +9,57 @@ from cachetools import LRUCache
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.manual import Silence
-from incident_commander.core.privacy.log_access import LogAccess, current_log_access, limit_logs_to
+from incident_commander.core.privacy.log_access import LogAccess, get_current_log_access, limit_logs_to
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.repositories.incident_list import GROUPS, Filters
-from incident_commander.core.store.repositories.trial_mode import active_trial_mode
-from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.demo.replay.recording import UnreadableRecording
-from incident_commander.fixes.policy.kill_switch import kill_switch
+from incident_commander.fixes.policy.kill_switch import read_kill_switch
 from incident_commander.incidents.backtest.folder import UnknownBacktest
-from incident_commander.incidents.people.action_items import action_items
-from incident_commander.oncall.silenced import silence_warning
-from incident_commander.oncall.silences import moment, silences
+from incident_commander.incidents.people.action_items import list_action_items
+from incident_commander.oncall.silenced import check_legacy_silence
+from incident_commander.oncall.silences import list_silences, read_silences_at
 
-from ..ai import AiState, ai_view
-from ..backtest import backtest_views, shadow_view
-from ..board import AGENT_RUNS, agent_row
+from ..ai import AiState, build_ai_view
+from ..backtest import build_backtest_views, build_shadow_view
+from ..board import AGENT_RUNS, build_agent_statistics_row
 from ..dashboard.loading import Dashboard
-from ..dashboard.people import responder_of
-from ..incident.insights import insights_view
-from ..incident.learning import learning_view
-from ..investigate.clues import clue_rows
-from ..investigate.selection import Selection
-from ..investigate.tab import precedence
+from ..dashboard.people import find_viewer_responder
+from ..incident.insights import build_insights_view
+from ..incident.learning import build_learning_view
+from ..investigate.clues import build_clue_rows
+from ..investigate.selection import InvestigateSelection
+from ..investigate.tab import decide_tab_precedence
 from ..limited import Within, record_within
-from ..local_times import with_local_times
-from ..memory import memory_views
+from ..local_times import localise_view_times
+from ..memory import build_memory_views
 from ..operations import Operations
-from ..operator import approval_rows, fault_rows, kill_switch_view, quarantine_rows, trust_rows
+from ..operator import (
+    build_approval_rows,
+    build_fault_rows,
+    build_kill_switch_view,
+    build_quarantine_rows,
+    build_trust_rows,
+)
 from ..ops import OpsView, SilenceRow
-from ..real_actions import real_actions
+from ..real_actions import check_real_actions
 from ..recording.folder import RecordingsFolder
-from ..reports.postmortems import pins_of
+from ..reports.postmortems import load_visible_pins
 from ..reports.status.file import StatusFile
-from ..trial_mode import trial_mode_view
-from .address import BACKTEST, OF_PERIOD, RECORDING, Address, incident_href, is_within
-from .attention import News, newest_news
-from .demo import demo_views
+from ..trial_mode import build_trial_mode_view
+from .address import BACKTEST, OF_PERIOD, RECORDING, PageAddress, build_incident_href, is_within
+from .attention import News, find_newest_announcement
+from .demo import build_demo_views
 from .hidden import describe_hidden
 from .incident.data import IncidentData
-from .incident.page import top_view
-from .incident.postmortem import postmortem_view
-from .incident.responders import responders_view
-from .incident.tabs import selected_tab
-from .incident_list import incident_list
-from .incident_row import IncidentRow, incident_rows
-from .results import period_tab
+from .incident.page import build_incident_header
+from .incident.postmortem import build_postmortem_view
+from .incident.responders import build_responders_view
+from .incident.tabs import build_selected_tab
+from .incident_list import build_incident_list
+from .incident_row import IncidentSummaryRow, build_incident_rows
+from .results import load_period_tab
 from .risks import Risks
 
 _RECENT = 30
@@ -78,14 +84,14 @@ class Pages:
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """Return the data of the navigation bar, for viewers who may read the services in `within`."""
         async with self.operations.database.read() as unit:
-            trial = trial_mode_view(await active_trial_mode(unit, datetime.now(UTC)), may_read=within != ())
+            trial = build_trial_mode_view(await load_active_trial_mode(unit, datetime.now(UTC)), may_read=within != ())
             if within == ():
                 return OpsView(needs_you=0, news=News(), kill_switch=OpsView().kill_switch, trial_mode=trial)
-            now = await moment(unit, datetime.now(UTC))
+            now = await read_silences_at(unit, datetime.now(UTC))
             return OpsView(
                 needs_you=(await unit.incident_list.counts(Filters(within=within), now, over=False))["needs_you"],
-                news=await newest_news(unit, now, within),
-                kill_switch=kill_switch_view(await kill_switch(unit)),
+                news=await find_newest_announcement(unit, now, within),
+                kill_switch=build_kill_switch_view(await read_kill_switch(unit)),
                 trial_mode=trial,
             )
 
@@ -94,25 +100,29 @@ class Pages:
 
         The result depends on the services that the viewer may read (`within`), but not on the filters of the list.
         """
-        viewers = within, is_signed_in, current_log_access(), reader_zone()
+        viewers = within, is_signed_in, get_current_log_access(), get_reader_zone()
         if viewers not in self._dashboards:
             self._dashboards[viewers] = Dashboard(self.operations, within, self.risks, is_signed_in=is_signed_in)
         return await self._dashboards[viewers].view() | await self._demo(within)
 
-    async def page(self, address: Address) -> OpsView:
+    async def page(self, address: PageAddress) -> OpsView:
         """Return what one page shows below the bar."""
         with limit_logs_to(address.log_access):
             return await self._page(address)
 
-    async def _page(self, address: Address) -> OpsView:
+    async def _page(self, address: PageAddress) -> OpsView:
         match address.page:
             case "list" | "practice":
                 mine = (
-                    responder_of(address.viewer, self.operations.notifications.routing) if address.get("mine") else None
+                    find_viewer_responder(address.viewer, self.operations.notifications.routing)
+                    if address.get("mine")
+                    else None
                 )
                 filtered = address.changed(risks="", page=address.get("page"))
                 async with self.operations.database.read() as unit:
-                    listed = await incident_list(unit, filtered, await moment(unit, datetime.now(UTC)), mine)
+                    listed = await build_incident_list(
+                        unit, filtered, await read_silences_at(unit, datetime.now(UTC)), mine
+                    )
                 view = OpsView(
                     listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=listed.rows
                 )
@@ -127,11 +137,13 @@ class Pages:
             case "automation":
                 return OpsView(
                     tab=address.tab,
-                    real_actions=await real_actions(self.operations),
-                    faults=fault_rows(await self.operations.faults.live()),
-                    quarantined=quarantine_rows(await self.operations.quarantine.held()),
+                    real_actions=await check_real_actions(self.operations),
+                    faults=build_fault_rows(await self.operations.faults.live()),
+                    quarantined=build_quarantine_rows(await self.operations.quarantine.held()),
                 ) | await (
-                    period_tab(self.operations, address) if address.tab in OF_PERIOD else self._automation(address.tab)
+                    load_period_tab(self.operations, address)
+                    if address.tab in OF_PERIOD
+                    else self._automation(address.tab)
                 )
             case "system":
                 return OpsView(health=await self.operations.health())
@@ -160,15 +172,15 @@ class Pages:
             name, database, environments, within, is_signed_in=is_signed_in, needs_summary=needs_summary
         )
 
-    async def real_incidents(self, *, only_public: bool) -> list[IncidentRow]:
+    async def real_incidents(self, *, only_public: bool) -> list[IncidentSummaryRow]:
         """Return the newest real incidents of each group, for /transparency."""
         filters, limit = Filters(only_public=only_public), _RECENT if only_public else 3
         async with self.operations.database.read() as unit:
-            now = await moment(unit, datetime.now(UTC))
+            now = await read_silences_at(unit, datetime.now(UTC))
             return [
                 row
                 for group in GROUPS
-                for row in await incident_rows(
+                for row in await build_incident_rows(
                     unit, await unit.incident_list.page(filters, now, group, "newest", limit), group
                 )
             ]
@@ -181,10 +193,10 @@ class Pages:
 
     async def _demo(self, within: tuple[str, ...] | None) -> OpsView:
         async with self.operations.database.read() as unit:
-            demo, demo_plot = await demo_views(unit, datetime.now(UTC), within)
+            demo, demo_plot = await build_demo_views(unit, datetime.now(UTC), within)
         return OpsView(demo=demo, demo_plot=demo_plot)
 
-    async def _incident(self, address: Address) -> OpsView:
+    async def _incident(self, address: PageAddress) -> OpsView:
         try:
             data = await self.incident(
                 address.incident,
@@ -198,76 +210,78 @@ class Pages:
         if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
             return OpsView(missing="you do not have access to it. Sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
-        view = OpsView(missing="", approvals=approval_rows(asked) if asked else ())
+        view = OpsView(missing="", approvals=build_approval_rows(asked) if asked else ())
         view |= OpsView(hidden_notice="" if incident.traits.simulated else describe_hidden(address))
-        view |= OpsView(precedence=precedence(data, awaits_approval=asked is not None))
+        view |= OpsView(precedence=decide_tab_precedence(data, awaits_approval=asked is not None))
         if data.summary is not None:
             # Without a whole summary, the diagnosis's list of what else changed says more than the clues.
             has_clues = address.tab == "investigate" or not data.summary.is_partial
-            view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)) if has_clues else ())
+            view |= OpsView(clues=build_clue_rows(data.summary, InvestigateSelection.of(address)) if has_clues else ())
         if address.tab == "evidence":
             view |= await self._insights(data, address.within)
         has_pins = address.tab in _TABS_WITH_PINS and data.name == incident.id
-        pins = await pins_of(operations.database, incident.id, address.within) if has_pins else ()
+        pins = await load_visible_pins(operations.database, incident.id, address.within) if has_pins else ()
         if address.tab == "postmortem":
             view |= OpsView(
-                postmortem=postmortem_view(data.record, data.snapshot, address, self.status_file, pins),
-                action_items=action_items(data.record),
+                postmortem=build_postmortem_view(data.record, data.snapshot, address, self.status_file, pins),
+                action_items=list_action_items(data.record),
                 tracker=operations.action_items.tracker,
             )
-        view |= top_view(data, datetime.now(UTC), operations.manual.silence)
+        view |= build_incident_header(data, datetime.now(UTC), operations.manual.silence)
         routing = operations.notifications.routing
-        view |= OpsView(responders=responders_view(data.record, routing, is_signed_in=address.is_signed_in))
-        view |= selected_tab(data, address, operations.rule, pins)
-        return with_local_times(view, incident.began_at)
+        view |= OpsView(responders=build_responders_view(data.record, routing, is_signed_in=address.is_signed_in))
+        view |= build_selected_tab(data, address, operations.rule, pins)
+        return localise_view_times(view, incident.began_at)
 
     async def _insights(self, data: IncidentData, within: Within) -> OpsView:
         if within is not None:
             return OpsView(insights=OpsView().insights)  # they quote other incidents
         incident = data.record.incident
         usage = None if data.name != incident.id else await self.operations.usage.of_incident(incident.id)
-        return OpsView(insights=insights_view(data.record, usage))
+        return OpsView(insights=build_insights_view(data.record, usage))
 
     async def _automation(self, tab: str) -> OpsView:
         operations, now = self.operations, datetime.now(UTC)
         match tab:
             case "backtest":
-                backtest, report = await backtest_views(operations.database, operations.backtesting.backtests)
+                backtest, report = await build_backtest_views(operations.database, operations.backtesting.backtests)
                 return OpsView(backtest=backtest, report=report)
             case "shadow":
-                return OpsView(report=shadow_view(await operations.backtesting.shadow()))
+                return OpsView(report=build_shadow_view(await operations.backtesting.shadow()))
             case "silences":
                 async with operations.database.read() as unit:
-                    return OpsView(silences=tuple(_silence_row(each.mask(), now) for each in await silences(unit, now)))
+                    return OpsView(
+                        silences=tuple(_silence_row(each.mask(), now) for each in await list_silences(unit, now))
+                    )
             case "agents":
                 async with operations.database.read() as unit:
                     events = await unit.ledger.recent("agent.ran", AGENT_RUNS)
                 shown = await self.dashboard()
                 own = (event for event in events if (event.clock == "simulated") == shown.only_practice)
                 runs = [AgentRun.model_validate(event.payload) for event in own]
-                agents = tuple(agent_row(card.name, runs) for card in shown.cards)
+                agents = tuple(build_agent_statistics_row(card.name, runs) for card in shown.cards)
                 return OpsView(cards=shown.cards, only_practice=shown.only_practice, agents=agents)
             case "memory":
                 memory, weights = await operations.memory.learned(), await operations.learning.learned()
-                view = OpsView(memory=memory_views(memory), learning=learning_view(weights))
+                view = OpsView(memory=build_memory_views(memory), learning=build_learning_view(weights))
                 return view | await self._automation("ai")
             case "ai":
                 usage = await operations.usage.report()
                 return OpsView(
-                    ai=ai_view(AiState(operations.ai_services, operations.paused_ai_services(), usage, None))
+                    ai=build_ai_view(AiState(operations.ai_services, operations.paused_ai_services(), usage, None))
                 )
             case _:
-                return OpsView(trust=trust_rows(await operations.trust.rows()))
+                return OpsView(trust=build_trust_rows(await operations.trust.rows()))
 
 
 def _silence_row(silence: Silence, now: datetime) -> SilenceRow:
     return SilenceRow(
         id=silence.id,
         subject=silence.subject,
-        href=incident_href(silence.incident.id) if silence.incident else "",
+        href=build_incident_href(silence.incident.id) if silence.incident else "",
         planned=not silence.holds(now),
         period=f"{silence.starts_at:%d %b %H:%M} to {silence.ends_at:%d %b %H:%M} UTC",
         by=silence.by,
         reason=silence.reason,
-        warning=silence_warning(silence),
+        warning=check_legacy_silence(silence),
     )

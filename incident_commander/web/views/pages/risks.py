@@ -14,18 +14,18 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.concealment import conceal_risk
 from incident_commander.core.store.repositories.risks import open_risks
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, local_time, zone_name
-from incident_commander.core.utilities.time_slices import in_slices
-from incident_commander.diagnosis.risks import headline
-from incident_commander.incidents.risks.listing import one_per_resource
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
+from incident_commander.core.utilities.time_slices import iterate_in_time_slices
+from incident_commander.diagnosis.risks import format_risk_headline
+from incident_commander.incidents.risks.listing import select_risk_per_resource
 from incident_commander.incidents.risks.service import ScanSource
 
-from ..charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, draw
+from ..charts import HEIGHT, WIDTH, ChartRow, ChartSeries, ChartView, SvgCurve, Tick, draw_line_chart
 from ..operations import Operations
-from .address import MORE_RISKS, Address, incident_href
+from .address import MORE_RISKS, PageAddress, build_incident_href
 from .background import Background
 
-RISKS_TAB = Address("list").changed(risks=MORE_RISKS[0]).href
+RISKS_TAB = PageAddress("list").changed(risks=MORE_RISKS[0]).href
 SOONEST = 3
 """The number of risks that are listed below the incidents. The Risks tab lists more."""
 SNOOZES = {
@@ -79,7 +79,7 @@ class RiskRow(Value):
 Rows = tuple[RiskRow, ...]
 
 
-class SourceRow(Value):
+class ScanSourceRow(Value):
     """A source that can be scanned. `cost` is empty if its queries are free."""
 
     name: str
@@ -89,7 +89,7 @@ class SourceRow(Value):
     cost: str
 
 
-class RiskList(Value):
+class RiskListView(Value):
     """What surrounds the rows.
 
     Attributes:
@@ -105,7 +105,7 @@ class RiskList(Value):
     is_tab: bool = False
     folded: int = 0
     more_href: str = ""
-    sources: tuple[SourceRow, ...] = ()
+    sources: tuple[ScanSourceRow, ...] = ()
     sources_note: str = ""
 
 
@@ -132,38 +132,49 @@ class Risks:
         found = await self._read(operations, within, now)
         return [each for each in found if not (each.fixed_at or each.is_set_aside(now))]
 
-    async def views(self, operations: Operations, address: Address, now: datetime) -> tuple[RiskList, Rows, Rows]:
+    async def views(
+        self, operations: Operations, address: PageAddress, now: datetime
+    ) -> tuple[RiskListView, Rows, Rows]:
         """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
         found, most = await self._read(operations, address.within, now), int(address.get("risks") or SOONEST)
         found.sort(key=lambda each: not self._needs_approval(each))
-        active, folded = ([each for each in found if bool(_folded(each, now)) == hidden] for hidden in (False, True))
+        active, folded = (
+            [each for each in found if bool(_explain_folded_risk(each, now)) == hidden] for hidden in (False, True)
+        )
         reads = {"sources": operations.risks.sources} if address.within is None and operations.risks.interval else {}
         sources = (await self._sources.latest(reads)).get("sources", []) if reads else []
         offers = await self._offers.latest(
             {each.id: partial(operations.fix_ahead.offered, each) for each in active[:most]}
         )
         more = next((each for each in MORE_RISKS if most < int(each) and most < max(len(active), len(folded))), "")
-        summary = f"The soonest {most} of {len(active):,}" if len(active) > most else text.counted(len(active), "risk")
+        summary = (
+            f"The soonest {most} of {len(active):,}" if len(active) > most else text.format_count(len(active), "risk")
+        )
         if not active:
             is_known = folded or any(each.is_on and each.scanned_at for each in sources)
             summary = "No open risks" if is_known else "No source has been scanned"
         failing, off = sum(bool(each.problem) for each in sources), sum(not each.is_on for each in sources)
         summary += " (the scan is incomplete)" if failing else ""
         notes = [f"{failing} with a problem"] * bool(failing) + [f"{off} switched off"] * bool(off)
-        listing = RiskList(
+        listing = RiskListView(
             summary=summary if found or sources else "",
             total=len(active),
             is_tab=bool(address.get("risks")),
             folded=len(folded),
-            more_href=Address("list").changed(risks=more).href if more else "",
+            more_href=PageAddress("list").changed(risks=more).href if more else "",
             sources=tuple(map(_source_row, sources)),
             sources_note=", ".join([f"Sources: {len(sources)}", *notes]),
         )
         aside = [
-            RiskRow(id=each.id, service=each.service, headline=headline(each, now), note=_folded(each, now))
+            RiskRow(
+                id=each.id,
+                service=each.service,
+                headline=format_risk_headline(each, now),
+                note=_explain_folded_risk(each, now),
+            )
             for each in folded[:most]
         ]
-        rows = [self._row(each, offers.get(each.id), now) async for each in in_slices(active[:most])]
+        rows = [self._row(each, offers.get(each.id), now) async for each in iterate_in_time_slices(active[:most])]
         return listing, tuple(rows), tuple(aside)
 
     async def _read(self, operations: Operations, within: tuple[str, ...] | None, now: datetime) -> list[TrackedRisk]:
@@ -172,7 +183,7 @@ class Risks:
                 await self._load(operations)
         own = (conceal_risk(risk) for risk in self._open if within is None or risk.original_service.lower() in within)
         return sorted(
-            one_per_resource(own, now),
+            select_risk_per_resource(own, now),
             key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at),
         )
 
@@ -180,7 +191,9 @@ class Risks:
         began, self._is_expired, self._rest_until = time.monotonic(), False, 0.0
         async with operations.database.read() as unit:
             found = await open_risks(unit.values)
-            fixes = {each.id: await unit.incidents.find(each.fix) async for each in in_slices(found) if each.fix}
+            fixes = {
+                each.id: await unit.incidents.find(each.fix) async for each in iterate_in_time_slices(found) if each.fix
+            }
         self._open, self._fixes = found, fixes
         self._rest_until = began + REST_FACTOR * (time.monotonic() - began)
 
@@ -193,8 +206,8 @@ class Risks:
         return RiskRow(
             id=risk.id,
             service=risk.service,
-            headline=headline(risk, now),
-            likelihood="" if risk.defect else f"{text.share(risk.probability)} likely if nobody acts",
+            headline=format_risk_headline(risk, now),
+            likelihood="" if risk.defect else f"{text.format_probability(risk.probability)} likely if nobody acts",
             evidence=risk.evidence,
             advice=risk.advice,
             plot=risk_plot(risk),
@@ -203,14 +216,14 @@ class Risks:
             can_confirm=risk.fixed_at is None,
             can_undo=risk.is_fixed_by_hand,
             needs_approval=self._needs_approval(risk),
-            offer=text.action_text(offer) if offer and not is_busy else "",
-            fix_state=_RESULTS.get(risk.fix_result, text.status_words(fix)) if fix else "",
-            fix_href=incident_href(fix.id) if fix else "",
+            offer=text.describe_action(offer) if offer and not is_busy else "",
+            fix_state=_RESULTS.get(risk.fix_result, text.format_incident_status(fix)) if fix else "",
+            fix_href=build_incident_href(fix.id) if fix else "",
             snoozes=_snoozes(risk, now),
         )
 
 
-def snooze_notice(risk: TrackedRisk, asked_until: datetime, now: datetime) -> str:
+def format_snooze_notice(risk: TrackedRisk, asked_until: datetime, now: datetime) -> str:
     """Say how long a risk that was just snoozed stays so, and why if that is shorter than was asked for."""
     until = risk.snoozed_until
     if until is None or until <= now:
@@ -230,7 +243,7 @@ def _snoozes(risk: Risk, now: datetime) -> Snoozes:
     return Snoozes(options=options, chosen=chosen)
 
 
-def _folded(risk: TrackedRisk, now: datetime) -> str:
+def _explain_folded_risk(risk: TrackedRisk, now: datetime) -> str:
     """Return why a risk is folded, or an empty string if it is not."""
     if risk.dismissed_by:
         return f"Dismissed by {risk.dismissed_by}"
@@ -239,17 +252,17 @@ def _folded(risk: TrackedRisk, now: datetime) -> str:
 
 
 def _moment(at: datetime) -> str:
-    return local_time(at, "%d %b at %H:%M")
+    return format_local_time(at, "%d %b at %H:%M")
 
 
-def _source_row(source: ScanSource) -> SourceRow:
+def _source_row(source: ScanSource) -> ScanSourceRow:
     cost, last = source.monthly_usd, source.scanned_at
-    return SourceRow(
+    return ScanSourceRow(
         name=source.name,
         is_on=source.is_on,
         scanned=f"Last scanned on {_moment(last)}" if last else "Not scanned yet",
         problem=source.problem,
-        cost="" if cost is None else f"Scans cost an estimated {text.usd(cost)} a month",
+        cost="" if cost is None else f"Scans cost an estimated {text.format_usd(cost)} a month",
     )
 
 
@@ -263,30 +276,34 @@ def risk_plot(risk: Risk) -> ChartView:
     span = max(1.0, 1.05 * (due - start))
     grid = np.linspace(start, start + span, _STEPS + 1)
     history = [float(np.interp(at, times, values)) for at in grid[grid <= times[-1]]]
-    limit, last = text.quantity(risk.limit, risk.unit), text.quantity(values[-1], risk.unit)
+    limit, last = text.format_quantity(risk.limit, risk.unit), text.format_quantity(values[-1], risk.unit)
     series = (
-        Series(name="Value", tone="ours", values=tuple(history)),
-        Series(name="Limit", tone="limit", values=(risk.limit,) * len(grid)),
+        ChartSeries(name="Value", tone="ours", values=tuple(history)),
+        ChartSeries(name="Limit", tone="limit", values=(risk.limit,) * len(grid)),
     )
-    summary = f"It was {text.quantity(values[0], risk.unit)} and is now {last}. The limit is {limit}."
-    title = risk.subject or text.metric_text(risk.metric)
-    chart = draw(risk.id, title, summary, series, interval_seconds=span / _STEPS, unit=risk.unit, from_zero=False)
+    summary = f"It was {text.format_quantity(values[0], risk.unit)} and is now {last}. The limit is {limit}."
+    title = risk.subject or text.format_metric_name(risk.metric)
+    chart = draw_line_chart(
+        risk.id, title, summary, series, interval_seconds=span / _STEPS, unit=risk.unit, from_zero=False
+    )
     left = WIDTH * max(0.0, earliest - start) / span
     right = max(left + 5, WIDTH * (due - start) / span) if risk.latest else WIDTH
-    expected = Curve(name="expected", tone="human", path="", area=f"M{left:.0f} 0H{right:.0f}V{HEIGHT:g}H{left:.0f}Z")
+    expected = SvgCurve(
+        name="expected", tone="human", path="", area=f"M{left:.0f} 0H{right:.0f}V{HEIGHT:g}H{left:.0f}Z"
+    )
 
     def clock(at: float, form: str = "%d %b %H:%M") -> str:
-        return local(datetime.fromtimestamp(at, UTC)).strftime(form)
+        return convert_to_reader_zone(datetime.fromtimestamp(at, UTC)).strftime(form)
 
     form = "%d %b" if span > 3 * 86400 else "%a %H:%M"
     return chart.updated(
         {
-            "axis": zone_name(risk.at),
-            "bands": (Curve(name=f"limit {limit}", tone="limit", path="", area=""), expected),
+            "axis": format_zone_name(risk.at),
+            "bands": (SvgCurve(name=f"limit {limit}", tone="limit", path="", area=""), expected),
             "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
             "time_ticks": tuple(Tick(at=at, text=clock(start + span * at / 100, form)) for at in (10, 30, 50, 70, 90)),
             "rows": tuple(
-                Row(time=clock(times[place]), cells=(text.quantity(values[place], risk.unit), limit))
+                ChartRow(time=clock(times[place]), cells=(text.format_quantity(values[place], risk.unit), limit))
                 for place in sorted({0, len(times) // 2, len(times) - 1})
             ),
         }

@@ -5,10 +5,10 @@ from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.diagnosis_texts import unconfirmed_title
-from incident_commander.core.texts.titles import diagnosis_title
+from incident_commander.core.texts.diagnosis_texts import find_lead_title
+from incident_commander.core.texts.titles import format_diagnosis_title
 
-MOST_NODES, MOST_COLUMNS = 10, 5
+MAX_NODES, MAX_COLUMNS = 10, 5
 _NODE_WIDTH = 0.78
 """The share of its column that a node fills."""
 
@@ -17,7 +17,7 @@ Role = Literal["cause", "affected", "near"]
 Roles = dict[str, tuple[Role, str]]
 
 
-class Node(Value):
+class TopologyNode(Value):
     """A service in the graph. `x` and `y` locate its centre, as percentages of the drawing's size."""
 
     name: str
@@ -37,16 +37,16 @@ class TopologyView(Value):
         hidden: The number of affected services that are not drawn.
     """
 
-    nodes: tuple[Node, ...] = ()
+    nodes: tuple[TopologyNode, ...] = ()
     edges: str = ""
     assumed_edges: str = ""
     width: float = 0
     rows: int = 0
-    path: tuple[Node, ...] = ()
+    path: tuple[TopologyNode, ...] = ()
     hidden: int = 0
 
 
-def topology_view(record: IncidentRecord, calls: Sequence[Call], measured: Container[str] = ()) -> TopologyView:
+def build_topology_view(record: IncidentRecord, calls: Sequence[Call], measured: Container[str] = ()) -> TopologyView:
     """Return the graph of the service at fault and the affected services.
 
     If there is room, the graph also includes the direct neighbours of the service at fault. If that service is unknown,
@@ -59,10 +59,10 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call], measured: Conta
     cause = (found.cause or found.place) if found else None
     affected: list[str] = [cause.service] if cause else []
     affected = list(dict.fromkeys((*affected, *record.incident.services, *(found.affected if found else ()))))
-    lead = unconfirmed_title(found) if found and not cause else ""
+    lead = find_lead_title(found) if found and not cause else ""
     suspects = [found.hypotheses[0].service] if found and lead else []
     near = [name for centre in (*suspects, *affected[:1]) for call in calls if centre in call for name in call]
-    names = list(dict.fromkeys((*affected, *near)))[:MOST_NODES]
+    names = list(dict.fromkeys((*affected, *near)))[:MAX_NODES]
     drawn = [call for call in calls if {*call} <= {*names}]
     if not drawn:
         return TopologyView()
@@ -72,9 +72,9 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call], measured: Conta
     }
     if found and cause:
         # The note is shown below the service's name, which the title need not repeat.
-        roles[cause.service] = "cause", diagnosis_title(found).removeprefix(f"{cause.service} ")
+        roles[cause.service] = "cause", format_diagnosis_title(found).removeprefix(f"{cause.service} ")
     roles |= {name: ("affected", lead) for name in suspects if name in roles}
-    return laid_out(roles, drawn).updated({"hidden": max(0, len(affected) - MOST_NODES)})
+    return lay_out_services(roles, drawn).updated({"hidden": max(0, len(affected) - MAX_NODES)})
 
 
 def _neighbour_note(service: str, record: IncidentRecord, measured: Container[str]) -> str:
@@ -89,17 +89,17 @@ def _neighbour_note(service: str, record: IncidentRecord, measured: Container[st
     return "not fully measured" if any(gap.signal == "metrics" for gap in found.gaps) else "no effect seen"
 
 
-def laid_out(roles: Roles, calls: Sequence[Call], assumed: Container[Call] = ()) -> TopologyView:
+def lay_out_services(roles: Roles, calls: Sequence[Call], assumed: Container[Call] = ()) -> TopologyView:
     """Arrange services in columns. `roles` has the role and the note of each, and the path leads to the first."""
     chains = _chains(names := list(roles), calls)
-    columns: list[list[str]] = [[] for _ in range(min(MOST_COLUMNS, max(map(len, chains.values()))))]
+    columns: list[list[str]] = [[] for _ in range(min(MAX_COLUMNS, max(map(len, chains.values()))))]
     for name in names:
         columns[min(len(chains[name]), len(columns)) - 1].append(name)
     nodes = {}
     for across, column in enumerate(columns):
         for down, name in enumerate(column):
             x, y = round(100 * (across + 0.5) / len(columns), 1), round(100 * (down + 0.5) / len(column), 1)
-            nodes[name] = Node(name=name, role=roles[name][0], note=roles[name][1], x=x, y=y)
+            nodes[name] = TopologyNode(name=name, role=roles[name][0], note=roles[name][1], x=x, y=y)
     width = round(100 * _NODE_WIDTH / max(3, len(columns)), 1)
     edges = {call: _edge(nodes[call[0]], nodes[call[1]], width) for call in calls}
     return TopologyView(
@@ -126,7 +126,7 @@ def _chains(names: Sequence[str], calls: Sequence[Call]) -> dict[str, tuple[str,
     return {name: chain(name) for name in names}
 
 
-def _edge(caller: Node, callee: Node, width: float) -> str:
+def _edge(caller: TopologyNode, callee: TopologyNode, width: float) -> str:
     start, end = caller.x + width / 2, callee.x - width / 2
     middle = (start + end) / 2
     return f"M{start:.1f} {caller.y:g}C{middle:.0f} {caller.y:g} {middle:.0f} {callee.y:g} {end:.1f} {callee.y:g}"

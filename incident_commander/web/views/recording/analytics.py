@@ -10,12 +10,12 @@ from incident_commander.core.incident import STAGES
 from incident_commander.core.practice import Course
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
-from incident_commander.core.texts.titles import hypothesis_title
-from incident_commander.core.times import incident_times
+from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.core.texts.titles import format_hypothesis_title
+from incident_commander.core.times import compute_incident_times
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text.words import stage_words
-from incident_commander.incidents.impact.cost import cumulative_usd, prices_needed, total_usd
+from incident_commander.incidents.event_text.words import format_stage_name
+from incident_commander.incidents.impact.cost import compute_cumulative_usd, compute_total_usd, list_needed_prices
 
 
 class DurationRow(Value):
@@ -85,7 +85,7 @@ class ImpactView(Value):
     saved: str = ""
 
 
-class FigureRow(Value):
+class RunFigureRow(Value):
     """One figure from the run, labelled with the clock that measured it or with its source."""
 
     name: str
@@ -105,13 +105,13 @@ class AnalyticsView(Value):
     agreement: tuple[AgreementRow, ...] = ()
     agreed: str = ""
     impact: ImpactView = ImpactView()
-    figures: tuple[FigureRow, ...] = ()
+    figures: tuple[RunFigureRow, ...] = ()
     hits: int = 0
     misses: int = 0
     unscored: int = 0
 
 
-def analytics_view(recording: Recording) -> AnalyticsView:
+def build_analytics_view(recording: Recording) -> AnalyticsView:
     """Return the figures of a run. If no alert fired, only the impact on customers is included."""
     record = recording.shown_record
     if record is None:
@@ -121,13 +121,13 @@ def analytics_view(recording: Recording) -> AnalyticsView:
     leading = record.diagnosis.hypotheses[0] if record.diagnosis and record.diagnosis.hypotheses else None
     return AnalyticsView(
         durations=durations,
-        simulated_total=text.duration(simulated),
-        measured_total=text.milliseconds(measured),
+        simulated_total=text.format_duration(simulated),
+        measured_total=text.format_milliseconds(measured),
         signals=tuple(_signals(record)),
-        leading=hypothesis_title(leading) if leading else "",
-        voters=tuple(text.sentence(voter) for voter in VOTERS),
+        leading=format_hypothesis_title(leading) if leading else "",
+        voters=tuple(text.format_as_label(voter) for voter in VOTERS),
         agreement=_agreement(record),
-        agreed=_agreed(record),
+        agreed=_describe_agreement(record),
         impact=_impact(recording),
         figures=_figures(recording),
         hits=outcomes.count("hit"),
@@ -147,10 +147,10 @@ def _durations(record: IncidentRecord) -> tuple[tuple[DurationRow, ...], float, 
     slowest = max((ms for _, ms in took.values()), default=0.0) or 1.0
     rows = tuple(
         DurationRow(
-            label=stage_words(stage),
-            simulated=text.duration(seconds),
+            label=format_stage_name(stage),
+            simulated=text.format_duration(seconds),
             simulated_share=round(100 * seconds / longest, 1),
-            measured=text.milliseconds(ms),
+            measured=text.format_milliseconds(ms),
             measured_share=round(100 * ms / slowest, 1),
         )
         for stage, (seconds, ms) in took.items()
@@ -173,7 +173,7 @@ def _signals(record: IncidentRecord) -> Iterator[SignalRow]:
     heaviest = max((abs(math.fsum(weights)) for both in sums.values() for weights in both), default=0.0) or 1.0
     for signal, (pro, contra) in sorted(sums.items(), key=lambda item: -math.fsum(item[1][0])):
         yield SignalRow(
-            signal=text.sentence(text.signal_word(signal)),
+            signal=text.format_as_label(text.format_signal_name(signal)),
             pro=len(pro),
             contra=len(contra),
             pro_text=f"{math.fsum(pro):+.2f}" if pro else "",
@@ -192,7 +192,7 @@ def _agreement(record: IncidentRecord) -> tuple[AgreementRow, ...]:
             continue
         rows.append(
             AgreementRow(
-                voter=text.sentence(voter),
+                voter=text.format_as_label(voter),
                 choice=text.plan_text(record.plan(own.choice)) if own.choice else "abstained",
                 cells=tuple(_cell(voter, other, judgements) for other in VOTERS),
             )
@@ -215,7 +215,7 @@ def _closeness(one: Judgement, two: Judgement) -> float:
     return 1 - math.fsum(abs(one.scores[plan] - two.scores[plan]) for plan in plans) / len(plans)
 
 
-def _agreed(record: IncidentRecord) -> str:
+def _describe_agreement(record: IncidentRecord) -> str:
     judgements = [signed.ballot.judgement for signed in record.ballots]
     pairs = list(combinations(judgements, 2))
     if not pairs:
@@ -227,7 +227,7 @@ def _agreed(record: IncidentRecord) -> str:
 def _impact(recording: Recording) -> ImpactView:
     courses = recording.courses
     assumed = {figure.name: figure for figure in recording.assumptions}
-    needed = sorted(prices_needed(courses))
+    needed = sorted(list_needed_prices(courses))
     if any(name not in assumed for name in needed):
         return ImpactView()
     prices = {name: assumed[name].value for name in needed}
@@ -242,7 +242,9 @@ def _impact(recording: Recording) -> ImpactView:
     def after(moment: UtcDatetime | None) -> float | None:
         return (moment - courses.start).total_seconds() if moment else None
 
-    totals = {each.name: total_usd(each, interval, prices) for each in (courses.ours, courses.human, courses.nobody)}
+    totals = {
+        each.name: compute_total_usd(each, interval, prices) for each in (courses.ours, courses.human, courses.nobody)
+    }
     return ImpactView(
         start=courses.start,
         interval_seconds=interval,
@@ -257,11 +259,11 @@ def _impact(recording: Recording) -> ImpactView:
             )
         ),
         prices=tuple(
-            f"{text.words(name.removeprefix('usd_'))}: {prices[name]:g} USD ({assumed[name].source})"
+            f"{text.format_identifier(name.removeprefix('usd_'))}: {prices[name]:g} USD ({assumed[name].source})"
             for name in needed
             if name in felt
         ),
-        saved=text.usd(totals["human"] - totals["ours"]),
+        saved=text.format_usd(totals["human"] - totals["ours"]),
     )
 
 
@@ -270,25 +272,31 @@ def _curve(course: Course, interval: float, prices: dict[str, float], name: str)
     return CurveView(
         name=name,
         tone=course.name,
-        usd=cumulative_usd(course, interval, prices),
-        total=text.usd(total_usd(course, interval, prices)),
-        well=f"recovered at {local_time(course.well_at)}" if course.well_at else otherwise,
+        usd=compute_cumulative_usd(course, interval, prices),
+        total=text.format_usd(compute_total_usd(course, interval, prices)),
+        well=f"recovered at {format_local_time(course.well_at)}" if course.well_at else otherwise,
     )
 
 
-def _figures(recording: Recording) -> tuple[FigureRow, ...]:
+def _figures(recording: Recording) -> tuple[RunFigureRow, ...]:
     record, report = recording.shown_record, recording.report
-    rows = [(each.label, each.seconds, each.meaning) for each in incident_times(record).durations()] if record else []
+    rows = (
+        [(each.label, each.seconds, each.meaning) for each in compute_incident_times(record).durations()]
+        if record
+        else []
+    )
     if (engineer := report.clock.baseline_mttr_seconds) is not None:
         rows.append(("Simulated engineer", engineer, "time to resolve the same case without the agents"))
     return (
         *(
-            FigureRow(name=name, text=text.duration(seconds), note=note, kind="simulated", source="practice company")
+            RunFigureRow(
+                name=name, text=text.format_duration(seconds), note=note, kind="simulated", source="practice company"
+            )
             for name, seconds, note in rows
         ),
-        FigureRow(
+        RunFigureRow(
             name="Computing time",
-            text=text.duration(report.wall_seconds),
+            text=text.format_duration(report.wall_seconds),
             note="how long the whole simulation took when it was recorded",
             kind="recorded",
             source="local",

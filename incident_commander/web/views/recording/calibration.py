@@ -4,8 +4,8 @@ from pathlib import Path
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
-from incident_commander.diagnosis.learning.calibration import Band, Reliability
+from incident_commander.core.texts.reader_zone import format_local_date_time
+from incident_commander.diagnosis.learning.calibration import Band, ProbabilityReliability
 from incident_commander.diagnosis.learning.calibration_report import (
     COMMAND,
     REPORT,
@@ -52,7 +52,7 @@ class HeldView(Value):
     rows: tuple[HeldRow, ...] = ()
 
 
-def held_view(path: Path = REPORT) -> HeldView:
+def load_calibration_view(path: Path = REPORT) -> HeldView:
     """Read the report from a file and format it for display."""
     try:
         report = load_report(path)
@@ -61,7 +61,7 @@ def held_view(path: Path = REPORT) -> HeldView:
     first = report.sources[0] if report.sources else None
     return HeldView(
         missing="" if first else f"The report is empty; create it again with {COMMAND}",
-        measured=local_date_time(report.measured_at),
+        measured=format_local_date_time(report.measured_at),
         command=report.command,
         name=first.name if first else "",
         bands=tuple(_band(each) for each in first.raw.bands) if first else (),
@@ -75,13 +75,13 @@ def _band(band: Band) -> HeldBand:
         stated=band.stated,
         true_share=share,
         text=f"{band.low:.0%} to {band.high:.0%}",
-        stated_text=text.share(band.stated),
-        true_text=f"{text.share(share)}: {band.true} of {band.count}",
+        stated_text=text.format_probability(band.stated),
+        true_text=f"{text.format_probability(share)}: {band.true} of {band.count}",
     )
 
 
 def _row(source: SourceReport) -> HeldRow:
-    held: Reliability = source.raw
+    held: ProbabilityReliability = source.raw
     return HeldRow(
         name=source.name[:1].upper() + source.name[1:],
         counted=f"{held.true} of {held.count}",

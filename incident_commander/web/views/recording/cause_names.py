@@ -6,19 +6,19 @@ which the deployment could have done harm.
 """
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.incidents.event_text.words import hypothesis_heading
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.incidents.event_text.words import format_hypothesis_heading
 
 
-def cause_heading(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:
+def format_cause_heading(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:
     """Return the heading of a possible cause in a ranking."""
     phrase = _rival_phrase(hypothesis, diagnosis)
-    return phrase[:1].upper() + phrase[1:] if phrase else hypothesis_heading(hypothesis, diagnosis)
+    return phrase[:1].upper() + phrase[1:] if phrase else format_hypothesis_heading(hypothesis, diagnosis)
 
 
-def cause_in_sentence(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:
+def format_cause_phrase(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:
     """Describe a possible cause in a phrase, such as `a memory leak in orders`."""
-    return _rival_phrase(hypothesis, diagnosis) or cause_phrase(hypothesis.fault, hypothesis.service)
+    return _rival_phrase(hypothesis, diagnosis) or format_fault_phrase(hypothesis.fault, hypothesis.service)
 
 
 def blames_same_change(hypothesis: Hypothesis, diagnosis: Diagnosis) -> bool:

@@ -9,13 +9,13 @@ from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, local_time, zone_name
-from incident_commander.incidents.event_text import event_text
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
+from incident_commander.incidents.event_text import describe_ledger_event
 
-from ..incident.decision import check_rows, plan_rows, quorum_view
-from ..incident.findings import prediction_rows
-from .cause_names import cause_heading
-from .rule import rule_of
+from ..incident.decision import build_quorum_view, check_rows, plan_rows
+from ..incident.findings import build_prediction_rows
+from .cause_names import format_cause_heading
+from .rule import find_quorum_rule
 
 ClaimState = Literal[
     "",
@@ -55,21 +55,21 @@ class ClaimRow(Value):
     opens: str = ""
 
 
-def alert_claims(record: IncidentRecord) -> Iterator[ClaimRow]:
+def build_alert_claims(record: IncidentRecord) -> Iterator[ClaimRow]:
     """Yield the alerts, each with the reason why it was grouped."""
     for place, event in enumerate(record.of_kind("alert.grouped")):
         payload = event.payload
         yield ClaimRow(
             id=f"alert.{place}",
             text=f"{payload.get('name')} on {payload.get('service') or 'an unknown service'}",
-            detail=event_text(event).detail or "No reason was recorded",
-            figure=text.clock_time(local(event.occurred_at)),
-            figure_name=zone_name(event.occurred_at),
+            detail=describe_ledger_event(event).detail or "No reason was recorded",
+            figure=text.format_utc_time(convert_to_reader_zone(event.occurred_at)),
+            figure_name=format_zone_name(event.occurred_at),
             opens="original alert",
         )
 
 
-def stage_claims(record: IncidentRecord, stage: Stage) -> tuple[tuple[ClaimRow, ...], str]:
+def build_stage_claims(record: IncidentRecord, stage: Stage) -> tuple[tuple[ClaimRow, ...], str]:
     """Return the claims of a stage and a heading for them. Stages that only carry out a task have no claims."""
     match stage:
         case "detect":
@@ -93,8 +93,8 @@ def _anomalies(record: IncidentRecord) -> Iterator[ClaimRow]:
         over = "" if anomaly.ongoing else ", back to normal when it was detected"
         yield ClaimRow(
             id=f"anomaly.{place}",
-            text=f"{anomaly.service} {text.metric_text(anomaly.metric)} {_moved(anomaly)}",
-            detail=f"since {local_time(anomaly.onset)}{over}",
+            text=f"{anomaly.service} {text.format_metric_name(anomaly.metric)} {_describe_metric_change(anomaly)}",
+            detail=f"since {format_local_time(anomaly.onset)}{over}",
             figure=f"{anomaly.score:.3f}",
             figure_name="score",
             share=anomaly.score,
@@ -102,9 +102,9 @@ def _anomalies(record: IncidentRecord) -> Iterator[ClaimRow]:
         )
 
 
-def _moved(anomaly: Anomaly) -> str:
+def _describe_metric_change(anomaly: Anomaly) -> str:
     verb = "rose" if anomaly.direction == "up" else "fell"
-    before, after = (text.quantity(value, anomaly.unit) for value in (anomaly.baseline, anomaly.observed))
+    before, after = (text.format_quantity(value, anomaly.unit) for value in (anomaly.baseline, anomaly.observed))
     return f"{verb} from {before} to {after}"
 
 
@@ -114,9 +114,9 @@ def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
     for hypothesis in diagnosis.hypotheses:
         yield ClaimRow(
             id=f"hypothesis.{hypothesis.rank}",
-            text=cause_heading(hypothesis, diagnosis),
+            text=format_cause_heading(hypothesis, diagnosis),
             detail=f"caused by the change {hypothesis.change}" if hypothesis.change else "",
-            figure=text.share(hypothesis.probability),
+            figure=text.format_probability(hypothesis.probability),
             figure_name="probability",
             share=hypothesis.probability,
             state="leading" if hypothesis == diagnosis.cause else "",
@@ -125,11 +125,11 @@ def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
 
 
 def _predictions(record: IncidentRecord) -> Iterator[ClaimRow]:
-    for place, (row, prediction) in enumerate(zip(prediction_rows(record), record.predictions, strict=True)):
+    for place, (row, prediction) in enumerate(zip(build_prediction_rows(record), record.predictions, strict=True)):
         yield ClaimRow(
             id=f"prediction.{place}",
             text=row.text,
-            detail=", ".join(part for part in (f"by {row.by}", interval_text(prediction)) if part),
+            detail=", ".join(part for part in (f"by {row.by}", describe_prediction_interval(prediction)) if part),
             figure=row.probability_text,
             figure_name="probability",
             share=prediction.probability,
@@ -139,15 +139,15 @@ def _predictions(record: IncidentRecord) -> Iterator[ClaimRow]:
         )
 
 
-def interval_text(prediction: Prediction) -> str:
+def describe_prediction_interval(prediction: Prediction) -> str:
     """Describe the 80% interval for when a prediction will come true.
 
     Return an empty string if no trend was extrapolated.
     """
     if prediction.earliest is None:
         return ""
-    earliest, latest = local_time(prediction.earliest), prediction.latest
-    when = f"between {earliest} and {local_time(latest)}" if latest else f"after {earliest} or never"
+    earliest, latest = format_local_time(prediction.earliest), prediction.latest
+    when = f"between {earliest} and {format_local_time(latest)}" if latest else f"after {earliest} or never"
     return f"80% likely {when}"
 
 
@@ -167,12 +167,12 @@ def _plans(record: IncidentRecord) -> Iterator[ClaimRow]:
 
 
 def _proof(plan: Plan) -> str:
-    return text.counted(len(plan.checks), "check") if plan.checks else "no checks"
+    return text.format_count(len(plan.checks), "check") if plan.checks else "no checks"
 
 
 def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
     cast = {str(signed.ballot.voter): signed.ballot.judgement for signed in record.ballots}
-    for row in quorum_view(record, rule_of(record)).votes:
+    for row in build_quorum_view(record, find_quorum_rule(record)).votes:
         judgement = cast.get(row.voter)
         yield ClaimRow(
             id=f"ballot.{row.voter}",
@@ -180,7 +180,7 @@ def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
             detail=row.reason,
             state=row.state,
             state_text=row.state_text,
-            opens=text.counted(len(judgement.evidence), "observation") if judgement else "",
+            opens=text.format_count(len(judgement.evidence), "observation") if judgement else "",
         )
 
 

@@ -4,11 +4,11 @@ from incident_commander.core.base import Digest, Value
 from incident_commander.core.event import Event, Update
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text import event_text
+from incident_commander.incidents.event_text import describe_ledger_event
 
-from .producers import ProducerRow, producer_row
+from .producers import ProducerRow, build_producer_row
 
 _AUDIENCES = {
     "on_call": "The on-call engineer",
@@ -46,7 +46,7 @@ class CommunicationView(Value):
     producer: ProducerRow = ProducerRow()
 
 
-def communication_view(recording: Recording) -> CommunicationView:
+def build_communication_view(recording: Recording) -> CommunicationView:
     """Return all messages and approval requests, oldest first. The result is empty if no alert fired."""
     record = recording.shown_record
     if record is None:
@@ -58,16 +58,16 @@ def communication_view(recording: Recording) -> CommunicationView:
     sent = sum(message.sent for message in messages)
     return CommunicationView(
         messages=messages,
-        summary=f"{text.counted(len(messages), 'message')}, {sent} delivered",
+        summary=f"{text.format_count(len(messages), 'message')}, {sent} delivered",
         postmortem=markdown if isinstance(markdown, str) else "",
-        producer=producer_row(recording, "communication"),
+        producer=build_producer_row(recording, "communication"),
     )
 
 
 def _message(record: IncidentRecord, event: Event) -> MessageRow:
     row = MessageRow(
-        at=local_time(event.occurred_at),
-        after=text.time_between(record.incident.opened_at, event.occurred_at),
+        at=format_local_time(event.occurred_at),
+        after=text.format_time_between(record.incident.opened_at, event.occurred_at),
         audience="",
         subject="",
         body="",
@@ -86,8 +86,8 @@ def _message(record: IncidentRecord, event: Event) -> MessageRow:
             "audience": "Approvers" if asked else "The agents",
             "subject": f"Approval requested: {plan}"
             if asked
-            else f"{text.sentence(str(event.payload['answer']))}: {plan}",
-            "body": event_text(event).detail,
+            else f"{text.format_as_label(str(event.payload['answer']))}: {plan}",
+            "body": describe_ledger_event(event).detail,
         }
     )
 

@@ -8,15 +8,15 @@ from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.event import AgentRun
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.diagnosis.learning.calibration import wilson_interval
+from incident_commander.diagnosis.learning.calibration import compute_wilson_interval
 from incident_commander.fixes.agents.diagnosis import CONFIRMED, LIKELY
-from incident_commander.incidents.event_text.words import cause_title, stage_words
+from incident_commander.incidents.event_text.words import format_cause_title, format_stage_name
 
-from ..incident.findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
-from .cause_names import cause_heading, cause_in_sentence
-from .claims import interval_text
+from ..incident.findings import GapRow, PredictionRow, build_gap_rows, build_prediction_rows, format_probability_ratio
+from .cause_names import format_cause_heading, format_cause_phrase
+from .claims import describe_prediction_interval
 
 
 class LikelihoodRow(Value):
@@ -101,7 +101,7 @@ class ConfidenceView(Value):
     gaps: tuple[GapRow, ...] = ()
 
 
-def confidence_view(recording: Recording) -> ConfidenceView:
+def build_confidence_view(recording: Recording) -> ConfidenceView:
     """Return the probabilities, the evidence behind them and the outcome.
 
     If no alert fired, only the real cause is included.
@@ -113,11 +113,11 @@ def confidence_view(recording: Recording) -> ConfidenceView:
     ranked = diagnosis.hypotheses
     return ConfidenceView(
         verdict=diagnosis.verdict,
-        verdict_text="Located" if diagnosis.place else text.sentence(diagnosis.verdict),
+        verdict_text="Located" if diagnosis.place else text.format_as_label(diagnosis.verdict),
         rule=(
-            f"A cause is confirmed if its probability is at least {text.share(CONFIRMED)}, two kinds of telemetry "
+            f"A cause is confirmed if its probability is at least {text.format_probability(CONFIRMED)}, two kinds of telemetry "
             "support it, and no metrics are missing. A cause is reported as likely if its probability is at least "
-            f"{text.share(LIKELY)}. Otherwise the result is inconclusive."
+            f"{text.format_probability(LIKELY)}. Otherwise the result is inconclusive."
         ),
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),
@@ -128,16 +128,16 @@ def confidence_view(recording: Recording) -> ConfidenceView:
         truth=_truth(recording, record),
         next_question=diagnosis.next_question,
         doubts=tuple(_doubts(diagnosis)),
-        gaps=gap_rows(record),
+        gaps=build_gap_rows(record),
     )
 
 
 def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothesis) -> LikelihoodRow:
     answer = recording.answer
     return LikelihoodRow(
-        text=cause_heading(hypothesis, diagnosis),
+        text=format_cause_heading(hypothesis, diagnosis),
         probability=hypothesis.probability,
-        probability_text=text.share(hypothesis.probability),
+        probability_text=text.format_probability(hypothesis.probability),
         leading=hypothesis == diagnosis.cause,
         true=(hypothesis.service, hypothesis.fault) == (answer.service, answer.fault),
     )
@@ -145,7 +145,7 @@ def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothes
 
 def _rest(ranked: Sequence[Hypothesis]) -> str:
     left = max(0.0, 1 - math.fsum(each.probability for each in ranked))
-    return text.share(left) if left > 1e-9 else "0%"
+    return text.format_probability(left) if left > 1e-9 else "0%"
 
 
 def _margin(diagnosis: Diagnosis) -> str:
@@ -156,8 +156,8 @@ def _margin(diagnosis: Diagnosis) -> str:
     ranked = diagnosis.hypotheses
     if len(ranked) < 2 or not ranked[1].probability:
         return ""
-    odds = times_text(ranked[0].probability / ranked[1].probability)
-    return f"It is {odds} more likely than the next candidate, {cause_in_sentence(ranked[1], diagnosis)}."
+    odds = format_probability_ratio(ranked[0].probability / ranked[1].probability)
+    return f"It is {odds} more likely than the next candidate, {format_cause_phrase(ranked[1], diagnosis)}."
 
 
 def _doubts(diagnosis: Diagnosis) -> Iterator[str]:
@@ -171,18 +171,18 @@ def _doubts(diagnosis: Diagnosis) -> Iterator[str]:
         odds = first.probability / ranked[1].probability
         heaviest = max(first.evidence, key=lambda each: each.weight, default=None)
         yield (
-            f"To rank first, {cause_in_sentence(ranked[1], diagnosis)} would have needed evidence that makes "
-            f"it {times_text(odds)} more likely."
+            f"To rank first, {format_cause_phrase(ranked[1], diagnosis)} would have needed evidence that makes "
+            f"it {format_probability_ratio(odds)} more likely."
         )
         if heaviest is not None:
-            more = times_text(math.exp(heaviest.weight))
+            more = format_probability_ratio(math.exp(heaviest.weight))
             without = "changed" if heaviest.weight > math.log(odds) else "stayed the same"
             yield (
                 f"The strongest observation makes the leading cause {more} more likely: "
                 f"{heaviest.what.removesuffix('.')}. Without it, the order would have {without}."
             )
     for each in first.against:
-        less = times_text(math.exp(-each.weight))
+        less = format_probability_ratio(math.exp(-each.weight))
         yield f"This observation makes the leading cause {less} less likely: {each.what.removesuffix('.')}."
 
 
@@ -194,18 +194,18 @@ def _sureness(record: IncidentRecord) -> Iterator[SurenessRow]:
             continue
         read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
         yield SurenessRow(
-            agent=text.sentence(run.agent),
-            what=f"its result of the {stage_words(run.stage).lower()} stage",
+            agent=text.format_as_label(run.agent),
+            what=f"its result of the {format_stage_name(run.stage).lower()} stage",
             confidence=run.confidence or 0.0,
-            confidence_text=text.share(run.confidence) if run.confidence is not None else "failed",
+            confidence_text=text.format_probability(run.confidence) if run.confidence is not None else "failed",
             why=run.error or f"It read {read}.",
         )
 
 
 def _forecasts(record: IncidentRecord) -> tuple[ForecastRow, ...]:
     return tuple(
-        ForecastRow(row=row, interval=interval_text(prediction))
-        for row, prediction in zip(prediction_rows(record), record.predictions, strict=True)
+        ForecastRow(row=row, interval=describe_prediction_interval(prediction))
+        for row, prediction in zip(build_prediction_rows(record), record.predictions, strict=True)
     )
 
 
@@ -219,13 +219,13 @@ def _calibration(record: IncidentRecord) -> CalibrationView:
     if not pairs:
         return CalibrationView()
     scored, hits = len(pairs), sum(hit for _, hit in pairs)
-    low, high = wilson_interval(int(hits), scored)
+    low, high = compute_wilson_interval(int(hits), scored)
     return CalibrationView(
         scored=scored,
         hits=int(hits),
-        share=text.share(hits / scored),
-        stated=text.share(math.fsum(probability for probability, _ in pairs) / scored),
-        interval=f"{text.share(low)} to {text.share(high)}",
+        share=text.format_probability(hits / scored),
+        stated=text.format_probability(math.fsum(probability for probability, _ in pairs) / scored),
+        interval=f"{text.format_probability(low)} to {text.format_probability(high)}",
         brier=f"{math.fsum((probability - hit) ** 2 for probability, hit in pairs) / scored:.3f}",
     )
 
@@ -233,25 +233,25 @@ def _calibration(record: IncidentRecord) -> CalibrationView:
 def _truth(recording: Recording, record: IncidentRecord | None) -> TruthView:
     answer, report = recording.answer, recording.report
     service, fault = answer.service, answer.fault
-    cause = cause_title(fault, service) if service and fault else "Nothing was wrong"
+    cause = format_cause_title(fault, service) if service and fault else "Nothing was wrong"
     named = record.diagnosis.hypotheses if record is not None and record.diagnosis else ()
     given = math.fsum(each.probability for each in named if each.service == service)
     onsets = [each.onset for each in record.anomalies if each.service == service] if record is not None else []
     seen = ""
     if answer.onset is not None and onsets:
-        seen = f"{text.time_between(answer.onset, min(onsets))} after the start"
+        seen = f"{text.format_time_between(answer.onset, min(onsets))} after the start"
     return TruthView(
         cause=cause,
         explanation=answer.explanation,
-        onset=local_date_time(answer.onset) if answer.onset else "",
+        onset=format_local_date_time(answer.onset) if answer.onset else "",
         seen=seen,
         right=report.root_cause.correct,
         right_text="Identified correctly" if report.root_cause.correct else "Not identified",
-        given=text.share(given) if service else "",
+        given=text.format_probability(given) if service else "",
         remedies=_pairs(answer.acceptable) or "No action would have helped",
         harmful=_pairs(answer.harmful) or "None",
     )
 
 
 def _pairs(pairs: Sequence[tuple[str, str]]) -> str:
-    return ", ".join(f"{text.words(action)} {target}" for action, target in pairs)
+    return ", ".join(f"{text.format_identifier(action)} {target}" for action, target in pairs)

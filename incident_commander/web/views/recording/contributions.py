@@ -62,7 +62,7 @@ class ContributionsView(Value):
     note: str = ""
 
 
-def contributions_view(recording: Recording) -> ContributionsView:
+def build_contributions_view(recording: Recording) -> ContributionsView:
     """Return the contribution of every AWS AI service, including those that were not used."""
     record = recording.shown_record
     usage = record.ai_usage if record else ()
@@ -88,7 +88,7 @@ def _contribution(service: AiService, usage: Sequence[Usage]) -> Contribution:
         name=name,
         origin=origin,
         origin_text=label,
-        text=f"{verb} {text.listed(list(jobs))}",
+        text=f"{verb} {text.join_with_and(list(jobs))}",
         anchor="requests" if origin == "emulated" else details,
     )
 
@@ -113,5 +113,5 @@ def _note(origins: set[Origin]) -> str:
         "recorded": "Responses labelled Recorded came from AWS.",
         "emulated": "Emulated requests went to a mock server, not AWS, and contributed nothing.",
     }
-    said = text.paragraph(*(note for origin, note in notes.items() if origin in origins))
+    said = text.join_sentences(*(note for origin, note in notes.items() if origin in origins))
     return said or "No request was answered by AWS. The agents' analysis ran locally."

@@ -8,11 +8,11 @@ from incident_commander.core.fixes.ballot import VOTERS, Judgement, QuorumRule, 
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.fixes.agents.preference import INDISTINGUISHABLE
-from incident_commander.incidents.event_text import event_text
-from incident_commander.incidents.event_text.words import disagreement_words
+from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.incidents.event_text.words import describe_disagreement
 
 from ..incident.decision import (
     ActionView,
@@ -20,14 +20,14 @@ from ..incident.decision import (
     PlanRow,
     QuorumView,
     VoteRow,
-    action_view,
+    build_action_view,
+    build_quorum_view,
     check_rows,
     plan_rows,
-    quorum_view,
 )
-from ..incident.timeline import TimelineRow, timeline_row
-from .producers import ProducerRow, producer_row
-from .rule import rule_of
+from ..incident.timeline import TimelineRow, build_timeline_row
+from .producers import ProducerRow, build_producer_row
+from .rule import find_quorum_rule
 
 _AFTER_THE_VOTE: tuple[EventKind, ...] = (
     "plans.proposed",
@@ -101,27 +101,27 @@ class DecisionsView(Value):
     producer: ProducerRow = ProducerRow()
 
 
-def decisions_view(recording: Recording) -> DecisionsView:
+def build_decisions_view(recording: Recording) -> DecisionsView:
     """Return the decision and its outcome. The result is empty if no alert fired."""
     record = recording.shown_record
     if record is None:
         return DecisionsView()
-    quorum = quorum_view(record, rule_of(record))
+    quorum = build_quorum_view(record, find_quorum_rule(record))
     return DecisionsView(
         alternatives=_alternatives(record),
         quorum=quorum,
         ballots=_ballots(record, quorum),
-        action=action_view(record),
+        action=build_action_view(record),
         checks=check_rows(record),
-        course=tuple(timeline_row(event, record.all_plans) for event in record.of_kind(*_AFTER_THE_VOTE)),
+        course=tuple(build_timeline_row(event, record.all_plans) for event in record.of_kind(*_AFTER_THE_VOTE)),
         certificate=_certificate(record),
-        producer=producer_row(recording, "consensus"),
+        producer=build_producer_row(recording, "consensus"),
     )
 
 
 def _alternatives(record: IncidentRecord) -> tuple[AlternativeRow, ...]:
     judgements = {signed.ballot.voter: signed.ballot.judgement for signed in record.ballots}
-    rule, chosen = rule_of(record), record.chosen
+    rule, chosen = find_quorum_rule(record), record.chosen
     plans = {plan.digest: plan for plan in record.plans}
     rows = []
     for row in plan_rows(record):
@@ -143,7 +143,7 @@ def _scores(plan: Plan, judgements: Mapping[Voter, Judgement]) -> Iterator[Score
         judgement = judgements.get(voter)
         score = judgement.scores.get(plan.digest) if judgement else None
         yield ScoreCell(
-            voter=text.sentence(voter),
+            voter=text.format_as_label(voter),
             score=score if score is not None else 0.0,
             text="no vote" if judgement is None else "abstained" if score is None else f"{score:.2f}",
             choice=judgement is not None and judgement.choice == plan.digest,
@@ -154,11 +154,11 @@ def _why(record: IncidentRecord, plan: Plan, judgements: Mapping[Voter, Judgemen
     voted = _voters_for(plan, judgements)
     yield _count(len(voted), rule)
     for voter in voted:
-        yield f"{text.sentence(voter)}: {judgements[voter].reason}"
+        yield f"{text.format_as_label(voter)}: {judgements[voter].reason}"
     if plan.action is not None:
         yield "It can be undone." if plan.reversible else "It cannot be undone."
     if decided := record.latest("authorisation.decided"):
-        yield f"{event_text(decided).line}."
+        yield f"{describe_ledger_event(decided).line}."
 
 
 def _why_not(
@@ -171,7 +171,7 @@ def _why_not(
     voted = _voters_for(plan, judgements)
     yield _count(len(voted), rule)
     for voter in voted:
-        yield f"{text.sentence(voter)} voted for it: {judgements[voter].reason}"
+        yield f"{text.format_as_label(voter)} voted for it: {judgements[voter].reason}"
     if chosen is not None:
         yield from _against(plan, chosen, judgements)
     if plan.action is not None:
@@ -195,11 +195,11 @@ def _against(plan: Plan, chosen: Plan, judgements: Mapping[Voter, Judgement]) ->
             continue
         if ours >= theirs - INDISTINGUISHABLE:
             yield (
-                f"{text.sentence(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}. Scores that differ "
+                f"{text.format_as_label(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}. Scores that differ "
                 f"by less than {INDISTINGUISHABLE:g} count as a tie, and the plan that was proposed first wins."
             )
         else:
-            yield f"{text.sentence(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}."
+            yield f"{text.format_as_label(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}."
 
 
 def _voters_for(plan: Plan, judgements: Mapping[Voter, Judgement]) -> tuple[Voter, ...]:
@@ -215,7 +215,9 @@ def _ballots(record: IncidentRecord, quorum: QuorumView) -> tuple[BallotRow, ...
             BallotRow(
                 claim=f"ballot.{vote.voter}" if signed else "",
                 vote=vote,
-                evidence=text.counted(len(signed.ballot.judgement.evidence), "observation") if signed else "no vote",
+                evidence=text.format_count(len(signed.ballot.judgement.evidence), "observation")
+                if signed
+                else "no vote",
                 signature=signed.signature if signed else "",
             )
         )
@@ -226,14 +228,14 @@ def _certificate(record: IncidentRecord) -> CertificateView:
     tally = record.tally
     certificate = tally.certificate if tally else None
     if certificate is None:
-        return CertificateView(reason=disagreement_words(tally) if tally else "There was no vote.")
+        return CertificateView(reason=describe_disagreement(tally) if tally else "There was no vote.")
     rule = certificate.rule
     return CertificateView(
         there=True,
         plan=text.plan_text(record.plan(certificate.plan_digest)),
         plan_digest=certificate.plan_digest,
         rule=f"{rule.required} of {rule.n} agents must choose the same plan. The vote tolerates "
-        f"{text.counted(rule.f, 'faulty agent')}.",
+        f"{text.format_count(rule.f, 'faulty agent')}.",
         ballots=f"{len(certificate.ballots)} signed votes, including any for other plans",
-        issued=local_date_time(certificate.issued_at),
+        issued=format_local_date_time(certificate.issued_at),
     )

@@ -17,16 +17,16 @@ from pydantic import ValidationError
 from incident_commander.core.fixes.ballot import Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
-from incident_commander.demo.simulator.assumptions import assume, load_assumptions
-from incident_commander.demo.simulator.scenarios import scenario_named
+from incident_commander.demo.simulator.assumptions import load_assumptions, override_assumptions
+from incident_commander.demo.simulator.scenarios import get_scenario
 
-from ..progress import Progress
+from ..progress import ProgressReport
 
 T = TypeVar("T")
 
-AT_ONCE = 2
+MAX_CONCURRENT_RUNS = 2
 """The maximum number of concurrent runs. Each run keeps two processes busy."""
-MOST_WAITING = 10
+MAX_QUEUED_RUNS = 10
 """The maximum number of queued runs. At about ten seconds per run, the last run in the queue waits about a minute."""
 PATIENCE_SECONDS = 270.0
 """How long a run may take in wall-clock time before it is killed.
@@ -52,7 +52,7 @@ class _Asked:
     faults: tuple[tuple[Voter, VoterFault], ...]
 
 
-class TooManyRuns(Exception):
+class TooManyQueuedRuns(Exception):
     """Raised when too many runs are queued. The message says when to try again."""
 
 
@@ -77,8 +77,8 @@ class DemoRuns:
 
     def __init__(
         self,
-        at_once: int = AT_ONCE,
-        most_waiting: int = MOST_WAITING,
+        at_once: int = MAX_CONCURRENT_RUNS,
+        most_waiting: int = MAX_QUEUED_RUNS,
         patience_seconds: float = PATIENCE_SECONDS,
         program: Sequence[str] = (sys.executable, "-m", "incident_commander"),
         services: Mapping[str, str] | None = None,
@@ -99,7 +99,7 @@ class DemoRuns:
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[Progress | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording, None]:
         """Run a scenario, yielding progress reports and then the recording.
 
         Closing the generator (`contextlib.aclosing`) or cancelling it stops the run immediately.
@@ -113,14 +113,14 @@ class DemoRuns:
             TooManyRuns: Too many runs are waiting. This is raised during iteration.
             RunFailed: The run crashed, took too long, or left no recording. This is raised during iteration.
         """
-        chosen = scenario_named(scenario).name
+        chosen = get_scenario(scenario).name
         if not 0 <= seed < 2**32:
             raise ValueError(f"the seed must be a whole number from 0 to {2**32 - 1}, not {seed}")
         figures = dict(assumed or {})
-        assume(load_assumptions(), figures)
+        override_assumptions(load_assumptions(), figures)
         return self._run(_Asked(chosen, seed, tuple(sorted(figures.items())), tuple(sorted((faults or {}).items()))))
 
-    async def _run(self, asked: _Asked) -> AsyncGenerator[Progress | Recording, None]:
+    async def _run(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording, None]:
         if asked not in self._known:
             async with contextlib.aclosing(self._in_turn(asked)) as run:
                 async for each in run:
@@ -131,9 +131,9 @@ class DemoRuns:
         # After leaving the queue, so that a viewer who looks at the recording blocks nobody.
         yield self._known[asked]
 
-    async def _in_turn(self, asked: _Asked) -> AsyncGenerator[Progress | Recording, None]:
+    async def _in_turn(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording, None]:
         if len(self._line) >= self._at_once + self._most_waiting:
-            raise TooManyRuns(
+            raise TooManyQueuedRuns(
                 f"{self._most_waiting} runs are already waiting; try again in a minute, or play a recording meanwhile"
             )
         moved = asyncio.Event()
@@ -142,10 +142,10 @@ class DemoRuns:
             while (ahead := self._line.index(moved) - self._at_once + 1) > 0:
                 moved.clear()
                 runs = "one run goes" if ahead == 1 else f"{ahead} runs go"
-                yield Progress(stage="queue", text=f"Waiting: {runs} first", queued_behind=ahead)
+                yield ProgressReport(stage="queue", text=f"Waiting: {runs} first", queued_behind=ahead)
                 await moved.wait()
             options = () if self._services is None else self._options(asked.scenario, asked.seed)
-            recorded = _recorded(self._program, asked, options, self._services, self._patience_seconds)
+            recorded = _record_run(self._program, asked, options, self._services, self._patience_seconds)
             async with contextlib.aclosing(recorded) as run:
                 async for each in run:
                     yield each
@@ -160,13 +160,13 @@ class DemoRuns:
             self._known.pop(next(iter(self._known)))
 
 
-async def _recorded(
+async def _record_run(
     program: Sequence[str],
     asked: _Asked,
     options: Sequence[str],
     services: Mapping[str, str] | None,
     patience_seconds: float,
-) -> AsyncGenerator[Progress | Recording, None]:
+) -> AsyncGenerator[ProgressReport | Recording, None]:
     """Execute one run in its own process group and temporary folder. Both are always removed afterwards."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + patience_seconds
@@ -177,7 +177,7 @@ async def _recorded(
             async with _output(process) as output:
                 while line := await _before(deadline, output.readline()):
                     with contextlib.suppress(ValidationError):  # ignore other output of libraries
-                        yield Progress.model_validate_json(line)
+                        yield ProgressReport.model_validate_json(line)
             code = await _before(deadline, asyncio.to_thread(process.wait))
             if code != 0:
                 ended = f"was killed by {signal.Signals(-code).name}" if code < 0 else f"ended with {code}"

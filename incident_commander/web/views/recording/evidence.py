@@ -11,16 +11,16 @@ from incident_commander.core.fixes.ballot import Judgement, SignedBallot
 from incident_commander.core.fixes.plan import Check, Plan
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.fixes.agents.plan_reason import plan_reason
 
-from ..incident.sparklines import Sparkline, sparkline
-from .claims import interval_text
-from .producers import ProducerRow, producer_row
-from .traces import TraceView, trace_view
+from ..incident.sparklines import Sparkline, draw_sparkline
+from .claims import describe_prediction_interval
+from .producers import ProducerRow, build_producer_row
+from .traces import TraceView, build_metric_trace_view
 
-LONGEST_CLAIM = 40
+MAX_CLAIM_ID_LENGTH = 40
 """The maximum length of a claim ID."""
 _SHOWN_DIGEST = 12
 
@@ -76,7 +76,7 @@ class EvidenceView(Value):
     trace: TraceView | None = None
 
 
-def evidence_view(recording: Recording, claim: str) -> EvidenceView:
+def build_evidence_view(recording: Recording, claim: str) -> EvidenceView:
     """Collect the evidence for and against a claim.
 
     Raises:
@@ -84,8 +84,8 @@ def evidence_view(recording: Recording, claim: str) -> EvidenceView:
     """
     record = recording.shown_record
     kind, _, which = claim.partition(".")
-    if record is None or len(claim) > LONGEST_CLAIM:
-        raise NoSuchClaim(f"there is no claim {claim[:LONGEST_CLAIM]!r} in this recording")
+    if record is None or len(claim) > MAX_CLAIM_ID_LENGTH:
+        raise NoSuchClaim(f"there is no claim {claim[:MAX_CLAIM_ID_LENGTH]!r} in this recording")
     try:
         return _view(recording, record, kind, which)
     except (LookupError, StopIteration) as error:
@@ -122,7 +122,7 @@ def _place(which: str) -> int:
 def _alert(recording: Recording, record: IncidentRecord, place: int) -> EvidenceView:
     event = record.of_kind("alert.grouped")[place]
     alert = Alert.model_validate(event.payload["alert"])
-    said = [FactRow(name=text.sentence(name), text=value) for name, value in sorted(alert.annotations.items())]
+    said = [FactRow(name=text.format_as_label(name), text=value) for name, value in sorted(alert.annotations.items())]
     return EvidenceView(
         facts=(
             *said,
@@ -132,7 +132,7 @@ def _alert(recording: Recording, record: IncidentRecord, place: int) -> Evidence
             FactRow(name="Fingerprint", text=alert.fingerprint),
         ),
         note="The text of an alert is external data: it is shown as text and never executed.",
-        producer=producer_row(recording, event.actor),
+        producer=build_producer_row(recording, event.actor),
     )
 
 
@@ -144,17 +144,17 @@ def _anomaly(recording: Recording, record: IncidentRecord, anomaly: Anomaly) -> 
         for each in record.detection_evidence
         if each.service == anomaly.service and each.when == anomaly.onset and _names(each, anomaly)
     )
-    return _weighed(
+    return _add_observations(
         recording,
         EvidenceView(
             facts=(
-                FactRow(name="Usual value", text=text.quantity(anomaly.baseline, anomaly.unit)),
-                FactRow(name="Most extreme value", text=text.quantity(anomaly.observed, anomaly.unit)),
-                FactRow(name="Abnormal since", text=local_time(anomaly.onset)),
+                FactRow(name="Usual value", text=text.format_quantity(anomaly.baseline, anomaly.unit)),
+                FactRow(name="Most extreme value", text=text.format_quantity(anomaly.observed, anomaly.unit)),
+                FactRow(name="Abnormal since", text=format_local_time(anomaly.onset)),
                 FactRow(name="When detected", text="still abnormal" if anomaly.ongoing else "back to normal"),
             ),
-            producer=producer_row(recording, "detection"),
-            trace=trace_view(recording, record, of, anomaly.baseline, "usual value", moments),
+            producer=build_producer_row(recording, "detection"),
+            trace=build_metric_trace_view(recording, record, of, anomaly.baseline, "usual value", moments),
         ),
         observed,
     )
@@ -171,9 +171,9 @@ def _names(evidence: Evidence, anomaly: Anomaly) -> bool:
 def _hypothesis(recording: Recording, hypothesis: Hypothesis) -> EvidenceView:
     view = EvidenceView(
         facts=(FactRow(name="Caused by", text=f"the change {hypothesis.change}"),) if hypothesis.change else (),
-        producer=producer_row(recording, "diagnosis"),
+        producer=build_producer_row(recording, "diagnosis"),
     )
-    return _weighed(recording, view, (*hypothesis.evidence, *hypothesis.against))
+    return _add_observations(recording, view, (*hypothesis.evidence, *hypothesis.against))
 
 
 def _prediction(recording: Recording, record: IncidentRecord, prediction: Prediction) -> EvidenceView:
@@ -182,13 +182,15 @@ def _prediction(recording: Recording, record: IncidentRecord, prediction: Predic
     facts = [
         FactRow(name="Computed from", text=prediction.basis),
         FactRow(
-            name="Interval", text=interval_text(prediction) or "None, because the prediction is not based on a trend"
+            name="Interval",
+            text=describe_prediction_interval(prediction) or "None, because the prediction is not based on a trend",
         ),
     ]
     if prediction.usd_per_minute is not None:
         facts.append(
             FactRow(
-                name="Cost if it happens", text=f"{text.usd(prediction.usd_per_minute)} a minute, at assumed prices"
+                name="Cost if it happens",
+                text=f"{text.format_usd(prediction.usd_per_minute)} a minute, at assumed prices",
             )
         )
     if outcome is not None:
@@ -200,8 +202,8 @@ def _prediction(recording: Recording, record: IncidentRecord, prediction: Predic
         facts=tuple(facts),
         note="The plot shows the incident with the fix. The prediction is checked against the same incident "
         "simulated with nobody responding.",
-        producer=producer_row(recording, "prediction"),
-        trace=trace_view(
+        producer=build_producer_row(recording, "prediction"),
+        trace=build_metric_trace_view(
             recording, record, (prediction.service, prediction.metric), prediction.threshold, "threshold", moments
         ),
     )
@@ -212,11 +214,11 @@ def _plan(recording: Recording, plan: Plan) -> EvidenceView:
     return EvidenceView(
         facts=(
             FactRow(name="Reason", text=plan_reason(plan, recording.record.diagnosis if recording.record else None)),
-            FactRow(name="Undo", text=text.action_text(plan.undo) if plan.undo else "cannot be undone"),
+            FactRow(name="Undo", text=text.describe_action(plan.undo) if plan.undo else "cannot be undone"),
             *checks,
             FactRow(name="SHA-256 of the plan", text=plan.digest),
         ),
-        producer=producer_row(recording, "resolution"),
+        producer=build_producer_row(recording, "resolution"),
     )
 
 
@@ -238,18 +240,18 @@ def _ballot(recording: Recording, record: IncidentRecord, signed: SignedBallot) 
     unknown = len(judgement.evidence) - len(cited)
     view = EvidenceView(
         facts=(
-            FactRow(name="Cast", text=f"{local_time(ballot.cast_at)} in round {ballot.round}"),
-            FactRow(name="Valid until", text=local_time(ballot.expires_at)),
+            FactRow(name="Cast", text=f"{format_local_time(ballot.cast_at)} in round {ballot.round}"),
+            FactRow(name="Valid until", text=format_local_time(ballot.expires_at)),
             FactRow(name="Language models that influenced it", text=", ".join(judgement.models) or "none"),
             *_without_models(record, judgement),
             FactRow(name="Signature", text=signed.signature),
         ),
-        note=f"This vote cites {text.counted(unknown, 'more observation')}, for which the ledger stores only hashes."
+        note=f"This vote cites {text.format_count(unknown, 'more observation')}, for which the ledger stores only hashes."
         if unknown
         else "",
-        producer=producer_row(recording, ballot.voter),
+        producer=build_producer_row(recording, ballot.voter),
     )
-    return _weighed(recording, view, cited)
+    return _add_observations(recording, view, cited)
 
 
 def _told(record: IncidentRecord) -> tuple[Evidence, ...]:
@@ -267,22 +269,22 @@ def _check(recording: Recording, record: IncidentRecord, check: Check) -> Eviden
     if receipt is not None:
         moments += [(receipt.received_at, "action"), (receipt.completed_at, "action finished")]
         deadline = receipt.completed_at + timedelta(seconds=check.deadline_seconds)
-        facts.append(FactRow(name="Deadline", text=local_time(deadline)))
+        facts.append(FactRow(name="Deadline", text=format_local_time(deadline)))
     if outcome is not None:
         moments.append((outcome.judged_at, "checked"))
-        facts.append(FactRow(name="Checked", text=f"{local_time(outcome.judged_at)}: {outcome.reason}"))
+        facts.append(FactRow(name="Checked", text=f"{format_local_time(outcome.judged_at)}: {outcome.reason}"))
     return EvidenceView(
         facts=tuple(facts),
-        producer=producer_row(recording, "verification"),
-        trace=trace_view(
+        producer=build_producer_row(recording, "verification"),
+        trace=build_metric_trace_view(
             recording, record, (check.service, check.metric), check.threshold, f"must be {check.direction}", moments
         ),
     )
 
 
-def _weighed(recording: Recording, view: EvidenceView, evidence: Iterable[Evidence]) -> EvidenceView:
+def _add_observations(recording: Recording, view: EvidenceView, evidence: Iterable[Evidence]) -> EvidenceView:
     """Add observations to the view, strongest first."""
-    rows = [_observation(each).updated({"plot": sparkline(each, recording.traces)}) for each in evidence]
+    rows = [_observation(each).updated({"plot": draw_sparkline(each, recording.traces)}) for each in evidence]
     heaviest = max((abs(row.weight) for row in rows), default=0.0) or 1.0
     scaled = [row.model_copy(update={"share": round(100 * abs(row.weight) / heaviest, 1)}) for row in rows]
     pro = sorted((row for row in scaled if row.weight >= 0), key=lambda row: -row.weight)
@@ -299,10 +301,10 @@ def _balance(pro: list[ObservationRow], contra: list[ObservationRow]) -> str:
 
 def _observation(evidence: Evidence) -> ObservationRow:
     return ObservationRow(
-        signal=text.signal_word(evidence.signal),
+        signal=text.format_signal_name(evidence.signal),
         service=evidence.service or "",
         what=evidence.what,
-        at=local_time(evidence.when),
+        at=format_local_time(evidence.when),
         weight=evidence.weight,
         weight_text=f"{evidence.weight:+.2f}",
         share=0.0,

@@ -12,15 +12,15 @@ from incident_commander.core.diagnosis.findings import Verdict
 from incident_commander.core.incident import IncidentStatus
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
 
-from ..incident.insights import answering
+from ..incident.insights import list_answering_services
 
 SUFFIX = ".json"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,99}")
-_MOST_CACHED = 16
+_MAX_CACHED_RECORDINGS = 16
 """How many recordings are cached in memory; other recordings are read from disk again."""
 
 
-class Card(Value):
+class RecordingCard(Value):
     """A recording in the folder, or a file that cannot be played.
 
     Attributes:
@@ -53,7 +53,7 @@ class _Read:
     """A cached card, with the modification time and size that its file had when the card was created."""
 
     stamp: tuple[int, int]
-    card: Card
+    card: RecordingCard
 
 
 class RecordingsFolder:
@@ -65,12 +65,12 @@ class RecordingsFolder:
         self._recordings: dict[str, tuple[tuple[int, int], Recording]] = {}
         self._reading = asyncio.Lock()
 
-    async def cards(self) -> tuple[Card, ...]:
+    async def cards(self) -> tuple[RecordingCard, ...]:
         """Return a card for every recording, sorted by name. If a file cannot be played, its card gives the reason."""
         async with self._reading:
             return await asyncio.to_thread(self._list)
 
-    async def playable(self) -> list[Card]:
+    async def playable(self) -> list[RecordingCard]:
         """Return the cards of the readable recordings. Runs that were resolved with the right action come first."""
         cards = [card for card in await self.cards() if not card.problem]
         return sorted(cards, key=lambda card: (card.status != "resolved", not card.acceptable))
@@ -92,7 +92,7 @@ class RecordingsFolder:
         async with self._reading:
             return await asyncio.to_thread(self._open, name)
 
-    def _list(self) -> tuple[Card, ...]:
+    def _list(self) -> tuple[RecordingCard, ...]:
         names = self._names()
         self._cards = {name: read for name, read in self._cards.items() if name in names}
         return tuple(self._card(name) for name in names)
@@ -103,7 +103,7 @@ class RecordingsFolder:
         except OSError:
             return ()
 
-    def _card(self, name: str) -> Card:
+    def _card(self, name: str) -> RecordingCard:
         known = self._cards.get(name)
         try:
             stamp = self._stamp(name)
@@ -111,9 +111,9 @@ class RecordingsFolder:
                 return known.card
             recording = self._open(name)
         except UnreadableRecording as error:
-            return Card(name=name, title=name + SUFFIX, problem=str(error))
+            return RecordingCard(name=name, title=name + SUFFIX, problem=str(error))
         record = recording.shown_record
-        card = Card(
+        card = RecordingCard(
             name=name,
             title=recording.title,
             scenario=recording.run.scenario,
@@ -123,7 +123,7 @@ class RecordingsFolder:
             verdict=recording.report.verdict,
             located=bool(record and record.diagnosis and record.diagnosis.place),
             acceptable=recording.report.plan.acceptable,
-            services=answering(record.ai_usage) if record else (),
+            services=list_answering_services(record.ai_usage) if record else (),
             investigated=bool(record and record.standing_investigation),
         )
         self._cards[name] = _Read(stamp, card)
@@ -134,7 +134,7 @@ class RecordingsFolder:
         known = self._recordings.pop(name, None)
         recording = known[1] if known is not None and known[0] == stamp else load_recording(self._path(name))
         self._recordings[name] = (stamp, recording)
-        while len(self._recordings) > _MOST_CACHED:
+        while len(self._recordings) > _MAX_CACHED_RECORDINGS:
             self._recordings.pop(next(iter(self._recordings)))
         return recording
 

@@ -10,13 +10,13 @@ from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store.chain import GENESIS, event_hash
+from incident_commander.core.store.chain import GENESIS, hash_event
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.fixes.consensus.examination import examine
-from incident_commander.incidents.event_text.words import disagreement_words
+from incident_commander.fixes.consensus.examination import examine_certificate
+from incident_commander.incidents.event_text.words import describe_disagreement
 
-from .tampering import Change, Subject, Tampering, tampered
+from .tampering import TamperedText, Tampering, VerificationInput, apply_tampering
 
 _SHOWN = 12
 """How many characters of a digest are shown."""
@@ -51,7 +51,7 @@ class ProofView(Value):
     limits: tuple[str, ...] = ()
 
 
-def prove(recording: Recording, tampering: Tampering | None = None) -> ProofView:
+def verify_recorded_decision(recording: Recording, tampering: Tampering | None = None) -> ProofView:
     """Verify a recording's certificate, ledger and file.
 
     Args:
@@ -67,10 +67,10 @@ def prove(recording: Recording, tampering: Tampering | None = None) -> ProofView
             done=True, holds=whole.state == "pass", text="There was no alert, so nothing was decided", steps=(whole,)
         )
     tally = record.tally
-    subject = Subject(tally.certificate if tally else None, record.chosen, recording.events)
-    change = Change()
+    subject = VerificationInput(tally.certificate if tally else None, record.chosen, recording.events)
+    change = TamperedText()
     if tampering is not None:
-        subject, change = tampered(subject, tampering)
+        subject, change = apply_tampering(subject, tampering)
     steps = (
         *_certificate_steps(recording, record, subject),
         *_ledger_steps(recording, subject.events),
@@ -104,20 +104,20 @@ def _all_hold(steps: tuple[ProofStep, ...]) -> str:
     return f"All {passed} checks pass" + (f"; {left} had nothing to compare" if left else "")
 
 
-def _certificate_steps(recording: Recording, record: IncidentRecord, subject: Subject) -> Iterator[ProofStep]:
+def _certificate_steps(recording: Recording, record: IncidentRecord, subject: VerificationInput) -> Iterator[ProofStep]:
     certificate, plan = subject.certificate, subject.plan
     if certificate is None:
-        reason = disagreement_words(record.tally) if record.tally else "There was no vote."
+        reason = describe_disagreement(record.tally) if record.tally else "There was no vote."
         yield _step("certificate", "Certificate", None, f"There is no certificate. {reason}")
         return
     if plan is None:
         named = f"the plan {certificate.plan_digest[:_SHOWN]}… that it names is not among the proposed plans"
         yield _step("certificate", "Certificate", False, named)
         return
-    for finding in examine(certificate, plan, recording.public_keys, record.incident.id):
+    for finding in examine_certificate(certificate, plan, recording.public_keys, record.incident.id):
         yield _step("certificate", finding.name, finding.holds, finding.detail)
     yield _cast(record, certificate)
-    yield _acted(record, plan)
+    yield _check_executed_action(record, plan)
 
 
 def _cast(record: IncidentRecord, certificate: Certificate) -> ProofStep:
@@ -131,15 +131,15 @@ def _cast(record: IncidentRecord, certificate: Certificate) -> ProofStep:
     return _step("certificate", "The votes match the ledger", not missing, detail)
 
 
-def _acted(record: IncidentRecord, plan: Plan) -> ProofStep:
+def _check_executed_action(record: IncidentRecord, plan: Plan) -> ProofStep:
     receipt, name = record.receipt, "The action that ran is the one that was chosen"
     if receipt is None:
         return _step("certificate", name, None, "no action ran")
-    return _step("certificate", name, receipt.action == plan.action, text.action_text(receipt.action))
+    return _step("certificate", name, receipt.action == plan.action, text.describe_action(receipt.action))
 
 
 def _ledger_steps(recording: Recording, events: tuple[Event, ...]) -> Iterator[ProofStep]:
-    broken = [event for event in events if event_hash(event) != event.hash]
+    broken = [event for event in events if hash_event(event) != event.hash]
     yield _step(
         "ledger",
         "Every event matches its hash",

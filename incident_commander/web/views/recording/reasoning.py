@@ -7,13 +7,13 @@ from incident_commander.core.event import AgentRun, Event, EventKind
 from incident_commander.core.incident import STAGES, Stage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text.words import stage_words
+from incident_commander.incidents.event_text.words import format_stage_name
 
-from ..incident.timeline import timeline_row
-from .claims import ClaimRow, alert_claims, stage_claims
-from .producers import ProducerRow, producer_row
+from ..incident.timeline import build_timeline_row
+from .claims import ClaimRow, build_alert_claims, build_stage_claims
+from .producers import ProducerRow, build_producer_row
 
 STAGE_ACTOR: dict[Stage, str] = {
     "detect": "detection",
@@ -46,7 +46,7 @@ _CONCLUSION: dict[Stage, tuple[EventKind, ...]] = {
 """The event that holds the result of a stage."""
 
 
-class StepRow(Value):
+class ReasoningStepRow(Value):
     """One step.
 
     Attributes:
@@ -75,10 +75,10 @@ class StepRow(Value):
 
 
 class ReasoningView(Value):
-    steps: tuple[StepRow, ...] = ()
+    steps: tuple[ReasoningStepRow, ...] = ()
 
 
-def reasoning_view(recording: Recording) -> ReasoningView:
+def build_reasoning_view(recording: Recording) -> ReasoningView:
     """Return every step from the first alert to the postmortem. The result is empty if no alert fired."""
     record = recording.shown_record
     if record is None:
@@ -86,40 +86,40 @@ def reasoning_view(recording: Recording) -> ReasoningView:
     return ReasoningView(steps=(_alerts(recording, record), *(_step(recording, record, stage) for stage in STAGES)))
 
 
-def _alerts(recording: Recording, record: IncidentRecord) -> StepRow:
+def _alerts(recording: Recording, record: IncidentRecord) -> ReasoningStepRow:
     grouped = record.of_kind("alert.grouped")
-    return StepRow(
+    return ReasoningStepRow(
         name="alerts",
         label="Alerts",
         ran=True,
-        at=local_time(record.incident.began_at),
-        conclusion=f"{text.counted(len(grouped), 'alert')} grouped into one incident",
-        claims=tuple(alert_claims(record)),
+        at=format_local_time(record.incident.began_at),
+        conclusion=f"{text.format_count(len(grouped), 'alert')} grouped into one incident",
+        claims=tuple(build_alert_claims(record)),
         claims_name="Why they belong together",
-        producer=producer_row(recording, "ingest"),
+        producer=build_producer_row(recording, "ingest"),
     )
 
 
-def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow:
+def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> ReasoningStepRow:
     started, finished = record.stage_event("stage.started", stage), record.stage_event("stage.finished", stage)
-    step = StepRow(
+    step = ReasoningStepRow(
         name=stage,
-        label=stage_words(stage),
+        label=format_stage_name(stage),
         ran=started is not None or finished is not None,
-        producer=producer_row(recording, STAGE_ACTOR[stage]),
+        producer=build_producer_row(recording, STAGE_ACTOR[stage]),
     )
     if not step.ran:
         return step
-    claims, name = stage_claims(record, stage)
+    claims, name = build_stage_claims(record, stage)
     run = _run(record, stage)
     return step.model_copy(
         update={
-            "at": local_time(started.occurred_at) if started else "",
-            "took": _time(finished, "clock_seconds", text.duration),
-            "computed": _time(finished, "wall_ms", text.milliseconds),
+            "at": format_local_time(started.occurred_at) if started else "",
+            "took": _time(finished, "clock_seconds", text.format_duration),
+            "computed": _time(finished, "wall_ms", text.format_milliseconds),
             "conclusion": _conclusion(record, stage),
             "read": _read(run),
-            "confidence": text.share(run.confidence) if run and run.confidence is not None else "",
+            "confidence": text.format_probability(run.confidence) if run and run.confidence is not None else "",
             "error": run.error if run else "",
             "claims": claims[:SHOWN_CLAIMS],
             "more": claims[SHOWN_CLAIMS:],
@@ -137,20 +137,20 @@ def _time(event: Event | None, field: str, as_text: Callable[[float], str]) -> s
 def _conclusion(record: IncidentRecord, stage: Stage) -> str:
     if stage == "communicate":
         count = len(record.of_kind("update.published"))
-        return f"{text.counted(count, 'update')} written during the incident"
+        return f"{text.format_count(count, 'update')} written during the incident"
     if stage == "verify":
-        return _verified(record)
+        return _describe_verification(record)
     event = record.latest(*_CONCLUSION[stage])
     if event is None:
         return "This stage recorded no result"
-    return timeline_row(event, record.plans).title
+    return build_timeline_row(event, record.plans).title
 
 
-def _verified(record: IncidentRecord) -> str:
+def _describe_verification(record: IncidentRecord) -> str:
     outcomes = record.check_outcomes
     met = sum(outcome.met for outcome in outcomes)
     undone = record.latest("rollback.received", "rollback.refused", "rollback.unknown")
-    return f"{met} of {len(record.checks)} checks passed" + (f". {timeline_row(undone).title}" if undone else "")
+    return f"{met} of {len(record.checks)} checks passed" + (f". {build_timeline_row(undone).title}" if undone else "")
 
 
 def _run(record: IncidentRecord, stage: Stage) -> AgentRun | None:

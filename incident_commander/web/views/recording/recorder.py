@@ -23,22 +23,22 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.release import RELEASE
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import MetricSeries, Window
-from incident_commander.demo.replay.metric_traces import kept_traces
+from incident_commander.demo.replay.metric_traces import select_metric_traces
 from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import Assumptions, PracticeCompany, load_assumptions
-from incident_commander.demo.simulator.scenarios import Scenario, scenario_named
+from incident_commander.demo.simulator.scenarios import Scenario, get_scenario
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.incidents.collecting.observe import LOOKBACK
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
-from incident_commander.incidents.summaries.making import for_recording, summary_of
+from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
 
-from ..incident.rounds import round_views
+from ..incident.rounds import build_round_views
 from ..operations import Operations
-from ..progress import VOTING, Progress, Step, begun, told
-from .producers import asked_by
+from ..progress import VOTING, ProgressReport, Step, build_step_start_progress, convert_event_to_progress
+from .producers import list_consulted_services
 
 PATIENCE_SECONDS = 240.0
 """The timeout for a run. It is many times longer than a typical run."""
@@ -51,10 +51,10 @@ Polling is needed because a run that ends without an incident does not trigger a
 """
 _EVENTS_AT_ONCE = 500
 
-Tell = Callable[[Progress], None]
+Tell = Callable[[ProgressReport], None]
 
 
-class Recorder:
+class RunRecorder:
     """Records practice runs of one installation.
 
     The ledger should contain only one run, since a recording includes all of the ledger's events.
@@ -96,7 +96,7 @@ class Recorder:
         following = _Following(self._database, self._company, self._operations, self._stages, tell)
         async with asyncio.timeout(PATIENCE_SECONDS + model_seconds):
             report = await following.to_the_end(scenario, seed, faults)
-            tell(begun("record", "The run has ended; the recording is being written"))
+            tell(build_step_start_progress("record", "The run has ended; the recording is being written"))
             return await self._recording(report, following.scraped, following.diagnosed)
 
     async def _recording(self, report: RunReport, scraped: Sequence[MetricSeries], diagnosed: Case | None) -> Recording:
@@ -104,7 +104,7 @@ class Recorder:
         async with self._database.read() as unit:
             run = await unit.practice.get(report.run_id)
             installation = await unit.ledger.of_incident(INSTALLATION) if record else ()
-        scenario = scenario_named(run.scenario)
+        scenario = get_scenario(run.scenario)
         return Recording(
             recorded_at=datetime.now(UTC),
             versions={
@@ -125,7 +125,7 @@ class Recorder:
                 run.id, record.predictions if record else (), record.incident if record else None
             ),
             assumptions=_assumed_figures(self._company.assumptions),
-            traces=kept_traces(record, scraped, self._company.assumptions.scrape_interval_seconds.value)
+            traces=select_metric_traces(record, scraped, self._company.assumptions.scrape_interval_seconds.value)
             if record
             else (),
             summary=await self._summary(diagnosed, record) if diagnosed and record else None,
@@ -133,7 +133,9 @@ class Recorder:
         ).sealed()
 
     async def _summary(self, case: Case, record: IncidentRecord) -> TelemetrySummary:
-        return for_recording((await self._stages.analysts.examine(summary_of, case, record.diagnosis)).value)
+        return trim_summary_for_recording(
+            (await self._stages.analysts.examine(summarise_case, case, record.diagnosis)).value
+        )
 
 
 def _together(events: tuple[Event, ...], installation: tuple[Event, ...]) -> tuple[Event, ...]:
@@ -177,7 +179,9 @@ class _Following:
         try:
             run = await self._operations.start_scenario(scenario, seed, faults=faults)
             self._faults = run.faults
-            self._tell(begun("company", "The simulation has started and runs until the first alert"))
+            self._tell(
+                build_step_start_progress("company", "The simulation has started and runs until the first alert")
+            )
             while True:
                 changed.clear()
                 await self._report_new_events(run.id)
@@ -211,11 +215,11 @@ class _Following:
             if event.kind == "stage.started" and event.payload["stage"] == "learn":
                 await self._keep_scraped(run_id, self._incident, event.occurred_at)
 
-    def _told(self, event: Event, record: IncidentRecord) -> Progress | None:
+    def _told(self, event: Event, record: IncidentRecord) -> ProgressReport | None:
         if event.kind not in VOTING:
-            return told(event, self._step)
-        views = round_views(record, rule(), self._faults)
-        return told(event, self._step, record.plans, views[-1] if views else None)
+            return convert_event_to_progress(event, self._step)
+        views = build_round_views(record, load_quorum_rule(), self._faults)
+        return convert_event_to_progress(event, self._step, record.plans, views[-1] if views else None)
 
     async def _keep_scraped(self, run_id: RunId, incident: Incident, until: datetime) -> None:
         """Read and store the run's metrics, and the case that was diagnosed.
@@ -270,6 +274,11 @@ def _producers_of(record: IncidentRecord) -> tuple[Producer, ...]:
     actors = dict.fromkeys(event.actor for event in record.events)
     simulated = Provenance(kind="simulated", source="local")
     return tuple(
-        Producer(actor=actor, what=_methods()[actor].what, models=asked_by(record, actor), provenance=simulated)
+        Producer(
+            actor=actor,
+            what=_methods()[actor].what,
+            models=list_consulted_services(record, actor),
+            provenance=simulated,
+        )
         for actor in actors
     )

@@ -32,7 +32,7 @@ class RequestRow(Value):
     model: str
 
 
-def request_rows(usage: Sequence[Usage]) -> tuple[RequestRow, ...]:
+def build_ai_request_rows(usage: Sequence[Usage]) -> tuple[RequestRow, ...]:
     """Return each kind of request that went to a stand-in server, in order of first use."""
     return tuple(dict.fromkeys(_row(each) for each in usage if each.is_stand_in))
 

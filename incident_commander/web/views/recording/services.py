@@ -8,10 +8,10 @@ from incident_commander.core.llm.usage import ENDPOINT_KINDS, ReasoningTask, Usa
 from incident_commander.core.texts import wording as text
 from incident_commander.demo.replay.recording import Recording
 
-from ..incident.insights import InsightRow, answered_by, insight_rows, short
-from ..model.trace import TraceRow, trace_rows, without_trace
-from ..usage_text import cost_text, tokens_text
-from .requests import RequestRow, request_rows
+from ..incident.insights import InsightRow, build_insight_rows, identify_answering_service, truncate_external_text
+from ..model.trace import TraceRow, build_model_trace_rows, explain_missing_model_trace
+from ..usage_text import describe_call_cost, describe_token_usage
+from .requests import RequestRow, build_ai_request_rows
 
 _TASKS: dict[ReasoningTask, str] = {
     "classify": "Severity",
@@ -54,7 +54,7 @@ class CallRow(Value):
     stand_in: bool = False
 
 
-class ServicesView(Value):
+class RecordedServicesView(Value):
     """The Services tab. It is empty if there were no calls.
 
     Attributes:
@@ -79,24 +79,24 @@ class ServicesView(Value):
     sources: tuple[tuple[str, str], ...] = ()
 
 
-def services_view(recording: Recording) -> ServicesView:
+def build_ai_services_view(recording: Recording) -> RecordedServicesView:
     """Return the questions and answers, ordered by response stage. The result is empty if no service was asked."""
     record = recording.shown_record
     if record is None:
-        return ServicesView()
+        return RecordedServicesView()
     ai_answers = record.ai_answers
     draft = _said(ai_answers, "draft", "Summary of how it ended", ai_answers.draft.text) if ai_answers.draft else ()
-    answers = (*_opinions(ai_answers), *insight_rows(ai_answers), *draft)
-    return ServicesView(
+    answers = (*_opinions(ai_answers), *build_insight_rows(ai_answers), *draft)
+    return RecordedServicesView(
         answers=tuple(_as_recorded(row) for row in answers),
         investigated_by=_investigated_by(record.ai_usage),
-        requests=request_rows(record.ai_usage),
+        requests=build_ai_request_rows(record.ai_usage),
         has_guardrail=not any(each.is_stand_in and each.task == "guard" for each in record.ai_usage),
-        traces=trace_rows(record, recording.recorded_at, recorded=True),
-        without_trace=without_trace(record),
+        traces=build_model_trace_rows(record, recording.recorded_at, recorded=True),
+        without_trace=explain_missing_model_trace(record),
         calls=tuple(_call(usage) for usage in record.ai_usage),
-        guarded=tuple(dict.fromkeys(short(each) for each in ai_answers.guarded)),
-        trouble=short(ai_answers.trouble),
+        guarded=tuple(dict.fromkeys(truncate_external_text(each) for each in ai_answers.guarded)),
+        trouble=truncate_external_text(ai_answers.trouble),
         totals=_totals(record.ai_usage),
         sources=_sources(record.ai_usage),
     )
@@ -107,7 +107,7 @@ def _sources(usage: Sequence[Usage]) -> tuple[tuple[str, str], ...]:
     for each in usage:
         if not each.error:
             services.setdefault(each.provenance.source, {})[each.service or "Local"] = None
-    return tuple((source, text.listed(tuple(names))) for source, names in services.items())
+    return tuple((source, text.join_with_and(tuple(names))) for source, names in services.items())
 
 
 def _investigated_by(usage: Sequence[Usage]) -> str:
@@ -122,7 +122,7 @@ def _investigated_by(usage: Sequence[Usage]) -> str:
 
 def _opinions(ai_answers: AiAnswers) -> Iterator[InsightRow]:
     if ai_answers.severity is not None:
-        yield from _said(ai_answers, "classify", "Severity", text.sentence(ai_answers.severity.severity))
+        yield from _said(ai_answers, "classify", "Severity", text.format_as_label(ai_answers.severity.severity))
     if ai_answers.analysis is not None:
         asked = f" Next question: {ai_answers.analysis.next_question}" if ai_answers.analysis.next_question else ""
         yield from _said(ai_answers, "analyse", "Suspected cause", _causes(ai_answers.analysis.suspicions) + asked)
@@ -140,14 +140,14 @@ def _opinions(ai_answers: AiAnswers) -> Iterator[InsightRow]:
 def _said(ai_answers: AiAnswers, task: ReasoningTask, label: str, said: str) -> Iterator[InsightRow]:
     usage = ai_answers.by(task)
     if usage is not None:
-        answered = (answered_by(usage, "Local analysis"),)
-        yield InsightRow(name=task, label=label, text=short(said), sources=(), answered=answered)
+        answered = (identify_answering_service(usage, "Local analysis"),)
+        yield InsightRow(name=task, label=label, text=truncate_external_text(said), sources=(), answered=answered)
 
 
 def _causes(suspicions: Sequence[Suspicion]) -> str:
     if not suspicions:
         return "Inconclusive."
-    return " ".join(f"{text.sentence(each.fault)} in {each.service}: {each.reason}." for each in suspicions)
+    return " ".join(f"{text.format_as_label(each.fault)} in {each.service}: {each.reason}." for each in suspicions)
 
 
 def _as_recorded(row: InsightRow) -> InsightRow:
@@ -159,16 +159,16 @@ def _call(usage: Usage) -> CallRow:
     answered = not usage.error
     return CallRow(
         task=_TASKS[usage.task],
-        agent=text.sentence(usage.agent),
+        agent=text.format_as_label(usage.agent),
         by=(usage.service or "Local") if answered else "Nobody",
         source=usage.provenance.source if answered else "",
         model=usage.model,
-        latency=text.milliseconds(usage.latency_ms) if usage.latency_ms else "",
-        tokens=tokens_text(usage.input_tokens, usage.output_tokens),
-        cost="" if usage.is_stand_in else cost_text([usage]),
+        latency=text.format_milliseconds(usage.latency_ms) if usage.latency_ms else "",
+        tokens=describe_token_usage(usage.input_tokens, usage.output_tokens),
+        cost="" if usage.is_stand_in else describe_call_cost([usage]),
         request=usage.request_id,
-        failed=short(usage.error),
-        fell_back=short(usage.fell_back),
+        failed=truncate_external_text(usage.error),
+        fell_back=truncate_external_text(usage.fell_back),
         again=usage.cached,
         stand_in=usage.is_stand_in,
     )
@@ -177,8 +177,8 @@ def _call(usage: Usage) -> CallRow:
 def _totals(usage: Sequence[Usage]) -> str:
     unanswered = sum(each.requests for each in usage if each.is_stand_in)
     told = (
-        f"{text.counted(sum(each.requests for each in usage), 'request')} sent" if usage else "",
+        f"{text.format_count(sum(each.requests for each in usage), 'request')} sent" if usage else "",
         f"{unanswered} to a stand-in server" if unanswered else "",
-        cost_text(each for each in usage if not each.is_stand_in),
+        describe_call_cost(each for each in usage if not each.is_stand_in),
     )
     return ", ".join(filter(None, told))

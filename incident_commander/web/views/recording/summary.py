@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from incident_commander.core.base import Value
 from incident_commander.core.llm.usage import ENDPOINT_KINDS
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local_date_time
+from incident_commander.core.texts.reader_zone import format_local_date_time
 from incident_commander.demo.replay.recording import Recording
 
-from ..incident.insights import answering
+from ..incident.insights import list_answering_services
 from ..incident.rounds import FAULT_WORDS
-from .producers import ProducerRow, producer_rows
+from .producers import ProducerRow, build_producer_rows
 
 
 class HeadView(Value):
@@ -44,7 +44,7 @@ class HeadView(Value):
     producers: tuple[ProducerRow, ...] = ()
 
 
-def head_view(name: str, recording: Recording) -> HeadView:
+def build_recording_header(name: str, recording: Recording) -> HeadView:
     """Return the header of the recording with this name."""
     record = recording.shown_record
     view = HeadView(
@@ -53,35 +53,35 @@ def head_view(name: str, recording: Recording) -> HeadView:
         description=recording.description,
         scenario=recording.run.scenario,
         seed=recording.run.seed,
-        recorded=local_date_time(recording.recorded_at),
+        recorded=format_local_date_time(recording.recorded_at),
         versions=", ".join(f"{what} {version}" for what, version in recording.versions.items()),
         judgement=_judgement(recording),
         right=recording.report.root_cause.correct,
-        unasked=_unasked(recording),
+        unasked=_explain_no_ai_answers(recording),
         faults=tuple(
-            f"{text.sentence(voter)} was {FAULT_WORDS[fault]}" for voter, fault in recording.run.faults.items()
+            f"{text.format_as_label(voter)} was {FAULT_WORDS[fault]}" for voter, fault in recording.run.faults.items()
         ),
-        producers=producer_rows(recording),
+        producers=build_producer_rows(recording),
     )
     if record is None:
         return view
-    services = answering(record.ai_usage)
+    services = list_answering_services(record.ai_usage)
     return view.model_copy(
         update={
             "incident": record.incident.title,
             "events": len(record.events),
             "services": services,
-            "answered": services_text(services),
+            "answered": describe_answering_services(services),
         }
     )
 
 
-def status_text(status: str) -> str:
+def describe_recorded_outcome(status: str) -> str:
     """Describe how a recorded incident ended."""
-    return "Handed to a person" if status == "escalated" else text.sentence(status)
+    return "Handed to a person" if status == "escalated" else text.format_as_label(status)
 
 
-def services_text(answered: Sequence[tuple[str, str]]) -> str:
+def describe_answering_services(answered: Sequence[tuple[str, str]]) -> str:
     """Describe how many AI services answered and from where, given their names and sources.
 
     Return an empty string if no service answered.
@@ -90,9 +90,9 @@ def services_text(answered: Sequence[tuple[str, str]]) -> str:
     counts = Counter(source for service, source in answered if service not in ENDPOINT_KINDS)
     told = [f"Investigation recorded from an {kind}" for kind in kinds]
     told += (
-        f"Requests for {text.counted(count, 'AWS service')}, with no real answers"
+        f"Requests for {text.format_count(count, 'AWS service')}, with no real answers"
         if source == "loopback"
-        else f"{text.counted(count, 'AI service')} ({source})"
+        else f"{text.format_count(count, 'AI service')} ({source})"
         for source, count in counts.items()
     )
     return ". ".join(told)
@@ -104,7 +104,7 @@ def _judgement(recording: Recording) -> str:
     decision = f"Their decision was {'right' if report.plan.acceptable else 'wrong'}."
     if answer.service and answer.fault:
         found = "The agents identified it correctly." if right else "The agents did not identify it."
-        fault = text.words(answer.fault)
+        fault = text.format_identifier(answer.fault)
         return f'The simulation injected the fault "{fault}" into {answer.service}. {found} {decision}'
     named = (
         "The agents correctly reported no root cause."
@@ -114,6 +114,6 @@ def _judgement(recording: Recording) -> str:
     return f"The simulation injected no fault. {named} {decision}"
 
 
-def _unasked(recording: Recording) -> str:
+def _explain_no_ai_answers(recording: Recording) -> str:
     asked = recording.record is not None and recording.record.ai_usage
     return "No AI service answered" if asked else "No language model was used"

@@ -13,7 +13,7 @@ TAMPERINGS: tuple[Tampering, ...] = get_args(Tampering)
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
+class VerificationInput:
     """The data to verify."""
 
     certificate: Certificate | None
@@ -22,7 +22,7 @@ class Subject:
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class TamperedText:
     """A change made in memory: its description, and the text before and after."""
 
     text: str = ""
@@ -34,7 +34,7 @@ class NothingToTamper(LookupError):
     """Raised when the recording lacks the item to be changed. The message says what is missing."""
 
 
-def tampered(subject: Subject, tampering: Tampering) -> tuple[Subject, Change]:
+def apply_tampering(subject: VerificationInput, tampering: Tampering) -> tuple[VerificationInput, TamperedText]:
     """Change one letter of a ballot, the plan or an event.
 
     Raises:
@@ -47,23 +47,25 @@ def tampered(subject: Subject, tampering: Tampering) -> tuple[Subject, Change]:
         raise NothingToTamper("this recording has no certificate, because the agents did not agree")
     if tampering == "plan":
         changed = plan.model_copy(update={"rationale": _one_letter_off(plan.rationale)})
-        change = Change("One letter of the chosen plan's rationale", *_around(plan, changed))
+        change = TamperedText("One letter of the chosen plan's rationale", *_around(plan, changed))
         return replace(subject, plan=changed), change
     signed = certificate.ballots[0]
     judgement = signed.ballot.judgement
     forged_judgement = judgement.model_copy(update={"reason": _one_letter_off(judgement.reason)})
     forged = signed.model_copy(update={"ballot": signed.ballot.model_copy(update={"judgement": forged_judgement})})
-    change = Change(f"One letter of {signed.ballot.voter}'s vote", *_around(signed.ballot, forged.ballot))
+    change = TamperedText(f"One letter of {signed.ballot.voter}'s vote", *_around(signed.ballot, forged.ballot))
     ballots = (forged, *certificate.ballots[1:])
     return replace(subject, certificate=certificate.model_copy(update={"ballots": ballots})), change
 
 
-def _tampered_event(subject: Subject) -> tuple[Subject, Change]:
+def _tampered_event(subject: VerificationInput) -> tuple[VerificationInput, TamperedText]:
     place = len(subject.events) // 2
     event = subject.events[place]
     changed = event.model_copy(update={"actor": _one_letter_off(event.actor)})
     events = (*subject.events[:place], changed, *subject.events[place + 1 :])
-    return replace(subject, events=events), Change(f"One letter of event {event.sequence}", *_around(event, changed))
+    return replace(subject, events=events), TamperedText(
+        f"One letter of event {event.sequence}", *_around(event, changed)
+    )
 
 
 def _one_letter_off(words: str) -> str:

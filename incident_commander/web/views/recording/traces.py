@@ -38,7 +38,7 @@ class TraceView(Value):
     marks: tuple[TraceMark, ...]
 
 
-def trace_view(
+def build_metric_trace_view(
     recording: Recording,
     record: IncidentRecord,
     of: tuple[str, str],
@@ -63,7 +63,7 @@ def trace_view(
     first, last = _places(found, min(marked) - _BEFORE, max(ended, *marked) + _AFTER)
     start = found.start + timedelta(seconds=first * found.interval_seconds)
     return TraceView(
-        title=f"{found.service} {text.metric_text(found.metric)}",
+        title=f"{found.service} {text.format_metric_name(found.metric)}",
         unit=found.unit,
         start=start,
         interval_seconds=found.interval_seconds,

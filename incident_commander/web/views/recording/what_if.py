@@ -6,17 +6,17 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import VOTERS, QuorumRule, Voter
 from incident_commander.core.fixes.voter_faults import VoterFault
 from incident_commander.core.texts import wording as text
-from incident_commander.demo.replay.counterfactuals import Question
+from incident_commander.demo.replay.counterfactuals import WhatIfQuestion
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.demo.replay.what_if import BallotState, Ending, Replay, Replayed, ReplayedBallot, ReplayedRound
 from incident_commander.fixes.consensus.faults import DESCRIPTIONS
 from incident_commander.fixes.consensus.quarantine import load_rules
-from incident_commander.fixes.consensus.rule import rule as installed_rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule as installed_rule
 from incident_commander.incidents.event_text.words import ROUND_WORDS
 
 from ..incident.decision import VOTE_STATES, VoteRow
-from ..incident.rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, meaning, round_views
-from .rule import rule_of
+from ..incident.rounds import FAULT_WORDS, CastRow, RefusedRow, RoundView, build_round_views, explain_vote_result
+from .rule import find_quorum_rule
 
 ENDING_WORDS: Mapping[Ending, str] = {
     "acts": "The agents agree, and the action may run",
@@ -34,7 +34,7 @@ _STATES: Mapping[BallotState, tuple[str, str]] = {
 }
 
 
-class FactRow(Value):
+class WhatIfFactRow(Value):
     """One fact about the vote under the original and the changed conditions. `other` is true if the two differ."""
 
     name: str
@@ -64,7 +64,7 @@ class WhatIfView(Value):
     why: str = ""
     differs: str = ""
     threshold: str = ""
-    facts: tuple[FactRow, ...] = ()
+    facts: tuple[WhatIfFactRow, ...] = ()
     rounds: tuple[RoundView, ...] = ()
 
 
@@ -85,19 +85,19 @@ class AsRecorded(Value):
     rounds: tuple[RoundView, ...] = ()
 
 
-def as_recorded(recording: Recording) -> AsRecorded:
+def build_recorded_vote(recording: Recording) -> AsRecorded:
     """Return the recorded vote."""
     record = recording.record
     if record is None:
         return AsRecorded(missing="There was no alert in this run, so there is no vote to replay.")
-    rounds = round_views(record, rule_of(record), recording.run.faults)
+    rounds = build_round_views(record, find_quorum_rule(record), recording.run.faults)
     if not rounds:
         return AsRecorded(missing="This incident ended before a vote.")
     decision = text.plan_text(record.chosen) if record.chosen else "No decision; a person is notified"
     return AsRecorded(decision=decision if record.tally else "", rounds=rounds)
 
 
-def what_if_view(recording: Recording, question: Question, replay: Replay) -> WhatIfView:
+def build_what_if_view(recording: Recording, question: WhatIfQuestion, replay: Replay) -> WhatIfView:
     """Return the result of replaying a recorded vote under the conditions in `question`."""
     (found,) = replay.supposed
     faults = {voter: fault for voter, fault in recording.run.faults.items() if voter not in question.honest}
@@ -125,7 +125,7 @@ def what_if_view(recording: Recording, question: Question, replay: Replay) -> Wh
     )
 
 
-def tried_row(found: Replayed) -> TriedRow:
+def build_tried_variant_row(found: Replayed) -> TriedRow:
     """Return one of the variants that a search tried."""
     return TriedRow(
         title=found.title, decision=found.decision, ending_text=ENDING_WORDS[found.ending], flips=found.flips
@@ -155,22 +155,22 @@ def threshold_text(rule: QuorumRule) -> str:
     shared = 2 * rule.required - rule.n
     if not rule.f:
         return (
-            f"{at}, two majorities can overlap in just {text.counted(shared, 'agent')}. If that agent is faulty, "
+            f"{at}, two majorities can overlap in just {text.format_count(shared, 'agent')}. If that agent is faulty, "
             "two plans can both get enough votes."
         )
-    return f"{at}, the vote tolerates {text.counted(rule.f, 'faulty agent')}."
+    return f"{at}, the vote tolerates {text.format_count(rule.f, 'faulty agent')}."
 
 
-def _facts(as_it_was: Replayed, found: Replayed) -> tuple[FactRow, ...]:
-    def row(name: str, before: str, supposed: str) -> FactRow:
-        return FactRow(name=name, before=before, supposed=supposed, other=before != supposed)
+def _facts(as_it_was: Replayed, found: Replayed) -> tuple[WhatIfFactRow, ...]:
+    def row(name: str, before: str, supposed: str) -> WhatIfFactRow:
+        return WhatIfFactRow(name=name, before=before, supposed=supposed, other=before != supposed)
 
     return (
         row("Decision", as_it_was.decision, found.decision),
         row("Outcome", ENDING_WORDS[as_it_was.ending], ENDING_WORDS[found.ending]),
         row("Root cause", _cause(as_it_was), _cause(found)),
         row("Candidate plans", "; ".join(as_it_was.plans), "; ".join(found.plans)),
-        row("Votes needed", _needed(as_it_was), _needed(found)),
+        row("Votes needed", _describe_required_votes(as_it_was), _describe_required_votes(found)),
         row("Rounds", str(len(as_it_was.rounds)), str(len(found.rounds))),
     )
 
@@ -181,7 +181,7 @@ def _cause(found: Replayed) -> str:
     return f"{found.cause} ({found.verdict})" if found.cause else "Unknown"
 
 
-def _needed(found: Replayed) -> str:
+def _describe_required_votes(found: Replayed) -> str:
     return f"{found.required} of {len(VOTERS)} votes"
 
 
@@ -209,9 +209,9 @@ def _round(
         required=rule.required,
         slots=tuple(sorted((vote.state for vote in votes), key=VOTE_STATES.index)),
         votes=tuple(_cast(vote, faults, absent) for vote in votes),
-        refused=tuple(row for each in held.ballots for row in _refused(each)),
-        quarantined=tuple(_quarantined(held.ballots)),
-        meaning="" if ending == "conflict" else meaning(certified, rule, failing),
+        refused=tuple(row for each in held.ballots for row in _build_refused_rows(each)),
+        quarantined=tuple(_describe_quarantines(held.ballots)),
+        meaning="" if ending == "conflict" else explain_vote_result(certified, rule, failing),
     )
 
 
@@ -223,7 +223,7 @@ def _vote(ballot: ReplayedBallot, leading: str) -> VoteRow:
     return VoteRow.model_validate(
         {
             "voter": ballot.voter,
-            "label": text.sentence(ballot.voter),
+            "label": text.format_as_label(ballot.voter),
             "state": state,
             "state_text": said,
             "choice": ballot.plan or "",
@@ -242,19 +242,23 @@ def _cast(vote: VoteRow, faults: Mapping[Voter, VoterFault], absent: Collection[
     return CastRow(vote=vote, fault=FAULT_WORDS[fault], does=DESCRIPTIONS[fault])
 
 
-def _refused(ballot: ReplayedBallot) -> Sequence[RefusedRow]:
+def _build_refused_rows(ballot: ReplayedBallot) -> Sequence[RefusedRow]:
     return [
         RefusedRow(
-            voter=ballot.voter, label=text.sentence(ballot.voter), reason=text.words(reason), ballots="", details=()
+            voter=ballot.voter,
+            label=text.format_as_label(ballot.voter),
+            reason=text.format_identifier(reason),
+            ballots="",
+            details=(),
         )
         for reason in ballot.rejected
     ]
 
 
-def _quarantined(ballots: Sequence[ReplayedBallot]) -> Sequence[str]:
+def _describe_quarantines(ballots: Sequence[ReplayedBallot]) -> Sequence[str]:
     until = load_rules().until
     return [
-        f"{text.sentence(ballot.voter)} is quarantined for the rest of this incident: {text.words(reason)}"
+        f"{text.format_as_label(ballot.voter)} is quarantined for the rest of this incident: {text.format_identifier(reason)}"
         for ballot in ballots
         for reason in ballot.rejected[:1]
         if reason in until

@@ -18,12 +18,19 @@ from incident_commander.incidents.impact.results import (
     Trend,
 )
 from incident_commander.incidents.people.requests import PostmortemAsked
-from incident_commander.incidents.people.versions import Version, save_version, text_of, versions_of
-from incident_commander.incidents.postmortem import plain
+from incident_commander.incidents.people.versions import Version, get_version_text, read_report_versions, save_version
+from incident_commander.incidents.postmortem import escape_markdown
 
-from ..model.record import RECORD_TITLE, WHAT_COUNTS, model_record_row
-from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, risk_rows, trend_rows
-from ..trend_plots import TREND_HEADING, trend_table
+from ..model.record import RECORD_TITLE, WHAT_COUNTS, build_model_record_row
+from ..results import (
+    BUDGETS_COUNT,
+    TrendRow,
+    build_error_budget_row,
+    build_risk_trend_rows,
+    build_trend_rows,
+    describe_reporting_period,
+)
+from ..trend_plots import TREND_HEADING, build_trend_table
 
 _LABELS = {
     "handled": "Incidents handled",
@@ -62,7 +69,7 @@ class ExecutiveReport(Value):
     edits: tuple[Version, ...]
 
 
-async def executive_report(
+async def load_executive_report(
     database: Database, results: LedgerResults, period: Period, version: int | None = None, *, estimate: bool = False
 ) -> ExecutiveReport:
     """Return a version of a period's report, by default the newest. Raises NotPossible if there is no such version.
@@ -70,10 +77,10 @@ async def executive_report(
     If `estimate` is true, the generated text includes costs at default prices.
     """
     async with database.read() as unit:
-        edits = await versions_of(unit, _name(period))
+        edits = await read_report_versions(unit, _name(period))
     trend = await results.trend(period, datetime.now(UTC), amounts="estimated" if estimate else "measured")
     generated = executive_markdown(trend)
-    markdown = text_of(generated, edits, version)
+    markdown = get_version_text(generated, edits, version)
     return ExecutiveReport(
         period=period, markdown=markdown, version=len(edits) if version is None else version, edits=edits
     )
@@ -87,15 +94,15 @@ async def edit_executive_report(database: Database, period: Period, by: str, ask
 
 def executive_markdown(trend: Trend) -> str:
     """Return the report of a period, including a comparison with the previous period."""
-    results, rows = trend.results, trend_rows(trend)
+    results, rows = trend.results, build_trend_rows(trend)
     live = results.live
-    parts = [f"# Executive report: {results.period.text}", period_text(trend), "## Summary"]
+    parts = [f"# Executive report: {results.period.text}", describe_reporting_period(trend), "## Summary"]
     if live.incidents:
         parts += ["\n".join(f"- {each}" for each in _summary(trend, rows)), "## Key figures", _figures(rows)]
         parts.append(_counted_in_mttr(live))
     else:
         parts.append("No incident was opened in this period.")
-    if scored := risk_rows(rows):
+    if scored := build_risk_trend_rows(rows):
         parts += ["## Prevented outages", f"Outages prevented (estimated): **{scored[0].text}**. {scored[0].note}"]
     if live.most_expensive:
         parts += ["## Most expensive incidents", _incidents(live.most_expensive)]
@@ -107,10 +114,13 @@ def executive_markdown(trend: Trend) -> str:
         parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
     parts += _model_records(results.models)
     if results.practice.incidents:
-        parts += ["## Practice", " ".join(_practice(results.practice.incidents, trend_rows(trend, practice=True)))]
+        parts += [
+            "## Practice",
+            " ".join(_practice(results.practice.incidents, build_trend_rows(trend, practice=True))),
+        ]
     if live.incidents:
         parts += ["## Definitions", f"{_DEFINITIONS} {_COST_DEFINITIONS if rows['cost'].known else ''}".strip()]
-        parts += [TREND_HEADING, _table(*trend_table(trend.live))]
+        parts += [TREND_HEADING, _table(*build_trend_table(trend.live))]
     return "\n\n".join(part for part in parts if part) + "\n"
 
 
@@ -128,16 +138,16 @@ def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
     if rows["efficiency"].value:
         yield f"The agents fixed **{rows['efficiency'].text}** of the handled incidents without a person."
     yield _cost(live, rows["cost"], rows["cost_avoided"])
-    if missed := [plain(each.service) for each in trend.results.error_budgets if each.used.low > 1]:
+    if missed := [escape_markdown(each.service) for each in trend.results.error_budgets if each.used.low > 1]:
         yield f"The error budget is used up for **{', '.join(missed)}**."
     if live.open:
         are, they = ("is", "Its") if live.open == 1 else ("are", "Their")
-        yield f"**{text.counted(live.open, 'incident')} {are} still open.** {they} duration and cost are not known yet."
+        yield f"**{text.format_count(live.open, 'incident')} {are} still open.** {they} duration and cost are not known yet."
 
 
 def _counts(found: EnvironmentResults) -> str:
-    outages = f"including {text.counted(found.outages, 'outage')}" if found.outages else "but no outage"
-    return f"{text.counted(found.incidents, 'incident')}, {outages}"
+    outages = f"including {text.format_count(found.outages, 'outage')}" if found.outages else "but no outage"
+    return f"{text.format_count(found.incidents, 'incident')}, {outages}"
 
 
 def _against(row: TrendRow) -> str:
@@ -173,14 +183,14 @@ def _figures(rows: Mapping[str, TrendRow]) -> str:
 
 def _counted_in_mttr(live: EnvironmentResults) -> str:
     incidents, outages = (live.figures[key].sample_size for key in ("mttr", "mttr_all"))
-    counted = f"MTTR counts {text.counted(incidents, 'ended incident')} of any severity." if incidents else ""
-    return text.paragraph(
+    counted = f"MTTR counts {text.format_count(incidents, 'ended incident')} of any severity." if incidents else ""
+    return text.join_sentences(
         counted, f"MTTR of outages counts {outages:,} of high or critical severity." if outages else ""
     )
 
 
 def _practice(count: int, rows: Mapping[str, TrendRow]) -> Iterator[str]:
-    yield f"The figures above do not include {text.counted(count, 'simulated practice incident')}."
+    yield f"The figures above do not include {text.format_count(count, 'simulated practice incident')}."
     if rows["mttr"].known:
         yield f"For practice incidents, the mean time to resolve was {rows['mttr'].text}."
 
@@ -189,16 +199,19 @@ def _model_records(records: Sequence[ModelRecord]) -> Iterator[str]:
     """Yield the section with each model's record, or nothing if no model investigated."""
     if records:
         yield from (f"## {RECORD_TITLE}", WHAT_COUNTS)
-    for row in map(model_record_row, records):
-        yield f"### {plain(row.model)} ({plain(row.source)})"
+    for row in map(build_model_record_row, records):
+        yield f"### {escape_markdown(row.model)} ({escape_markdown(row.source)})"
         yield _table(["Figure", "This period", "Basis"], ([each.name, each.text, each.note] for each in row.figures))
         if row.corrected:
-            cells = ([each.opened, plain(each.title, 120)] for each in row.corrected[:_LISTED])
+            cells = ([each.opened, escape_markdown(each.title, 120)] for each in row.corrected[:_LISTED])
             yield _table(["Detected", "Newest corrected incidents"], cells)
 
 
 def _budgets(budgets: Iterable[ErrorBudget]) -> str:
-    rows = ([plain(r.service), r.objective, r.allowed, r.lost, r.used, r.state_text] for r in map(budget_row, budgets))
+    rows = (
+        [escape_markdown(r.service), r.objective, r.allowed, r.lost, r.used, r.state_text]
+        for r in map(build_error_budget_row, budgets)
+    )
     return _table(["Service", "Objective", "Allowed", "Lost", "Used", "State"], rows)
 
 
@@ -207,10 +220,10 @@ def _incidents(incidents: Sequence[ListedIncident]) -> str:
     rows = (
         [
             f"{each.opened_at:%Y-%m-%d %H:%M}",
-            plain(each.title, 120),
-            text.sentence(each.severity),
-            text.duration(each.seconds or 0),
-            *([text.whole_usd(*each.cost_usd)] if priced and each.cost_usd else []),
+            escape_markdown(each.title, 120),
+            text.format_as_label(each.severity),
+            text.format_duration(each.seconds or 0),
+            *([text.format_whole_usd(*each.cost_usd)] if priced and each.cost_usd else []),
         ]
         for each in incidents[:_LISTED]
     )
@@ -219,7 +232,7 @@ def _incidents(incidents: Sequence[ListedIncident]) -> str:
 
 def _open(live: EnvironmentResults) -> str:
     rows = [
-        [f"{each.opened_at:%Y-%m-%d %H:%M}", plain(each.title, 120), text.sentence(each.severity)]
+        [f"{each.opened_at:%Y-%m-%d %H:%M}", escape_markdown(each.title, 120), text.format_as_label(each.severity)]
         for each in live.oldest_open[:_LISTED_OPEN]
     ]
     more = f"\n\nOther open incidents: {live.open - len(rows):,}." if live.open > len(rows) else ""

@@ -10,37 +10,37 @@ from incident_commander.core.base import Value
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, local_time, zone_name
-from incident_commander.core.texts.wording import one_line
-from incident_commander.core.times import incident_times
-from incident_commander.incidents.postmortem.alert_history import Firing, firings
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_local_time, format_zone_name
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.core.times import compute_incident_times
+from incident_commander.incidents.postmortem.alert_history import FiringPeriod, reconstruct_firings
 
 from ..charts import ChartView, Tick
-from ..pages.incident.plots import plots
+from ..pages.incident.plots import draw_metric_plots
 
-MOST_LANES = 7
-_THINNEST = 0.5
+MAX_LANES = 7
+_MIN_BAR_WIDTH_PERCENT = 0.5
 """The minimum width of a bar, and of a gap between two bars, in percent."""
 _TICK_STEPS_SECONDS = (10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 21600, 43200, 86400)
-_MOST_TICKS = 5
+_MAX_TICKS = 5
 
 
-class Bar(Value):
+class PeriodBar(Value):
     """A period on the time axis, with its position and length as percentages."""
 
     left: float
     width: float
 
 
-class Lane(Value):
+class AlertLane(Value):
     """The periods during which alerts with the same name were firing. `summary` describes them for screen readers."""
 
     name: str
     summary: str
-    bars: tuple[Bar, ...]
+    bars: tuple[PeriodBar, ...]
 
 
-class Figure(Value):
+class PostmortemFigure(Value):
     """A postmortem's figure, which is either a `chart` or `lanes` with `ticks`.
 
     An empty title means that there is no figure. `metric` is the plotted metric, as the evidence refers to it.
@@ -49,77 +49,82 @@ class Figure(Value):
     title: str = ""
     metric: str = ""
     chart: ChartView = ChartView()
-    lanes: tuple[Lane, ...] = ()
+    lanes: tuple[AlertLane, ...] = ()
     ticks: tuple[Tick, ...] = ()
 
 
-def figure_of(record: IncidentRecord, snapshot: Snapshot) -> Figure | None:
+def build_postmortem_figure(record: IncidentRecord, snapshot: Snapshot) -> PostmortemFigure | None:
     """Return the figure of an incident, or None if it has neither a metric nor an alert."""
     for trace in snapshot.traces:
-        if charts := plots(record, snapshot.updated({"traces": (trace,)})):
-            return _plotted(record, trace, charts[0])
-    alerts = firings(record)
+        if charts := draw_metric_plots(record, snapshot.updated({"traces": (trace,)})):
+            return _build_metric_figure(record, trace, charts[0])
+    alerts = reconstruct_firings(record)
     if not alerts:
         return None
-    times, start = incident_times(record), alerts[0].since
+    times, start = compute_incident_times(record), alerts[0].since
     last = times.resolved_at or times.handed_over_at or record.events[-1].occurred_at
     end = max(last, start + timedelta(seconds=1), *(each.until or each.since for each in alerts))
-    by_name: dict[str, list[Firing]] = {}
+    by_name: dict[str, list[FiringPeriod]] = {}
     for each in alerts:
         by_name.setdefault(each.name, []).append(each)
     groups = list(by_name.values())
-    named = groups if len(groups) <= MOST_LANES else groups[: MOST_LANES - 1]
-    lanes = [_lane(one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]
+    named = groups if len(groups) <= MAX_LANES else groups[: MAX_LANES - 1]
+    lanes = [_lane(format_as_one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]
     if others := sorted((each for own in groups[len(named) :] for each in own), key=lambda each: each.since):
         lanes.append(_lane(f"Other alerts{_count(others)}", others, start, end))
-    return Figure(
-        title=f"When the alerts fired (times in {zone_name(start)})", lanes=tuple(lanes), ticks=_ticks(start, end)
+    return PostmortemFigure(
+        title=f"When the alerts fired (times in {format_zone_name(start)})",
+        lanes=tuple(lanes),
+        ticks=_ticks(start, end),
     )
 
 
-def _plotted(record: IncidentRecord, trace: MetricTrace, chart: ChartView) -> Figure:
+def _build_metric_figure(record: IncidentRecord, trace: MetricTrace, chart: ChartView) -> PostmortemFigure:
     anomalies = (each for each in record.anomalies if (each.service, each.metric) == (trace.service, trace.metric))
     has_fallen = any(each.direction == "down" for each in anomalies)
     extreme = f"low of {chart.lowest}" if has_fallen else f"peak of {chart.highest}"
-    title = f"{one_line(chart.title, 70)}, {extreme}"
-    return Figure(
-        title=f"{title} (times in {zone_name(trace.start)})",
-        metric=text.metric_of(trace.metric, trace.service),
+    title = f"{format_as_one_line(chart.title, 70)}, {extreme}"
+    return PostmortemFigure(
+        title=f"{title} (times in {format_zone_name(trace.start)})",
+        metric=text.format_service_metric(trace.metric, trace.service),
         chart=chart.updated({"title": title}),
     )
 
 
-def _count(alerts: Sequence[Firing]) -> str:
+def _count(alerts: Sequence[FiringPeriod]) -> str:
     count = len({each.fingerprint for each in alerts})
     return f" ({count:,})" if count > 1 else ""
 
 
-def _lane(name: str, alerts: Sequence[Firing], start: datetime, end: datetime) -> Lane:
+def _lane(name: str, alerts: Sequence[FiringPeriod], start: datetime, end: datetime) -> AlertLane:
     periods: list[list[float]] = []
     for each in alerts:
-        left = min(100 * ((each.since - start) / (end - start)), 100 - _THINNEST)
-        right = max(100 * (((each.until or end) - start) / (end - start)), left + _THINNEST)
-        if periods and left < periods[-1][1] + _THINNEST:
+        left = min(100 * ((each.since - start) / (end - start)), 100 - _MIN_BAR_WIDTH_PERCENT)
+        right = max(100 * (((each.until or end) - start) / (end - start)), left + _MIN_BAR_WIDTH_PERCENT)
+        if periods and left < periods[-1][1] + _MIN_BAR_WIDTH_PERCENT:
             periods[-1][1] = max(periods[-1][1], right)
         else:
             periods.append([left, right])
     until = max(each.until or end for each in alerts)
-    return Lane(
+    return AlertLane(
         name=name,
-        summary=f"Fired between {local(alerts[0].since):%H:%M:%S} and {local_time(until)}",
-        bars=tuple(Bar(left=round(left, 2), width=round(right - left, 2)) for left, right in periods),
+        summary=f"Fired between {convert_to_reader_zone(alerts[0].since):%H:%M:%S} and {format_local_time(until)}",
+        bars=tuple(PeriodBar(left=round(left, 2), width=round(right - left, 2)) for left, right in periods),
     )
 
 
 def _ticks(start: datetime, end: datetime) -> tuple[Tick, ...]:
     """Return axis labels at round clock times."""
     seconds = (end - start).total_seconds()
-    days = 86400 * (int(seconds / _MOST_TICKS / 86400) + 1)
-    step = next((each for each in _TICK_STEPS_SECONDS if seconds / each <= _MOST_TICKS), days)
+    days = 86400 * (int(seconds / _MAX_TICKS / 86400) + 1)
+    step = next((each for each in _TICK_STEPS_SECONDS if seconds / each <= _MAX_TICKS), days)
     form = "%H:%M:%S" if step < 60 else "%H:%M" if step < 43200 else "%d %b %H:%M" if step < 86400 else "%d %b"
-    on_the_clock = local(start).replace(tzinfo=UTC).timestamp()
-    offsets = [-on_the_clock % step + place * step for place in range(_MOST_TICKS + 1)]
+    on_the_clock = convert_to_reader_zone(start).replace(tzinfo=UTC).timestamp()
+    offsets = [-on_the_clock % step + place * step for place in range(_MAX_TICKS + 1)]
     return tuple(
-        Tick(at=round(100 * each / seconds, 2), text=f"{local(start + timedelta(seconds=each + 0.001)):{form}}")
+        Tick(
+            at=round(100 * each / seconds, 2),
+            text=f"{convert_to_reader_zone(start + timedelta(seconds=each + 0.001)):{form}}",
+        )
         for each in [each for each in offsets if each <= seconds] or [0]
     )

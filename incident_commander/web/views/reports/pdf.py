@@ -10,10 +10,10 @@ from typing import TypedDict
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
-from ..markdown import place_of_figure
+from ..markdown import find_figure_position
 from ..trend_plots import split_trend
-from .figure import Figure
-from .typesetting import as_pdf
+from .figure import PostmortemFigure
+from .typesetting import typeset_pdf
 
 _PARSER = MarkdownIt("commonmark", {"html": False, "maxNesting": 12}).enable("table")
 _LINK = re.compile(r"(https?://|mailto:)\S{1,2000}", re.IGNORECASE)
@@ -21,9 +21,9 @@ _TASK = re.compile(r"\[([ xX])\] ")
 _CONTROL = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 _LINE_CHARACTERS = 100
 """The approximate number of characters that fit across a table."""
-_LONGEST_WORD = 24
+_MAX_WORD_LENGTH = 24
 _CELL_PADDING = 3
-MOST_ELEMENTS = 30_000
+MAX_ELEMENTS = 30_000
 """The maximum total number of paragraphs, cells and pieces of text in a PDF.
 
 Typesetting needs up to 10 kB of memory for each of these elements.
@@ -31,7 +31,7 @@ Typesetting needs up to 10 kB of memory for each of these elements.
 
 
 class TooLong(ValueError):
-    """Raised when a document has more than MOST_ELEMENTS elements."""
+    """Raised when a document has more than MAX_ELEMENTS elements."""
 
 
 class _Run(TypedDict):
@@ -54,7 +54,7 @@ class _Block(TypedDict, total=False):
     widths: list[int]
 
 
-def markdown_as_pdf(markdown: str, figure: Figure | None = None) -> bytes:
+def convert_markdown_to_pdf(markdown: str, figure: PostmortemFigure | None = None) -> bytes:
     """Convert a Markdown document to an A4 PDF. The same input always produces the same bytes.
 
     This function blocks, so call it in a thread. The first heading becomes the title, and is repeated at the foot of
@@ -64,19 +64,19 @@ def markdown_as_pdf(markdown: str, figure: Figure | None = None) -> bytes:
     markdown, plots = split_trend(markdown)
     tokens = _PARSER.parse(markdown)
     elements = sum((token.nesting == 1) + len(token.children or ()) for token in tokens)
-    if elements > MOST_ELEMENTS:
-        raise TooLong(f"a PDF holds {MOST_ELEMENTS:,} paragraphs, cells and pieces of text, not {elements:,}")
+    if elements > MAX_ELEMENTS:
+        raise TooLong(f"a PDF holds {MAX_ELEMENTS:,} paragraphs, cells and pieces of text, not {elements:,}")
     heading = next((tokens[place + 1] for place, each in enumerate(tokens) if each.type == "heading_open"), None)
     title = "".join(part for run in _runs(heading) for part in run["parts"]) if heading else ""
-    footer = _unstyled(title if len(title) <= 90 else f"{title[:89]}…")
+    footer = _build_plain_runs(title if len(title) <= 90 else f"{title[:89]}…")
     blocks = _blocks(tokens)
     if figure is not None or plots:
-        blocks.insert(place_of_figure([each["kind"] for each in blocks]), {"kind": "figure"})
+        blocks.insert(find_figure_position([each["kind"] for each in blocks]), {"kind": "figure"})
     drawn = {
         "figure": figure.model_dump(mode="json") if figure else None,
         "plots": [each.model_dump() for each in plots],
     }
-    return as_pdf("document", {"title": title[:200], "footer": footer, "blocks": blocks, **drawn})
+    return typeset_pdf("document", {"title": title[:200], "footer": footer, "blocks": blocks, **drawn})
 
 
 def _blocks(tokens: Sequence[Token]) -> list[_Block]:
@@ -96,13 +96,13 @@ def _blocks(tokens: Sequence[Token]) -> list[_Block]:
         elif token.type == "inline":
             parent["runs"] = list(_runs(token))
         else:
-            code = _unstyled(token.content.rstrip().expandtabs(4))
+            code = _build_plain_runs(token.content.rstrip().expandtabs(4))
             parent["children"].append({"kind": token.tag, "children": [], "runs": code})
     return path[0]["children"]
 
 
-def _unstyled(words: str) -> list[_Run]:
-    return _broken([{"parts": [_CONTROL.sub(" ", words)], "styles": [], "link": ""}], _LONGEST_WORD)
+def _build_plain_runs(words: str) -> list[_Run]:
+    return _broken([{"parts": [_CONTROL.sub(" ", words)], "styles": [], "link": ""}], _MAX_WORD_LENGTH)
 
 
 def _runs(inline: Token) -> Iterator[_Run]:
@@ -130,7 +130,7 @@ def _finish(block: _Block) -> None:
             block["task"] = "open" if task[1] == " " else "done"
             first["parts"][0] = first["parts"][0][task.end() :]
     elif block["kind"] not in ("th", "td"):
-        block["runs"] = _broken(block["runs"], _LONGEST_WORD)
+        block["runs"] = _broken(block["runs"], _MAX_WORD_LENGTH)
 
 
 def _lay_out(table: _Block) -> None:
@@ -148,14 +148,14 @@ def _lay_out(table: _Block) -> None:
     table["widths"] = widths
     for column, width in zip(columns, widths, strict=True):
         for cell in column:
-            cell["runs"] = _broken(cell["runs"], min(_LONGEST_WORD, max(1, width - _CELL_PADDING)))
+            cell["runs"] = _broken(cell["runs"], min(_MAX_WORD_LENGTH, max(1, width - _CELL_PADDING)))
 
 
 def _characters(column: Sequence[_Block]) -> int:
     """Return the column width at which ordinary words do not break and 80% of the cells fit on one line."""
     cells = sorted(("".join(run["parts"][0] for run in cell["runs"]) for cell in column), key=len)
     longest_word = max((len(word) for cell in cells for word in cell.split()), default=0)
-    return max(len(cells[len(cells) * 4 // 5]), min(longest_word, _LONGEST_WORD))
+    return max(len(cells[len(cells) * 4 // 5]), min(longest_word, _MAX_WORD_LENGTH))
 
 
 def _broken(runs: Sequence[_Run], longest: int) -> list[_Run]:

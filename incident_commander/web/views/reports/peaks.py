@@ -7,9 +7,9 @@ and continues until the fix was verified, so its peak is often much higher.
 import re
 
 from incident_commander.core.record import IncidentRecord
-from incident_commander.incidents.postmortem import plain
+from incident_commander.incidents.postmortem import escape_markdown
 
-from .figure import Figure
+from .figure import PostmortemFigure
 
 _QUOTED_EXTREME = re.compile(
     r"(?P<change> began to (?:rise|fall) at [\d:]+ UTC, from [^\n]{1,40}? to )"
@@ -19,7 +19,7 @@ _QUOTED_EXTREME = re.compile(
 _START_OF_SUBJECT = r"(?:^|[-.:] |\*\*|\b(?:the|and) )"
 
 
-def with_plotted_peak(markdown: str, figure: Figure | None) -> str:
+def apply_plotted_peak(markdown: str, figure: PostmortemFigure | None) -> str:
     """Return a generated postmortem in which every peak or low is that of its figure.
 
     The extreme of a metric that is not plotted is known only up to the diagnosis, so it is not called a peak.
@@ -30,16 +30,16 @@ def with_plotted_peak(markdown: str, figure: Figure | None) -> str:
         if figure is None or not _ends_with_metric(line, figure.metric):
             return f"{quoted['change']}{quoted['value']} before the diagnosis"
         value = figure.chart.highest if quoted["kind"] == "peak" else figure.chart.lowest
-        return f"{quoted['change']}a {quoted['kind']} of {plain(value)}"
+        return f"{quoted['change']}a {quoted['kind']} of {escape_markdown(value)}"
 
     return _QUOTED_EXTREME.sub(restated, markdown)
 
 
-def stored_postmortem(record: IncidentRecord, figure: Figure | None) -> str:
+def read_stored_postmortem(record: IncidentRecord, figure: PostmortemFigure | None) -> str:
     """Return the newest stored postmortem, or an empty string. A person's version is returned as they wrote it."""
     edited = record.latest("postmortem.edited")
-    return record.postmortem if edited and edited.payload["markdown"] else with_plotted_peak(record.postmortem, figure)
+    return record.postmortem if edited and edited.payload["markdown"] else apply_plotted_peak(record.postmortem, figure)
 
 
 def _ends_with_metric(line: str, metric: str) -> bool:
-    return bool(metric and re.search(f"{_START_OF_SUBJECT}{re.escape(plain(metric))}$", line, re.IGNORECASE))
+    return bool(metric and re.search(f"{_START_OF_SUBJECT}{re.escape(escape_markdown(metric))}$", line, re.IGNORECASE))

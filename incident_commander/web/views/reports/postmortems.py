@@ -11,15 +11,21 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.pins import load_pins
 from incident_commander.incidents.collecting.snapshots import load_snapshot
-from incident_commander.incidents.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
-from incident_commander.incidents.postmortem import postmortem, with_model_title
+from incident_commander.incidents.people.versions import (
+    POSTMORTEM,
+    PUBLIC_POSTMORTEM,
+    Version,
+    find_report_versions,
+    get_version_text,
+)
+from incident_commander.incidents.postmortem import add_model_title, write_postmortem
 from incident_commander.incidents.stage_context import load_record
 
-from ..incident.pins import postmortem_with_pins
+from ..incident.pins import add_pins_to_postmortem
 from ..limited import Within
-from .figure import Figure, figure_of
-from .peaks import with_plotted_peak
-from .public_postmortem import public_postmortem
+from .figure import PostmortemFigure, build_postmortem_figure
+from .peaks import apply_plotted_peak
+from .public_postmortem import draft_public_postmortem
 from .status.file import StatusFile
 
 Audience = Literal["internal", "public"]
@@ -27,7 +33,7 @@ STILL_OPEN = "> **This incident is still open.** This report is preliminary."
 
 
 @dataclass(frozen=True, slots=True)
-class Postmortem:
+class PostmortemVersion:
     """One version of a postmortem.
 
     Attributes:
@@ -42,14 +48,14 @@ class Postmortem:
     versions: tuple[Version, ...]
 
 
-def postmortem_of(
+def load_postmortem(
     record: IncidentRecord,
     audience: Audience,
     status: StatusFile | None,
     number: int | None = None,
     pins: Sequence[Pin] = (),
-    figure: Figure | None = None,
-) -> Postmortem:
+    figure: PostmortemFigure | None = None,
+) -> PostmortemVersion:
     """Return a version of the postmortem, by default the newest. Raises NotPossible if there is no such version.
 
     Args:
@@ -61,26 +67,28 @@ def postmortem_of(
     """
     is_open, written = record.incident.ended_at is None, record.latest("postmortem.written")
     if audience == "public":
-        generated = public_postmortem(record, status.components_of(record.incident) if status else ())
+        generated = draft_public_postmortem(record, status.components_of(record.incident) if status else ())
     elif written is None or is_open:
-        generated = with_plotted_peak(postmortem(record.incident, record.events), figure)
+        generated = apply_plotted_peak(write_postmortem(record.incident, record.events), figure)
     else:
-        generated = with_plotted_peak(str(written.payload["markdown"]), figure)
-    versions = versions_in(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
-    source = text_of(generated, versions, number)
-    titled = source if audience == "public" else postmortem_with_pins(with_model_title(source, record), pins)
-    shown = with_notice(titled) if is_open else titled
-    return Postmortem(source, shown, len(versions) if number is None else number, versions)
+        generated = apply_plotted_peak(str(written.payload["markdown"]), figure)
+    versions = find_report_versions(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
+    source = get_version_text(generated, versions, number)
+    titled = source if audience == "public" else add_pins_to_postmortem(add_model_title(source, record), pins)
+    shown = add_open_incident_notice(titled) if is_open else titled
+    return PostmortemVersion(source, shown, len(versions) if number is None else number, versions)
 
 
-async def load_with_figure(database: Database, incident_id: IncidentId) -> tuple[IncidentRecord, Figure | None]:
+async def load_with_figure(
+    database: Database, incident_id: IncidentId
+) -> tuple[IncidentRecord, PostmortemFigure | None]:
     """Return an incident's record, and the figure of its internal postmortem. Raises UnknownIncident."""
     record = await load_record(database, incident_id)
     async with database.read() as unit:
-        return record, figure_of(record, await load_snapshot(unit, incident_id))
+        return record, build_postmortem_figure(record, await load_snapshot(unit, incident_id))
 
 
-async def pins_of(database: Database, incident_id: IncidentId, within: Within) -> tuple[Pin, ...]:
+async def load_visible_pins(database: Database, incident_id: IncidentId, within: Within) -> tuple[Pin, ...]:
     """Return the pins of an incident that a reader of the given services may see."""
     async with database.read() as unit:
         pins = await load_pins(unit, incident_id, within)
@@ -89,7 +97,7 @@ async def pins_of(database: Database, incident_id: IncidentId, within: Within) -
     return tuple(pin.updated({"item": item}) for pin in pins if (item := conceal_item(pin.item)))
 
 
-def with_notice(markdown: str) -> str:
+def add_open_incident_notice(markdown: str) -> str:
     """Insert a notice that the incident is still open. The notice goes below the document's title, if it has one."""
     title, _, rest = markdown.partition("\n")
     if not title.startswith("# "):

@@ -7,17 +7,17 @@ from typing import Literal
 
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.event import Event, EventKind
-from incident_commander.core.reason_codes import coded_reason
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import START_KINDS, incident_times
-from incident_commander.incidents.impact.facts import ending_of
+from incident_commander.core.times import START_KINDS, compute_incident_times
+from incident_commander.incidents.impact.facts import classify_ending
 
 Level = Literal["disrupted", "degraded"]
 Step = Literal["investigating", "monitoring", "continuing", "resolved", "recurred"]
 
 READ: tuple[EventKind, ...] = ("incident.status_changed", "action.received", "rollback.requested", *START_KINDS)
-"""The kinds of event that `public_incident` reads."""
+"""The kinds of event that `build_public_incident` reads."""
 STEP_WORDS: dict[Step, tuple[str, str]] = {
     "investigating": ("Investigating", "Our monitoring reported a problem, and we began to investigate."),
     "monitoring": ("Monitoring", "We applied a fix and began to monitor the result."),
@@ -36,7 +36,7 @@ class PublicUpdate(Value):
     step: Step
 
 
-class Span(Value):
+class OpenPeriod(Value):
     """A period during which an incident was open. `end` is None if the incident is still open."""
 
     start: UtcDatetime
@@ -55,7 +55,7 @@ class PublicIncident(Value):
     reference: str
     components: tuple[str, ...]
     level: Level
-    spans: tuple[Span, ...]
+    spans: tuple[OpenPeriod, ...]
     updates: tuple[PublicUpdate, ...]
 
     @property
@@ -84,14 +84,14 @@ class PublicIncident(Value):
     def lasted(self) -> str:
         """The time to resolve, as text. For a reopened incident, it gives the total length and the number of spans."""
         periods = f" in total, over {len(self.spans)} periods" if len(self.spans) > 1 else ""
-        return f"{text.duration(self.seconds)}{periods}"
+        return f"{text.format_duration(self.seconds)}{periods}"
 
 
-def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> PublicIncident:
+def build_public_incident(record: IncidentRecord, components: tuple[str, ...]) -> PublicIncident:
     """Return the public view of an incident. The view contains only the incident's times and level of impact."""
     incident = record.incident
-    spans: list[Span] = []
-    start: datetime | None = incident_times(record).started_at
+    spans: list[OpenPeriod] = []
+    start: datetime | None = compute_incident_times(record).started_at
     updates = [PublicUpdate(at=incident.opened_at, step="investigating")]
     for event in _without_undone(record.of_kind(*READ)):
         if event.occurred_at < incident.opened_at:
@@ -103,7 +103,7 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
                 began = datetime.fromisoformat(str(event.payload.get("began_at", at)))
                 start, step = min(at, max(began, updates[-1].at)), "recurred"
         elif to in _ENDED:
-            spans.append(Span(start=start, end=at))
+            spans.append(OpenPeriod(start=start, end=at))
             start, step = None, "resolved"
         elif event.kind == "action.received" and event.payload.get("applied"):
             step = "monitoring"
@@ -112,7 +112,7 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
         if step is not None:
             updates.append(PublicUpdate(at=at, step=step))
     if start is not None:
-        spans.append(Span(start=start, end=incident.ended_at))
+        spans.append(OpenPeriod(start=start, end=incident.ended_at))
     return PublicIncident(
         reference=hashlib.sha256(incident.id.encode()).hexdigest()[:12],
         components=components,
@@ -125,7 +125,7 @@ def public_incident(record: IncidentRecord, components: tuple[str, ...]) -> Publ
 def was_an_outage(record: IncidentRecord) -> bool:
     """Return False if the incident was closed as a false alarm or a duplicate, or was merged into another incident."""
     changed = record.latest("incident.status_changed")
-    return changed is None or ending_of(changed.key, changed.payload) == "outage"
+    return changed is None or classify_ending(changed.key, changed.payload) == "outage"
 
 
 def _without_undone(events: Sequence[Event]) -> list[Event]:
@@ -133,7 +133,7 @@ def _without_undone(events: Sequence[Event]) -> list[Event]:
     kept: list[Event] = []
     closed: Event | None = None
     for event in events:
-        code = coded_reason(event.kind, event.payload).code
+        code = read_coded_reason(event.kind, event.payload).code
         if closed and code == "reopened_by_person" and event.occurred_at - closed.occurred_at <= _UNDONE_WITHIN:
             kept.remove(closed)
         else:

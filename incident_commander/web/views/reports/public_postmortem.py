@@ -1,22 +1,22 @@
 """Drafts the postmortem for customers. The draft uses only the public view of the incident and fixed wording."""
 
-from incident_commander.core.fixes.attempts import attempts
+from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.fault_texts import fault_text
-from incident_commander.incidents.postmortem import plain
+from incident_commander.core.texts.fault_texts import get_fault_text
+from incident_commander.incidents.postmortem import escape_markdown
 
-from .public_incident import STEP_WORDS, PublicIncident, public_incident, was_an_outage
+from .public_incident import STEP_WORDS, PublicIncident, build_public_incident, was_an_outage
 
 _PRACTICE = "> **Practice incident.** It was simulated, and no customer was affected."
 _EFFECTS = {"disrupted": "may have failed or been unavailable", "degraded": "may have been slow or failed at times"}
 
 
-def public_postmortem(record: IncidentRecord, components: tuple[str, ...]) -> str:
+def draft_public_postmortem(record: IncidentRecord, components: tuple[str, ...]) -> str:
     """Return the draft in Markdown; `components` are the public names of the incident's services."""
-    incident = public_incident(record, components)
+    incident = build_public_incident(record, components)
     timeline = (f"| {each.at:%Y-%m-%d %H:%M} | {STEP_WORDS[each.step][1]} |" for each in incident.updates)
     parts = [
-        f"# {plain(incident.title)} on {incident.began_at.day} {incident.began_at:%B %Y}",
+        f"# {escape_markdown(incident.title)} on {incident.began_at.day} {incident.began_at:%B %Y}",
         *([_PRACTICE] if record.incident.traits.simulated else []),
         f"## Summary\n\n{_summary(incident)}",
         f"## Impact\n\n{_impact(record, incident)}",
@@ -39,7 +39,7 @@ def _summary(incident: PublicIncident) -> str:
 def _impact(record: IncidentRecord, incident: PublicIncident) -> str:
     if not was_an_outage(record):
         return "It was closed as a false alarm, or as a second report of another incident."
-    names = ", ".join(plain(name) for name in incident.components) or "Parts of our service"
+    names = ", ".join(escape_markdown(name) for name in incident.components) or "Parts of our service"
     return f"{names} {_EFFECTS[incident.level]} during this time."
 
 
@@ -49,7 +49,7 @@ def _cause(record: IncidentRecord) -> str:
         return "We have identified the part of our system that failed, but not the reason."
     if diagnosis is None or diagnosis.cause is None:
         return "We have not established the cause."
-    words = fault_text(diagnosis.cause.fault).public
+    words = get_fault_text(diagnosis.cause.fault).public
     if not words:
         return "We are not publishing details of the cause at this time."
     return f"{'The cause was' if diagnosis.verdict == 'confirmed' else 'The likely cause was'} {words}."
@@ -59,7 +59,7 @@ def _went_well(record: IncidentRecord) -> str:
     lines = ["- Our monitoring reported the problem."]
     if record.diagnosis and record.diagnosis.cause:
         lines.append("- Our measurements pointed to a cause.")
-    if any(attempt.proven for attempt in attempts(record)):
+    if any(attempt.proven for attempt in list_attempts(record)):
         lines.append("- We verified the fix against measurements before we closed the incident.")
     return "\n".join(lines)
 

@@ -18,18 +18,18 @@ _BEYOND_BUILT_IN_FONTS = re.compile(
 _PATIENCE_SECONDS = 300
 
 
-def as_pdf(template: str, data: object) -> bytes:
+def typeset_pdf(template: str, data: object) -> bytes:
     """Return the PDF of a template. The PDF has no creation date, so the same data produces the same bytes."""
-    (document,) = _compiled(template, data, 0)
+    (document,) = _compile_template(template, data, 0)
     return document
 
 
-def as_pictures(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
+def typeset_png_pages(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
     """Return each page of a template as PNG."""
-    return _compiled(template, data, pixels_per_inch)
+    return _compile_template(template, data, pixels_per_inch)
 
 
-def _compiled(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
+def _compile_template(template: str, data: object, pixels_per_inch: int) -> list[bytes]:
     ended = subprocess.run(
         [sys.executable, "-P", __file__, template, str(pixels_per_inch)],
         input=json.dumps(data, ensure_ascii=False).encode(errors="replace"),

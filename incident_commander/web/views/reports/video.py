@@ -23,7 +23,7 @@ def require_ffmpeg() -> str:
     return found
 
 
-def as_video(frames: Iterable[bytes], frames_a_second: int) -> bytes:
+def encode_video(frames: Iterable[bytes], frames_a_second: int) -> bytes:
     """Encode equally sized PNG frames as an H.264 MP4 file without audio. Raises NoVideo."""
     with tempfile.TemporaryDirectory(prefix="incident-commander-video-") as folder:
         out = Path(folder) / "video.mp4"

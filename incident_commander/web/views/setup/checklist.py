@@ -10,14 +10,14 @@ from incident_commander.core.incident import TEST_SOURCE
 from incident_commander.core.settings import Settings
 from incident_commander.core.texts import wording as text
 from incident_commander.oncall.health import NAME as NOTIFICATIONS
-from incident_commander.web.setup.checks import NO_POLICY, gap_row, source_rows
-from incident_commander.web.setup.corrections import unconfirmed
+from incident_commander.web.setup.checks import NO_POLICY, build_gap_health_row, build_source_health_rows
+from incident_commander.web.setup.corrections import list_unconfirmed_claims
 from incident_commander.web.setup.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
-from incident_commander.web.setup.origins import origin_of
+from incident_commander.web.setup.origins import describe_setting_origin
 
-from ..on_call.overview import service_of
+from ..on_call.overview import parse_channel_service
 from ..operations import Operations
-from .model import ModelView, model_view
+from .model import ModelView, build_model_step_view
 
 State = Literal["todo", "done", "problem"]
 REQUIRED = ("alerts", "metrics", "notifications")
@@ -43,7 +43,7 @@ class Configured(Value):
     value: str = ""
 
 
-class Step(Value):
+class ChecklistStep(Value):
     """The status of one step, with the state of its sources and its read-only settings."""
 
     state: State = "todo"
@@ -74,13 +74,13 @@ class SetupView(Value):
         alerts_need_secret: Whether senders must authenticate with one of the secrets in IC_ALERT_SECRETS.
     """
 
-    alerts: Step = Step()
-    metrics: Step = Step()
-    services: Step = Step()
-    notifications: Step = Step()
-    infrastructure: Step = Step()
-    actions: Step = Step()
-    ai: Step = Step()
+    alerts: ChecklistStep = ChecklistStep()
+    metrics: ChecklistStep = ChecklistStep()
+    services: ChecklistStep = ChecklistStep()
+    notifications: ChecklistStep = ChecklistStep()
+    infrastructure: ChecklistStep = ChecklistStep()
+    actions: ChecklistStep = ChecklistStep()
+    ai: ChecklistStep = ChecklistStep()
     model: ModelView = ModelView()
     done: int = 0
     next_step: str = ""
@@ -93,7 +93,7 @@ class SetupView(Value):
     alerts_need_secret: bool = False
 
 
-async def setup_view(operations: Operations) -> SetupView:
+async def build_setup_view(operations: Operations) -> SetupView:
     """Read the status of each setup step. The result contains no secrets."""
     setup = operations.setup
     settings, saved = setup.settings, setup.connections.saved
@@ -112,9 +112,11 @@ async def setup_view(operations: Operations) -> SetupView:
     for part, row in setup.connections.problems().items():
         steps[part] = steps[part].updated({"state": "problem", "status": row.detail})
     for name, fields in _READ_ONLY.items():
-        configured = tuple(_configured(settings, each) for each in fields if getattr(settings, each))
+        configured = tuple(_describe_setting(settings, each) for each in fields if getattr(settings, each))
         steps[name] = steps[name].updated({"configured": configured})
-    given = tuple(_configured(settings, name) for name in ("ai", "ai_text_in_messages") if settings.is_given(name))
+    given = tuple(
+        _describe_setting(settings, name) for name in ("ai", "ai_text_in_messages") if settings.is_given(name)
+    )
     steps["ai"] = steps["ai"].updated({"configured": given})
     unfinished = [name for name in REQUIRED if steps[name].state != "done"]
     unfinished += (name for name, step in steps.items() if step.state == "problem")
@@ -123,7 +125,7 @@ async def setup_view(operations: Operations) -> SetupView:
     return SetupView().updated(
         {
             **steps,
-            "model": await asyncio.to_thread(model_view, setup),
+            "model": await asyncio.to_thread(build_model_step_view, setup),
             "done": sum(steps[name].state == "done" for name in REQUIRED),
             "next_step": next(iter(unfinished), ""),
             "channels": _channels(operations),
@@ -137,47 +139,49 @@ async def setup_view(operations: Operations) -> SetupView:
     )
 
 
-async def _alerts(operations: Operations) -> Step:
+async def _alerts(operations: Operations) -> ChecklistStep:
     async with operations.database.read() as unit:
         newest = await unit.senders.newest(but=TEST_SOURCE)
     if newest is None:
-        return Step(status="No alert has arrived from your monitoring yet.")
+        return ChecklistStep(status="No alert has arrived from your monitoring yet.")
     source, age = newest.id.partition(" ")[0], (operations.database.now() - newest.heard_at).total_seconds()
-    sender = _SENDERS.get(source, text.words(source))
-    return Step(state="done", status=f"Last alert {text.duration(max(1, round(age)))} ago, from {sender}.")
+    sender = _SENDERS.get(source, text.format_identifier(source))
+    return ChecklistStep(
+        state="done", status=f"Last alert {text.format_duration(max(1, round(age)))} ago, from {sender}."
+    )
 
 
-def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> Step:
+def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> ChecklistStep:
     if not rows:
-        return Step(status=otherwise)
+        return ChecklistStep(status=otherwise)
     if failing := [row.name for row in rows if row.state != "ok"]:
-        return Step(state="problem", status=f"There is a problem with {', '.join(failing)}.", rows=tuple(rows))
+        return ChecklistStep(state="problem", status=f"There is a problem with {', '.join(failing)}.", rows=tuple(rows))
     names = ", ".join(row.name for row in rows)
     if any(row.unproven == "untested" for row in rows):
-        return Step(status=f"Connecting to {names}…")
-    return Step(state="done", status=f"Connected to {names}.", rows=tuple(rows))
+        return ChecklistStep(status=f"Connecting to {names}…")
+    return ChecklistStep(state="done", status=f"Connected to {names}.", rows=tuple(rows))
 
 
-def _services(operations: Operations) -> Step:
+def _services(operations: Operations) -> ChecklistStep:
     latest = operations.setup.latest
     if not latest.refresh(operations.setup.connections.environment):
-        return Step(status="Reading the services from the last hour of telemetry…")
+        return ChecklistStep(status="Reading the services from the last hour of telemetry…")
     coverage = latest.coverage
-    rows = tuple(map(gap_row, coverage.failures[:_MAX_FAILURES]))
+    rows = tuple(map(build_gap_health_row, coverage.failures[:_MAX_FAILURES]))
     if not coverage.services:
         if rows:
-            return Step(state="problem", status=UNREADABLE, rows=rows)
-        return Step(status=f"No service has been found yet. {HOW_TO_ADD_SERVICES}")
-    waiting = len(unconfirmed(coverage))
-    review = f", with {text.counted(waiting, 'inferred item')} to review" if waiting else ""
-    status = f"Found {text.counted(len(coverage.services), 'service')}{review}."
-    return Step(state="todo" if waiting else "done", status=status, rows=rows)
+            return ChecklistStep(state="problem", status=UNREADABLE, rows=rows)
+        return ChecklistStep(status=f"No service has been found yet. {HOW_TO_ADD_SERVICES}")
+    waiting = len(list_unconfirmed_claims(coverage))
+    review = f", with {text.format_count(waiting, 'inferred item')} to review" if waiting else ""
+    status = f"Found {text.format_count(len(coverage.services), 'service')}{review}."
+    return ChecklistStep(state="todo" if waiting else "done", status=status, rows=rows)
 
 
-async def _notifications(operations: Operations) -> Step:
+async def _notifications(operations: Operations) -> ChecklistStep:
     row = next(row for row in await operations.notifications.state() if row.name == NOTIFICATIONS)
     states: dict[str, State] = {"ok": "done", "off": "todo"}
-    return Step(state=states.get(row.state, "problem"), status=row.detail)
+    return ChecklistStep(state=states.get(row.state, "problem"), status=row.detail)
 
 
 def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
@@ -188,53 +192,57 @@ def _channels(operations: Operations) -> tuple[ChannelRow, ...]:
     origin = "the On call page" if routing.is_saved else "the routes file"
     for name, recipient in routing.named.items():
         channels = (channel for contact in recipient.contacts for channel in contact.channels)
-        services = dict.fromkeys(service_of(channel.removeprefix(f"{name}: ")) for channel in channels)
+        services = dict.fromkeys(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
         rows.append(ChannelRow(name=name, detail=f"{', '.join(services) or 'No channel'}, from {origin}"))
     return tuple(rows)
 
 
-def _infrastructure(operations: Operations) -> Step:
-    rows = source_rows([each.seen() for each in operations.setup.connections.sources.infrastructure])
+def _infrastructure(operations: Operations) -> ChecklistStep:
+    rows = build_source_health_rows([each.seen() for each in operations.setup.connections.sources.infrastructure])
     if not rows and operations.setup.settings.resources_file is not None:
-        return Step(state="done", status="The resources file is loaded.")
+        return ChecklistStep(state="done", status="The resources file is loaded.")
     return _of_sources(rows, "No Kubernetes cluster, AWS account or host is connected.")
 
 
-def _actions(operations: Operations) -> Step:
+def _actions(operations: Operations) -> ChecklistStep:
     if off := operations.setup.settings.switched_off("policy_file"):
-        return Step(state="problem", status=f"No action can run, because the policy cannot be used: {off.reason}")
+        return ChecklistStep(
+            state="problem", status=f"No action can run, because the policy cannot be used: {off.reason}"
+        )
     if operations.setup.settings.policy_file is None:
-        return Step(status=NO_POLICY.detail)
+        return ChecklistStep(status=NO_POLICY.detail)
     if operations.setup.connections.environment.executor is None:
         status = "The policy is loaded. Actions can run once a cluster or AWS account allows changes."
-        return Step(state="done", status=status)
-    return Step(state="done", status="The policy is loaded and applies to every action.")
+        return ChecklistStep(state="done", status=status)
+    return ChecklistStep(state="done", status="The policy is loaded and applies to every action.")
 
 
-def _ai(operations: Operations) -> Step:
+def _ai(operations: Operations) -> ChecklistStep:
     model = operations.setup.model
     if model.problem is not None:
-        return Step(state="problem", status=model.problem.detail)
+        return ChecklistStep(state="problem", status=model.problem.detail)
     if (services := model.services) is None:
-        return Step(status="No language model is connected. All analysis runs locally.")
+        return ChecklistStep(status="No language model is connected. All analysis runs locally.")
     if failing := services.resting():
         rows = tuple(
-            HealthRow(name=name, state="down", detail=text.as_sentence(problem))
+            HealthRow(name=name, state="down", detail=text.format_clause_as_sentence(problem))
             for name, problem in zip(failing, services.problems(), strict=True)
         )
-        return Step(state="problem", status=f"The last call failed for: {', '.join(failing)}.", rows=rows)
+        return ChecklistStep(state="problem", status=f"The last call failed for: {', '.join(failing)}.", rows=rows)
     if (provider := services.endpoint) is None:
         on = sum(each.on for each in operations.ai_services)
         switched_on = f"{on} of {len(operations.ai_services)} AWS AI services are switched on."
-        return Step(state="done", status=f"Claude on Amazon Bedrock investigates incidents. {switched_on}")
+        return ChecklistStep(state="done", status=f"Claude on Amazon Bedrock investigates incidents. {switched_on}")
     who = f"{provider.endpoint.model} at {provider.endpoint.host}"
     if model.saved is None and not provider.has_answered:
-        return Step(
+        return ChecklistStep(
             status=f"{who} is configured, but has not responded since the server started or since the last test."
         )
-    return Step(state="done", status=f"{who} investigates incidents and answers questions.")
+    return ChecklistStep(state="done", status=f"{who} investigates incidents and answers questions.")
 
 
-def _configured(settings: Settings, name: str) -> Configured:
+def _describe_setting(settings: Settings, name: str) -> Configured:
     value = getattr(settings, name) if Settings.model_fields[name].repr else ""
-    return Configured(origin=origin_of(name), value=", ".join(value) if isinstance(value, list) else str(value))
+    return Configured(
+        origin=describe_setting_origin(name), value=", ".join(value) if isinstance(value, list) else str(value)
+    )

@@ -1,7 +1,7 @@
 """The data of the Setup step that connects a language model. It contains no secrets."""
 
 from incident_commander.core.base import Value
-from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, missing_package
+from incident_commander.llm.endpoints.endpoint import ANTHROPIC_URL, describe_missing_package
 from incident_commander.web.setup import model_terms as terms
 from incident_commander.web.setup.saved import Provider, SavedModel
 from incident_commander.web.setup.service import Setup
@@ -48,13 +48,13 @@ class ModelView(Value):
     openai: ProviderView = ProviderView()
 
 
-def model_view(setup: Setup) -> ModelView:
+def build_model_step_view(setup: Setup) -> ModelView:
     """Return the data of the step without a network call. The first call blocks, so make it in a thread."""
     settings, saved = setup.model.settings, setup.connections.saved
 
     def provider(name: Provider, url: str = "", model: str = "") -> ProviderView:
         shown = saved.model if saved.model and saved.model.provider == name else SavedModel(name, url, model)
-        price, missing = terms.default_price_text(name, settings), missing_package(name)
+        price, missing = terms.describe_default_price(name, settings), describe_missing_package(name)
         return ProviderView(url=shown.url, model=shown.model, has_key=bool(shown.key), price=price, missing=missing)
 
     return ModelView(
@@ -64,7 +64,7 @@ def model_view(setup: Setup) -> ModelView:
         is_locked=setup.settings.is_given("ai"),
         is_text_locked=setup.settings.is_given("ai_text_in_messages"),
         text_answer={True: "yes", False: "no", None: ""}[saved.text_in_messages],
-        usage=terms.usage_text(settings),
+        usage=terms.describe_token_needs(settings),
         price=_price(setup),
         region=settings.ai_region or terms.DEFAULT_REGION,
         aws=provider("aws"),
@@ -74,4 +74,4 @@ def model_view(setup: Setup) -> ModelView:
 
 
 def _price(setup: Setup) -> str:
-    return "" if setup.model.services is None else terms.connected_price_text(setup.model.settings)
+    return "" if setup.model.services is None else terms.describe_connected_price(setup.model.settings)

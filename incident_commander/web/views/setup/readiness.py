@@ -4,18 +4,18 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
 from incident_commander.core.access import Operator
-from incident_commander.core.access.holders import approvers
+from incident_commander.core.access.holders import list_approvers
 from incident_commander.core.access.identity import SHORT_SESSION, Identity
 from incident_commander.core.base import Value
 from incident_commander.core.ports import Policy
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.reader_zone import local_time
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.fixes.policy.policy import FilePolicy
-from incident_commander.incidents.fixing.approvers import MOST_NAMED, whom_to_ask
+from incident_commander.incidents.fixing.approvers import MAX_NAMED_APPROVERS, describe_approvers
 
 
-class Readiness(Value):
+class ViewerReadiness(Value):
     """What the checklist says about the viewer's session and about their right to approve.
 
     Attributes:
@@ -31,7 +31,7 @@ class Readiness(Value):
     has_approver: bool = False
 
 
-async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Readiness:
+async def check_account_readiness(identity: Identity, policy: Policy, who: Operator) -> ViewerReadiness:
     """Return the checklist's facts for a person who is signed in with their own account."""
     async with identity.accounts.database.read() as unit:
         session = await unit.accounts.credential(who.proof, datetime.now(UTC))
@@ -41,9 +41,9 @@ async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Rea
         able, approval = [who.name], _own_right(who, has_named_approvers=bool(named))
     else:
         able = await _approvers(identity, who, () if is_open else named)
-        approval = f"You cannot approve fixes. {whom_to_ask(able)}"
-    return Readiness(
-        signed_in_until=local_time(session.expires_at, "%d %b %H:%M") if session else "",
+        approval = f"You cannot approve fixes. {describe_approvers(able)}"
+    return ViewerReadiness(
+        signed_in_until=format_local_time(session.expires_at, "%d %b %H:%M") if session else "",
         stays_signed_in=life > SHORT_SESSION,
         approval=approval,
         has_approver=bool(able),
@@ -52,7 +52,7 @@ async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Rea
 
 def _own_right(who: Operator, *, has_named_approvers: bool) -> str:
     services = who.rights.within("approve")
-    right = f"You can approve fixes for {'all services' if services is None else some_of(services, MOST_NAMED)}."
+    right = f"You can approve fixes for {'all services' if services is None else format_shortened_list(services, MAX_NAMED_APPROVERS)}."
     return f"{right} The policy may reserve some fixes for other people." if has_named_approvers else right
 
 
@@ -62,7 +62,9 @@ async def _approvers(identity: Identity, who: Operator, named_by_policy: Sequenc
     async with accounts.database.read() as unit:
         everybody = await unit.accounts.all()
     services = who.rights.within("respond") or ("",)
-    lists = (approvers(everybody, each, named_by_policy, accounts.teams, accounts.group_roles) for each in services)
+    lists = (
+        list_approvers(everybody, each, named_by_policy, accounts.teams, accounts.group_roles) for each in services
+    )
     return sorted({name for names in lists for name in names})
 
 

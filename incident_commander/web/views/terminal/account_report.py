@@ -9,14 +9,14 @@ from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING
 
-from incident_commander.alerts.naming.aws_resources import under_resource_names
+from incident_commander.alerts.naming.aws_resources import apply_resource_names
 from incident_commander.alerts.parsing.bad_alert import BadAlert
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.alert import Alert
-from incident_commander.core.aws.account import AccountState
-from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.account import AccountSnapshot
+from incident_commander.core.aws.alarm_rule import find_child_alarms
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.base import ServiceName, UtcDatetime, Value, utc_now
+from incident_commander.core.base import ServiceName, UtcDatetime, Value, get_utc_now
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.ports import SourceUnavailable, read_or
 from incident_commander.core.privacy.redaction import redact_secrets
@@ -24,12 +24,12 @@ from incident_commander.core.telemetry import AlertSignal, Gap, Topology, Window
 from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect
 from incident_commander.incidents.collecting.firing_alarms import (
     Symptom,
-    alarms_behind,
-    causes_with_alarms,
-    explains,
-    window_for,
+    compute_symptom_window,
+    explains_symptom,
+    find_account_defects,
+    find_underlying_alarms,
 )
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 if TYPE_CHECKING:
     from incident_commander.platforms.aws.telemetry import AwsSource
@@ -173,14 +173,14 @@ async def _check(source: "AwsSource", gaps: list[Gap], *, reads_home: bool) -> _
     in_home = await read_or(gaps, source.global_alarms, None) if reads_home else ()
     firing = [*(regional or ()), *(in_home or ())]
     alarms = [alarm for alarm in firing if not alarm.is_for_scaling_in]
-    window = window_for([alarm.symptom_start for alarm in alarms], utc_now())
+    window = compute_symptom_window([alarm.symptom_start for alarm in alarms], get_utc_now())
     states, logs, changes, topology = await asyncio.gather(
         read_or(gaps, partial(source.resources, None, window), ()),
         read_or(gaps, partial(source.logs, window), ()),
         read_or(gaps, partial(source.changes, window), ()),
         read_or(gaps, source.topology, Topology()),
     )
-    state = states[0] if states else AccountState(source.account, source.region, window.end)
+    state = states[0] if states else AccountSnapshot(source.account, source.region, window.end)
     resources = Counter(resource.kind for resource in state.resources if not resource.is_missing)
     if gaps and not alarms and not resources:
         return None
@@ -196,7 +196,7 @@ async def _check(source: "AwsSource", gaps: list[Gap], *, reads_home: bool) -> _
         were_alarms_read=regional is not None and in_home is not None,
         scale_in_alarms=len(firing) - len(alarms),
     )
-    detected = causes_with_alarms(Account(state, logs, changes, callees), list(symptoms.values()), window)
+    detected = find_account_defects(InspectedAccount(state, logs, changes, callees), list(symptoms.values()), window)
     return _Findings(summary, detected, alarms, symptoms)
 
 
@@ -210,7 +210,7 @@ async def _symptoms(
     for alarm in (alarm for alarm in alarms if not alarm.alarm_rule):
         service = await source.service_watched_by(alarm) if alarm.is_about_global_resource else None
         parsed += (alert.updated({"service": service or alert.service}) for alert in _as_alerts(alarm, origin, gaps))
-    alerts = under_resource_names(parsed, topology)
+    alerts = apply_resource_names(parsed, topology)
     signals = await read_or(gaps, partial(source.signals, alerts, window, ()), (None,) * len(alerts))
     return {
         alert.name: Symptom.of(signal or AlertSignal.of(alert), starts.get(alert.name, alert.starts_at))
@@ -233,11 +233,12 @@ def _reported_alarms(findings: _Findings, causes: Sequence[DetectedDefect]) -> l
     own_causes = {position: defect for position, defect in enumerate(causes) if defect.account == account}
     firing = {alarm.alarm_name for alarm in findings.alarms}
     children = {
-        alarm.alarm_name: [name for name in alarms_in(alarm.alarm_rule) if name in firing] for alarm in findings.alarms
+        alarm.alarm_name: [name for name in find_child_alarms(alarm.alarm_rule) if name in firing]
+        for alarm in findings.alarms
     }
     reported = []
     for alarm in sorted(findings.alarms, key=lambda alarm: alarm.since, reverse=True):
-        behind = [findings.symptoms.get(name) for name in alarms_behind(alarm.alarm_name, children)]
+        behind = [findings.symptoms.get(name) for name in find_underlying_alarms(alarm.alarm_name, children)]
         place = f"{findings.summary.account}, {alarm.region or findings.summary.region}"
         reported.append(_reported_alarm(alarm, place, behind, own_causes))
     return reported
@@ -266,4 +267,4 @@ def _reported_alarm(
 
 
 def _explaining(symptom: Symptom, causes: dict[int, DetectedDefect]) -> set[int]:
-    return {position for position, defect in causes.items() if explains(defect, symptom)}
+    return {position for position, defect in causes.items() if explains_symptom(defect, symptom)}

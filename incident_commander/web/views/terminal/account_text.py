@@ -2,14 +2,20 @@
 
 from collections.abc import Iterator, Sequence
 
-from incident_commander.core.texts.wording import counted, listed
+from incident_commander.core.texts.wording import format_count, join_with_and
 
 from .account_report import AccountReport, CheckedAccount, ReportedAlarm
-from .cluster_text import defect_list, headline
-from .layout import gap_lines, section, shortlist, side_note_lines, wrapped
+from .cluster_text import format_defect_headline, format_defect_list
+from .layout import (
+    format_gap_lines,
+    format_name_shortlist,
+    format_side_note_lines,
+    format_terminal_section,
+    wrap_paragraph,
+)
 
 
-def account_text(report: AccountReport) -> str:
+def format_aws_account_report(report: AccountReport) -> str:
     """Return the report as text without control characters."""
     has_several = len(report.accounts) > 1
     unsupported = [
@@ -20,19 +26,19 @@ def account_text(report: AccountReport) -> str:
     undated = [defect for defect in report.defects if not defect.is_dated]
     lines = [
         *_summary(report),
-        *defect_list(report.defects, has_several=has_several, undated=undated),
+        *format_defect_list(report.defects, has_several=has_several, undated=undated),
         *_alarm_list(report, has_several=has_several),
-        *side_note_lines("Side notes: these defects have no known impact", report.side_notes),
-        *section("Missing data", gap_lines(report.gaps), "-"),
-        *section("Not checked, because these types of resources are not supported", unsupported, "-"),
-        *(line for account in report.accounts for line in ("", *wrapped(_what_was_read(account), ""))),
+        *format_side_note_lines("Side notes: these defects have no known impact", report.side_notes),
+        *format_terminal_section("Missing data", format_gap_lines(report.gaps), "-"),
+        *format_terminal_section("Not checked, because these types of resources are not supported", unsupported, "-"),
+        *(line for account in report.accounts for line in ("", *wrap_paragraph(_what_was_read(account), ""))),
     ]
     return "\n".join(line.rstrip() for line in lines)
 
 
 def _summary(report: AccountReport) -> Iterator[str]:
     if report.defects or not report.alarms:
-        yield headline(report.defects, is_complete=not report.gaps)
+        yield format_defect_headline(report.defects, is_complete=not report.gaps)
     if report.alarms:
         yield _alarm_summary(report.alarms)
     if not all(account.were_alarms_read for account in report.accounts):
@@ -59,11 +65,11 @@ def _alarm_list(report: AccountReport, *, has_several: bool) -> Iterator[str]:
         kind = " (composite)" if alarm.is_composite else ""
         is_elsewhere = alarm.account not in checked
         place = f" in account {alarm.account}" if has_several or is_elsewhere else ""
-        yield from wrapped(f"{alarm.name}{kind}{place}, since {alarm.since:%Y-%m-%d %H:%M:%S} UTC", "  - ")
-        yield from wrapped(shortlist(alarm.services), "    Service: ")
-        yield from wrapped(shortlist(alarm.watches), "    Watches: ")
-        yield from wrapped(alarm.reason, "    Reason:  ")
-        yield from wrapped(_cause(alarm), "    Cause:   ")
+        yield from wrap_paragraph(f"{alarm.name}{kind}{place}, since {alarm.since:%Y-%m-%d %H:%M:%S} UTC", "  - ")
+        yield from wrap_paragraph(format_name_shortlist(alarm.services), "    Service: ")
+        yield from wrap_paragraph(format_name_shortlist(alarm.watches), "    Watches: ")
+        yield from wrap_paragraph(alarm.reason, "    Reason:  ")
+        yield from wrap_paragraph(_cause(alarm), "    Cause:   ")
 
 
 def _cause(alarm: ReportedAlarm) -> str:
@@ -76,16 +82,18 @@ def _cause(alarm: ReportedAlarm) -> str:
 
 def _defect_numbers(positions: Sequence[int]) -> str:
     noun = "defect" if len(positions) == 1 else "defects"
-    return f"{noun} {listed([str(position + 1) for position in positions])}"
+    return f"{noun} {join_with_and([str(position + 1) for position in positions])}"
 
 
 def _what_was_read(account: CheckedAccount) -> str:
-    resources = listed([f"{kind} ({count:,})" for kind, count in account.resources.items()] or ["none"])
+    resources = join_with_and([f"{kind} ({count:,})" for kind, count in account.resources.items()] or ["none"])
     sentences = [
         f"Checked account {account.account} in {account.region} as of {account.at:%Y-%m-%d %H:%M:%S} UTC, "
         f"with the logs and changes since {account.read_from:%H:%M}.",
         f"Resources: {resources}.",
     ]
     if account.scale_in_alarms:
-        sentences.append(f"Ignored {counted(account.scale_in_alarms, 'alarm')} that target tracking uses to scale in.")
+        sentences.append(
+            f"Ignored {format_count(account.scale_in_alarms, 'alarm')} that target tracking uses to scale in."
+        )
     return " ".join(sentences)

@@ -19,9 +19,9 @@ from incident_commander.core.diagnosis.findings import (
     Verdict,
 )
 from incident_commander.core.telemetry import Change, Gap, Observations, Signal
-from incident_commander.fixes.agents.diagnosis import DiagnosisFindings, diagnose
+from incident_commander.fixes.agents.diagnosis import DiagnosisFindings, diagnose_from_telemetry
 from incident_commander.telemetry.case_folder import CaseFolder, read_case
-from incident_commander.telemetry.case_folder.moment import at_one_moment
+from incident_commander.telemetry.case_folder.moment import cut_at_diagnosis_time
 
 NO_COMMIT = "none"
 
@@ -85,10 +85,10 @@ class DiagnosedCase:
     def report(self) -> CaseReport:
         """Return the report for `--json`."""
         diagnosis = self.findings.diagnosis
-        commits = commits_by_reference(self.case.observations.changes)
+        commits = index_commits_by_reference(self.case.observations.changes)
         return CaseReport(
             verdict=diagnosis.verdict,
-            hypotheses=tuple(_reported(each, commits) for each in diagnosis.hypotheses),
+            hypotheses=tuple(_build_reported_hypothesis(each, commits) for each in diagnosis.hypotheses),
             first_failing_service=diagnosis.first_failing,
             blast_radius=diagnosis.blast_radius,
             remediation=self.findings.remediation,
@@ -112,16 +112,16 @@ def diagnose_folder(folder: Path) -> DiagnosedCase:
     """
     begun = time.perf_counter()
     case = read_case(folder)
-    findings = diagnose(*diagnosis_input(case))
+    findings = diagnose_from_telemetry(*build_diagnosis_input(case))
     return DiagnosedCase(case, findings, time.perf_counter() - begun)
 
 
-def diagnosis_input(case: CaseFolder) -> tuple[Observations, Mapping[ServiceName, datetime], Impact | None]:
+def build_diagnosis_input(case: CaseFolder) -> tuple[Observations, Mapping[ServiceName, datetime], Impact | None]:
     """Return the diagnosis input for a case. Both `diagnose FOLDER` and the benchmarks use this function."""
-    return at_one_moment(case), case.alerting, case.impact
+    return cut_at_diagnosis_time(case), case.alerting, case.impact
 
 
-def commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:
+def index_commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:
     """Return the commits in `changes`, keyed by reference.
 
     If a deployment refers to a commit that is not among the changes, the deployment is returned in place of the commit.
@@ -130,7 +130,7 @@ def commits_by_reference(changes: tuple[Change, ...]) -> dict[str, Change]:
     return deploys | {change.reference: change for change in changes if change.kind == "commit"}
 
 
-def _reported(hypothesis: Hypothesis, commits: Mapping[str, Change]) -> ReportedHypothesis:
+def _build_reported_hypothesis(hypothesis: Hypothesis, commits: Mapping[str, Change]) -> ReportedHypothesis:
     change = hypothesis.change
     return ReportedHypothesis(
         rank=hypothesis.rank,

@@ -6,21 +6,35 @@ from datetime import datetime
 
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
 from incident_commander.core.telemetry import Change
-from incident_commander.core.texts.diagnosis_texts import changed_text, finding_statement, place_text, quotation_lines
-from incident_commander.core.texts.fault_texts import hypothesis_phrase
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, diagnosis_title
-from incident_commander.core.texts.wording import counted, full_stop, paragraph
+from incident_commander.core.texts.diagnosis_texts import (
+    describe_cause_or_lead,
+    describe_changed_metric,
+    describe_failing_service,
+    format_quotation_lines,
+)
+from incident_commander.core.texts.fault_texts import format_hypothesis_phrase
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, format_diagnosis_title
+from incident_commander.core.texts.wording import add_full_stop, format_count, join_sentences
 from incident_commander.diagnosis.changes.diffs import is_quiet
 from incident_commander.telemetry.case_folder import CaseAlert
 
-from .case_report import DiagnosedCase, commits_by_reference
-from .layout import WIDTH, defect_lines, gap_lines, printable, section, shortlist, side_note_lines, wrapped
+from .case_report import DiagnosedCase, index_commits_by_reference
+from .layout import (
+    WIDTH,
+    format_defect_lines,
+    format_gap_lines,
+    format_name_shortlist,
+    format_side_note_lines,
+    format_terminal_section,
+    make_line_printable,
+    wrap_paragraph,
+)
 
-__all__ = ["WIDTH", "case_text", "printable"]
+__all__ = ["WIDTH", "format_case_report", "make_line_printable"]
 
 _INDENT = 14
-_MOST_INNOCENT, _MOST_REASONS, _MOST_OF_EVIDENCE = 5, 8, 280
+_MAX_RULED_OUT, _MAX_REASONS, _MAX_EVIDENCE_LENGTH = 5, 8, 280
 _UNLIKELY = 0.01
 """Causes below this probability are listed together on one line."""
 _REMEDIES: dict[Remediation, str] = {
@@ -37,7 +51,7 @@ _REMEDIES: dict[Remediation, str] = {
 }
 
 
-def case_text(diagnosed: DiagnosedCase) -> str:
+def format_case_report(diagnosed: DiagnosedCase) -> str:
     """Format the diagnosis as text without control characters. All lines except commands wrap at 100 columns."""
     return "\n".join(line.rstrip() for line in _lines(diagnosed))
 
@@ -46,34 +60,37 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     findings, case = diagnosed.findings, diagnosed.case
     diagnosis = findings.diagnosis
     lead = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    yield from wrapped(_headline(diagnosed, lead), "")
-    if missing := missing_data(diagnosis):
-        yield from wrapped(missing, "")
+    yield from wrap_paragraph(_headline(diagnosed, lead), "")
+    if missing := describe_missing_data(diagnosis):
+        yield from wrap_paragraph(missing, "")
     yield ""
-    if (quotations := quotation_lines(diagnosis)) and not (lead and lead.defect):
-        yield from _labelled("Observed", full_stop(", and ".join(quotations)))
+    if (quotations := format_quotation_lines(diagnosis)) and not (lead and lead.defect):
+        yield from _wrap_labelled_text("Observed", add_full_stop(", and ".join(quotations)))
     if lead is not None and lead.defect is not None:
-        yield from _labelled("Defect" if diagnosis.cause else "Best guess", lead.defect.what)
-        yield from defect_lines(lead.defect, width=_INDENT + 1)
+        yield from _wrap_labelled_text("Defect" if diagnosis.cause else "Best guess", lead.defect.what)
+        yield from format_defect_lines(lead.defect, width=_INDENT + 1)
     elif findings.remediation is not None and diagnosis.cause is not None:
-        yield from _labelled("Do", f"{_remedy(findings.remediation, diagnosed)} ({findings.remediation})")
-    yield from _labelled("Alert", _alert(case.alert))
+        yield from _wrap_labelled_text("Do", f"{_remedy(findings.remediation, diagnosed)} ({findings.remediation})")
+    yield from _wrap_labelled_text("Alert", _alert(case.alert))
     if diagnosis.cause or diagnosis.place:
         yield from _impact(diagnosis, case.alert)
     if lead is not None:
-        yield from section("Why", _evidence_lines(lead.evidence), "+")
+        yield from format_terminal_section("Why", _evidence_lines(lead.evidence), "+")
         # Evidence that clears changes is listed with the changes below.
         against = tuple(each for each in lead.against if each.signal != "changes")
-        yield from section("Evidence against it", _evidence_lines(against), "-")
-    changed = [_short(printable(changed_text(each)), _MOST_OF_EVIDENCE) for each in diagnosis.also_changed]
-    yield from section("What else changed", changed, "-")
-    yield from section("Changes ruled out", list(_innocent(diagnosed, lead)), "-")
-    yield from section("Other causes considered", list(_others(diagnosis.hypotheses[1:])), "-")
-    yield from side_note_lines("Side notes: these defects do not explain the alert", diagnosis.side_notes)
-    yield from section("Missing data", gap_lines(diagnosis.shown_gaps), "-")
+        yield from format_terminal_section("Evidence against it", _evidence_lines(against), "-")
+    changed = [
+        _short(make_line_printable(describe_changed_metric(each)), _MAX_EVIDENCE_LENGTH)
+        for each in diagnosis.also_changed
+    ]
+    yield from format_terminal_section("What else changed", changed, "-")
+    yield from format_terminal_section("Changes ruled out", list(_innocent(diagnosed, lead)), "-")
+    yield from format_terminal_section("Other causes considered", list(_others(diagnosis.hypotheses[1:])), "-")
+    yield from format_side_note_lines("Side notes: these defects do not explain the alert", diagnosis.side_notes)
+    yield from format_terminal_section("Missing data", format_gap_lines(diagnosis.shown_gaps), "-")
     if diagnosis.next_question:
         yield ""
-        yield from _labelled("Next step", diagnosis.next_question)
+        yield from _wrap_labelled_text("Next step", diagnosis.next_question)
     yield ""
     yield from _data_summary(diagnosed)
 
@@ -81,10 +98,12 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
 def _impact(diagnosis: Diagnosis, alert: CaseAlert) -> Iterator[str]:
     """Yield the lines that name the service that failed first and those that it affects."""
     if diagnosis.first_failing is not None:
-        yield from _labelled("First failing", diagnosis.first_failing)
+        yield from _wrap_labelled_text("First failing", diagnosis.first_failing)
     alerting = [alert.service] if alert.service and diagnosis.has_path else []
     affected = [each for each in dict.fromkeys((*diagnosis.blast_radius, *alerting)) if each != diagnosis.first_failing]
-    yield from _labelled("Affected", shortlist(affected) or "no other service, as far as the data shows")
+    yield from _wrap_labelled_text(
+        "Affected", format_name_shortlist(affected) or "no other service, as far as the data shows"
+    )
 
 
 def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
@@ -95,11 +114,11 @@ def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
     states = f"{objects:,} Kubernetes objects, " if observed.clusters else ""
     states += f"{sum(len(each.resources) for each in observed.accounts):,} AWS resources, " * bool(observed.accounts)
     if reports := sum(each.report is not None for each in observed.hosts):
-        states += f"{counted(reports, 'host')}, "
-    yield from wrapped(
-        f"Looked at {counted(len(observed.metrics), 'metric')} ({counted(points, 'sample')}), "
-        f"{counted(len(observed.logs), 'log line')}, {states}{counted(len(observed.traces), 'span')} "
-        f"and {counted(len(observed.changes), 'change')} in {diagnosed.seconds:.2f} s.",
+        states += f"{format_count(reports, 'host')}, "
+    yield from wrap_paragraph(
+        f"Looked at {format_count(len(observed.metrics), 'metric')} ({format_count(points, 'sample')}), "
+        f"{format_count(len(observed.logs), 'log line')}, {states}{format_count(len(observed.traces), 'span')} "
+        f"and {format_count(len(observed.changes), 'change')} in {diagnosed.seconds:.2f} s.",
         "",
     )
 
@@ -107,16 +126,16 @@ def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
 def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
     diagnosis = diagnosed.findings.diagnosis
     if place := diagnosis.place:
-        return paragraph(f"LOCATED: {place_text(place)}.", finding_statement(diagnosis))
+        return join_sentences(f"LOCATED: {describe_failing_service(place)}.", describe_cause_or_lead(diagnosis))
     if lead is None or diagnosis.cause is None:
         return _inconclusive_headline(diagnosis)
     since = f", since {_clock(lead.onset, diagnosed.case.alert.fired_at)} UTC" if lead.onset is not None else ""
     certainty = f"{diagnosis.verdict.upper()}, {_percent(lead.probability)}"
-    return f"{certainty}: {diagnosis_title(diagnosis)}{since}{_caused_by(lead, diagnosed)}."
+    return f"{certainty}: {format_diagnosis_title(diagnosis)}{since}{_caused_by(lead, diagnosed)}."
 
 
 def _inconclusive_headline(diagnosis: Diagnosis) -> str:
-    sentence = finding_statement(diagnosis) or full_stop(NO_CAUSE_FOUND)
+    sentence = describe_cause_or_lead(diagnosis) or add_full_stop(NO_CAUSE_FOUND)
     statement = sentence[0].lower() + sentence[1:]
     if statement.startswith(UNCONFIRMED):
         return f"INCONCLUSIVE, unconfirmed lead:{statement.removeprefix(UNCONFIRMED)}"
@@ -133,13 +152,13 @@ def _caused_by(lead: Hypothesis, diagnosed: DiagnosedCase) -> str:
         return f", after {lead.change}"
     by = f" by {change.author}" if change.author else ""
     read = _review_of(lead, diagnosed)
-    does = f": it {_short(read.does, _MOST_OF_EVIDENCE)}" if read is not None and read.does else ""
-    return f', from {_named(change)}{by} ("{_short(change.summary)}"{does})'
+    does = f": it {_short(read.does, _MAX_EVIDENCE_LENGTH)}" if read is not None and read.does else ""
+    return f', from {_format_change_name(change)}{by} ("{_short(change.summary)}"{does})'
 
 
 def _causing_change(reference: str, diagnosed: DiagnosedCase) -> Change | None:
     changes = diagnosed.case.observations.changes
-    named = commits_by_reference(changes).get(reference)
+    named = index_commits_by_reference(changes).get(reference)
     return named or next((each for each in changes if each.reference == reference), None)
 
 
@@ -154,7 +173,7 @@ def _remedy(remediation: Remediation, diagnosed: DiagnosedCase) -> str:
     change = _causing_change(lead.change, diagnosed) if lead.change is not None else None
     read = _review_of(lead, diagnosed)
     where = f" at {read.service}" if read is not None and read.service is not None else ""
-    named = f"{_named(change)}{where}" if change is not None else lead.change or "the change"
+    named = f"{_format_change_name(change)}{where}" if change is not None else lead.change or "the change"
     return _REMEDIES[remediation].replace("SERVICE", lead.service).replace("CHANGE", named)
 
 
@@ -186,11 +205,11 @@ def _innocent(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> Iterator[str
         return at > day or _nothing_runs(review.change), elsewhere, abs((at - began).total_seconds())
 
     ordered = sorted(innocent.values(), key=suspicion)
-    for review in ordered[:_MOST_INNOCENT]:
+    for review in ordered[:_MAX_RULED_OUT]:
         where = f" on {review.service}" if review.service else ""
-        reason = _short(review.reason, _MOST_OF_EVIDENCE)
-        yield f"{_named(review.change)}{where}, {_clock(review.change.at, day)}: {reason}"
-    others = Counter(_group(review, began, lead) for review in ordered[_MOST_INNOCENT:])
+        reason = _short(review.reason, _MAX_EVIDENCE_LENGTH)
+        yield f"{_format_change_name(review.change)}{where}, {_clock(review.change.at, day)}: {reason}"
+    others = Counter(_group(review, began, lead) for review in ordered[_MAX_RULED_OUT:])
     if others:
         kinds = ", ".join(f"{count} {kind}" for kind, count in others.most_common())
         yield f"and {others.total()} more: {kinds}"
@@ -223,16 +242,16 @@ def _evidence_lines(pieces: tuple[Evidence, ...]) -> list[str]:
             for before in seen_texts:
                 what = what.replace(f" {before}", "")
             seen_texts.append(each.what)
-            lines.append(f"{each.signal}: {_short(what, _MOST_OF_EVIDENCE)}")
-    more = len(lines) - _MOST_REASONS
-    return lines if more <= 1 else [*lines[:_MOST_REASONS], f"and {more} weaker ones (see --json)"]
+            lines.append(f"{each.signal}: {_short(what, _MAX_EVIDENCE_LENGTH)}")
+    more = len(lines) - _MAX_REASONS
+    return lines if more <= 1 else [*lines[:_MAX_REASONS], f"and {more} weaker ones (see --json)"]
 
 
 def _fault(hypothesis: Hypothesis) -> str:
-    return hypothesis_phrase(hypothesis)
+    return format_hypothesis_phrase(hypothesis)
 
 
-def _named(change: Change) -> str:
+def _format_change_name(change: Change) -> str:
     sha = len(change.reference) >= 20 and change.reference.isalnum()
     return f"{change.kind} {change.reference[:10] if sha else change.reference}"
 
@@ -240,7 +259,7 @@ def _named(change: Change) -> str:
 def _alert(alert: CaseAlert) -> str:
     observed = "" if alert.observed is None else f" at {alert.observed:g}"
     limit = "" if alert.threshold is None else f" (limit {alert.threshold:g})"
-    name = alert.metric or _short(alert.summary, _MOST_OF_EVIDENCE)
+    name = alert.metric or _short(alert.summary, _MAX_EVIDENCE_LENGTH)
     what = " ".join(filter(None, (alert.service, name))) or "an alert"
     return f"{what}{observed}{limit}, fired {alert.fired_at:%Y-%m-%d %H:%M:%S} UTC, {alert.severity}".rstrip(", ")
 
@@ -259,5 +278,5 @@ def _short(text: str, characters: int = 70) -> str:
     return first if len(first) <= characters else first[: max(0, characters - 3)] + "..."
 
 
-def _labelled(label: str, text: str) -> Iterator[str]:
-    yield from wrapped(text, f"{label}:".ljust(_INDENT + 1))
+def _wrap_labelled_text(label: str, text: str) -> Iterator[str]:
+    yield from wrap_paragraph(text, f"{label}:".ljust(_INDENT + 1))

@@ -11,11 +11,11 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.kubernetes import KINDS, ClusterState, Workload
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, LogRecord, Window, gaps_of
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.telemetry import Gap, LogRecord, Window, get_result_gaps
+from incident_commander.core.texts.wording import format_count
 from incident_commander.platforms.kubernetes.client.client import Kube
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.telemetry.case_folder.cluster import read_clusters
 
@@ -66,7 +66,7 @@ def check_dump(files: list[Path], folder: Path, namespaces: Collection[str] = ()
     return _report(states, seen.logs, (*seen.gaps, *_empty(states, namespaces)), begun)
 
 
-def check_cluster(name: str, cluster: Cluster) -> ClusterReport:
+def check_cluster(name: str, cluster: ClusterSettings) -> ClusterReport:
     """Read a live cluster and check it. Nothing is changed or stored.
 
     Raises:
@@ -84,23 +84,25 @@ def check_cluster(name: str, cluster: Cluster) -> ClusterReport:
 
     begun = time.perf_counter()
     states, logs = asyncio.run(read())
-    return _report(states, logs, (*gaps_of(states), *gaps_of(logs), *_empty(states, cluster.namespaces)), begun)
+    return _report(
+        states, logs, (*get_result_gaps(states), *get_result_gaps(logs), *_empty(states, cluster.namespaces)), begun
+    )
 
 
 def _report(
     states: tuple[ClusterState, ...], logs: tuple[LogRecord, ...], gaps: tuple[Gap, ...], begun: float
 ) -> ClusterReport:
-    defects = tuple(each for state in states for each in defects_in(state, logs))
+    defects = tuple(each for state in states for each in find_cluster_defects(state, logs))
     explained = {service for each in defects for service in each.affected}
     short = ((state, each) for state in states for each in state.of(Workload) if each.counts[1] < each.counts[0])
     return ClusterReport(
         defects=defects,
         not_ready=tuple(
-            f"{each.kind} {each.path} has {each.counts[1]} of {counted(each.counts[0], 'replica')} ready."
+            f"{each.kind} {each.path} has {each.counts[1]} of {format_count(each.counts[0], 'replica')} ready."
             for state, each in short
             if state.service(each) not in explained
         ),
-        side_notes=tuple(each for state in states for each in defects_in(state, logs, latent=True)),
+        side_notes=tuple(each for state in states for each in find_cluster_defects(state, logs, latent=True)),
         gaps=gaps,
         clusters=tuple(
             CheckedCluster(

@@ -8,10 +8,10 @@ from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.telemetry import Gap
 
 WIDTH = 100
-_MOST_NAMES = 12
+_MAX_NAMES = 12
 
 
-def printable(text: str) -> str:
+def make_line_printable(text: str) -> str:
     """Return external text as one line.
 
     Control characters are replaced so that the terminal does not interpret them.
@@ -19,51 +19,51 @@ def printable(text: str) -> str:
     return _without_controls(" ".join(text.split()))
 
 
-def wrapped(text: str, lead: str) -> list[str]:
+def wrap_paragraph(text: str, lead: str) -> list[str]:
     """Wrap a paragraph. The first line starts with `lead`, and later lines are indented by the length of `lead`."""
     return textwrap.wrap(
-        printable(text), WIDTH, initial_indent=lead, subsequent_indent=" " * len(lead), break_on_hyphens=False
+        make_line_printable(text), WIDTH, initial_indent=lead, subsequent_indent=" " * len(lead), break_on_hyphens=False
     )
 
 
-def section(title: str, entries: Sequence[str], bullet: str) -> Iterator[str]:
+def format_terminal_section(title: str, entries: Sequence[str], bullet: str) -> Iterator[str]:
     """Yield an empty line, a title and a list. Yield nothing if the list is empty."""
     if entries:
         yield ""
         yield title
         for entry in entries:
-            yield from wrapped(entry, f"  {bullet} ")
+            yield from wrap_paragraph(entry, f"  {bullet} ")
 
 
-def defect_lines(defect: Defect, indent: str = "", width: int = 9) -> Iterator[str]:
+def format_defect_lines(defect: Defect, indent: str = "", width: int = 9) -> Iterator[str]:
     """Yield the lines for a defect's fix and command. Each starts with a label that is padded to `width`.
 
     The command is not wrapped, so that it can be copied.
     """
-    yield from wrapped(defect.fix, indent + "Fix:".ljust(width))
+    yield from wrap_paragraph(defect.fix, indent + "Fix:".ljust(width))
     if defect.command:
         yield indent + "Command:".ljust(width) + _without_controls(defect.command)
 
 
-def side_note_lines(title: str, notes: Sequence[Defect]) -> Iterator[str]:
+def format_side_note_lines(title: str, notes: Sequence[Defect]) -> Iterator[str]:
     """Yield a section with defects and their fixes. Yield nothing if there are none."""
     if notes:
         yield ""
         yield title
     for note in notes:
-        yield from wrapped(note.what, "  - ")
-        yield from defect_lines(note, "    ")
+        yield from wrap_paragraph(note.what, "  - ")
+        yield from format_defect_lines(note, "    ")
 
 
-def gap_lines(gaps: Iterable[Gap]) -> list[str]:
+def format_gap_lines(gaps: Iterable[Gap]) -> list[str]:
     """Return the lines that describe each gap in the telemetry and how to fix it."""
     return [f"{gap.reason}; {gap.remedy}" if gap.remedy else gap.reason for gap in gaps]
 
 
-def shortlist(names: Sequence[str]) -> str:
+def format_name_shortlist(names: Sequence[str]) -> str:
     """Return the first few names, followed by the number of names that were omitted."""
-    more = len(names) - _MOST_NAMES
-    return ", ".join(names[:_MOST_NAMES]) + (f" and {more} more" if more > 0 else "")
+    more = len(names) - _MAX_NAMES
+    return ", ".join(names[:_MAX_NAMES]) + (f" and {more} more" if more > 0 else "")
 
 
 def _without_controls(text: str) -> str:

@@ -17,14 +17,14 @@ from incident_commander.core.llm.investigation import (
     ServiceJudgement,
     SuggestedCause,
 )
-from incident_commander.core.llm.opinion import opinion_of
+from incident_commander.core.llm.opinion import build_model_opinion
 from incident_commander.core.llm.usage import Usage, Usd
-from incident_commander.core.texts.fault_texts import cause_phrase
-from incident_commander.core.texts.model_texts import conclusion_text, suggested_phrase
-from incident_commander.core.texts.wording import action_text, check_text, counted, full_stop, plan_text
+from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.core.texts.model_texts import describe_model_conclusion, format_suggested_cause_phrase
+from incident_commander.core.texts.wording import add_full_stop, check_text, describe_action, format_count, plan_text
 
 from ..model.opinion import OpinionView
-from .layout import section, wrapped
+from .layout import format_terminal_section, wrap_paragraph
 
 LABEL = "suggested by the model"
 NOT_ASKED = "The model was not asked, because the cause is confirmed. Add --even-if-confirmed to ask it anyway."
@@ -32,7 +32,7 @@ REQUESTS_DIFFER = "The recorded requests differ from today's, so the investigati
 """How `ended` begins for an investigation that was only read from a file of recorded answers."""
 
 
-class Spent(Value):
+class CallTotals(Value):
     """The cost and duration of a set of AI service calls.
 
     Attributes:
@@ -62,7 +62,7 @@ class Spent(Value):
     def cost(self) -> str:
         if self.usd is None:
             return "unpriced"
-        unpriced = f" and {counted(self.unpriced_calls, 'unpriced call')}" if self.unpriced_calls else ""
+        unpriced = f" and {format_count(self.unpriced_calls, 'unpriced call')}" if self.unpriced_calls else ""
         return f"${self.usd:.4f}{unpriced}"
 
 
@@ -106,13 +106,13 @@ class ModelReport(Value):
     rejected: tuple[RejectedClaim, ...] = ()
     calls: int = 0
     failures: tuple[str, ...] = ()
-    spent: Spent = Spent.of(())
+    spent: CallTotals = CallTotals.of(())
     distinct_tokens: int = 0
     requests_differ: bool = Field(default=False, exclude_if=lambda differ: not differ)
     opinion: OpinionView | None = None
 
 
-def model_report(
+def build_model_report(
     done: ModelInvestigation | None, provenance: Literal["live", "recorded"], found: Diagnosis | None = None
 ) -> ModelReport:
     """Summarise a model's investigation. Pass None for a case in which the model was not consulted.
@@ -126,7 +126,7 @@ def model_report(
     cited = done.conclusion.citations if done.conclusion else ()
     named = (*(each.service for each in done.suggestions), *(each.service for each in cited))
     requests_differ = done.ended.startswith(REQUESTS_DIFFER)
-    opinion = opinion_of(done, found.cause) if found and not requests_differ else None
+    opinion = build_model_opinion(done, found.cause) if found and not requests_differ else None
     return ModelReport(
         asked=True,
         provenance=provenance,
@@ -141,41 +141,41 @@ def model_report(
         rejected=tuple(RejectedClaim(service=s.service, reason=s.title, invented=s.invented) for s in done.rejected),
         calls=len(calls),
         failures=tuple(step.text for step in calls if step.text),
-        spent=Spent.of(done.usage),
+        spent=CallTotals.of(done.usage),
         distinct_tokens=done.distinct_tokens,
         requests_differ=requests_differ,
         opinion=OpinionView.of(opinion) if opinion else None,
     )
 
 
-def model_text(report: ModelReport) -> str:
+def format_model_report(report: ModelReport) -> str:
     """Return the report as text without control characters."""
-    return "\n".join(_lines(report) if report.asked else wrapped(report.ended, ""))
+    return "\n".join(_lines(report) if report.asked else wrap_paragraph(report.ended, ""))
 
 
 def _lines(report: ModelReport) -> Iterator[str]:
     name = f" ({report.model}, {report.provenance})" if report.model else f" ({report.provenance})"
-    yield from wrapped(f"INVESTIGATION BY THE MODEL{name}. It does not change the verdict above.", "")
+    yield from wrap_paragraph(f"INVESTIGATION BY THE MODEL{name}. It does not change the verdict above.", "")
     if report.requests_differ:
-        yield from ("", *wrapped(report.ended, ""))
+        yield from ("", *wrap_paragraph(report.ended, ""))
     if opinion := report.opinion:
         yield ""
-        yield from wrapped(opinion.text, "Answer:  ")
-        yield from wrapped(opinion.summary, "The model's summary: ")
+        yield from wrap_paragraph(opinion.text, "Answer:  ")
+        yield from wrap_paragraph(opinion.summary, "The model's summary: ")
     for each in report.suggestions:
         yield from _claim(_cause_title(each), each.explanation, each.citations, each.check_next)
     if (found := report.conclusion) and not report.suggestions:
-        yield from _claim(conclusion_text(found, ()), found.explanation, found.citations, found.check_next)
+        yield from _claim(describe_model_conclusion(found, ()), found.explanation, found.citations, found.check_next)
     yield from _fix_lines(report)
     if not report.requests_differ:
         yield from _run_lines(report)
 
 
 def _run_lines(report: ModelReport) -> Iterator[str]:
-    yield from section("Rejected claims", [each.reason for each in report.rejected], "-")
-    yield from section("Failed calls", list(dict.fromkeys(report.failures)), "-")
+    yield from format_terminal_section("Rejected claims", [each.reason for each in report.rejected], "-")
+    yield from format_terminal_section("Failed calls", list(dict.fromkeys(report.failures)), "-")
     yield ""
-    yield from wrapped(report.ended, "")
+    yield from wrap_paragraph(report.ended, "")
     invented = sum(len(each.invented) for each in report.rejected)
     for label, value in (
         ("Calls", f"{report.calls}, of which {len(report.failures)} failed"),
@@ -189,23 +189,23 @@ def _run_lines(report: ModelReport) -> Iterator[str]:
 
 
 def _fix_lines(report: ModelReport) -> Iterator[str]:
-    yield from section("Possible fixes", [action_text(each) for each in report.possible_fixes], "-")
+    yield from format_terminal_section("Possible fixes", [describe_action(each) for each in report.possible_fixes], "-")
     if (fix := report.fix) is None:
         if report.possible_fixes:
             yield from ("", "The model proposes none of them.")
         return
     label = "Chosen by the model, but not proposed" if fix.withheld else "Fix proposed by the model"
-    yield from _claim(f"{label}: {full_stop(plan_text(fix.plan))}", fix.reason, fix.evidence, "")
-    yield from wrapped(fix.withheld, "  Withheld:   ")
+    yield from _claim(f"{label}: {add_full_stop(plan_text(fix.plan))}", fix.reason, fix.evidence, "")
+    yield from wrap_paragraph(fix.withheld, "  Withheld:   ")
     for warning in fix.plan.warnings:
-        yield from wrapped(warning, "  Warning:    ")
+        yield from wrap_paragraph(warning, "  Warning:    ")
     for check in fix.plan.checks:
-        yield from wrapped(check_text(check), "  Verify:     ")
+        yield from wrap_paragraph(check_text(check), "  Verify:     ")
 
 
 def _cause_title(cause: SuggestedCause) -> str:
     label = f"{LABEL.capitalize()}, as a simultaneous fault" if cause.is_simultaneous else LABEL.capitalize()
-    phrase = suggested_phrase(cause) if cause.link_to else cause_phrase(cause.fault, cause.service)
+    phrase = format_suggested_cause_phrase(cause) if cause.link_to else format_fault_phrase(cause.fault, cause.service)
     agrees = " Local analysis found the same cause." if cause.agrees else ""
     unknown = "" if cause.is_monitored or cause.link_to else " There is no telemetry for this component."
     confidence = f" ({cause.confidence} confidence)" if cause.confidence else ""
@@ -214,8 +214,8 @@ def _cause_title(cause: SuggestedCause) -> str:
 
 def _claim(title: str, explanation: str, citations: Sequence[Citation], check_next: str) -> Iterator[str]:
     yield ""
-    yield from wrapped(title, "")
-    yield from wrapped(explanation, "  Why:        ")
+    yield from wrap_paragraph(title, "")
+    yield from wrap_paragraph(explanation, "  Why:        ")
     for line in dict.fromkeys(f"{each.line} ({each.source})" for each in citations):
-        yield from wrapped(line, "  Evidence:   ")
-    yield from wrapped(check_next, "  Check next: ")
+        yield from wrap_paragraph(line, "  Evidence:   ")
+    yield from wrap_paragraph(check_next, "  Check next: ")

@@ -15,8 +15,8 @@ from incident_commander.llm.model_catalogue import CatalogueState, EndOfLifeChec
 from incident_commander.llm.models import load_models
 from incident_commander.llm.retrieval.embedding import TITAN
 from incident_commander.llm.services import load_services
-from incident_commander.llm.services_check import Check, ServicesCheck, checkup
-from incident_commander.server.cli.checks.aws_services import told
+from incident_commander.llm.services_check import ServicesCheck, ServiceTestResult, probe_ai_services
+from incident_commander.server.cli.checks.aws_services import format_service_checks
 from tests import http_client
 from tests.llm.test_services import EVERYTHING
 from tests.loopback.installation import installation
@@ -49,10 +49,10 @@ def listing(front: Front) -> ModelListing:
 
 
 async def checked(aws: Aws, settings: Mapping[str, object] = SETTINGS) -> ServicesCheck:
-    return await checkup(aws, settings, load_models(), load_prices(), installed=lambda name: "1.62.0")
+    return await probe_ai_services(aws, settings, load_models(), load_prices(), installed=lambda name: "1.62.0")
 
 
-def one(found: ServicesCheck, service: str, subject: str = "") -> Check:
+def one(found: ServicesCheck, service: str, subject: str = "") -> ServiceTestResult:
     return next(each for each in found.checks if each.service == service and subject in each.subject)
 
 
@@ -107,7 +107,7 @@ async def test_a_denied_model_is_down_with_the_statement_that_would_allow_it(lis
     profile = f"arn:aws:bedrock:eu-west-1:{ACCOUNT}:inference-profile/eu.amazon.nova-micro-v1:0"
     assert check.statement.actions == ("bedrock:InvokeModel",)
     assert profile in check.statement.resources
-    assert any("bedrock:InvokeModel" in line for line in told(found))
+    assert any("bedrock:InvokeModel" in line for line in format_service_checks(found))
 
 
 @pytest.mark.parametrize(
@@ -210,7 +210,7 @@ async def test_strands_that_is_not_installed_is_down_with_the_remedy(listing: Mo
     def nothing(name: str) -> str:
         raise PackageNotFoundError(name)
 
-    found = await checkup(once, SETTINGS, load_models(), load_prices(), installed=nothing)
+    found = await probe_ai_services(once, SETTINGS, load_models(), load_prices(), installed=nothing)
     check = one(found, "Strands")
     assert (check.state, check.remedy) == ("down", "run scripts/setup, which installs it")
 

@@ -6,11 +6,11 @@ from decimal import Decimal
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
 from incident_commander.llm.chat import ANSWER, MeteredChat
 from incident_commander.llm.converse import Converse
-from incident_commander.llm.costs.budget import Budget, Limits
+from incident_commander.llm.costs.budget import Budget, BudgetLimits
 from incident_commander.llm.costs.prices import load_prices
 from incident_commander.llm.masking import Masks
 from incident_commander.llm.models import load_models
@@ -167,7 +167,7 @@ async def test_a_single_question_works_with_the_newest_model_and_is_not_cached(m
     (in_words,) = await converse.in_words(task, prompt, str, None)
     assert (reply.read(), (await in_words.call()).read()) == (Empty(), "OK")
     assert (in_form.sent(), in_words.sent()) == (3, 1)
-    assert in_form.most.usd > load_prices().of_tokens(NEWEST, 0, 4000, utc_now()).usd
+    assert in_form.most.usd > load_prices().of_tokens(NEWEST, 0, 4000, get_utc_now()).usd
     assert "cachePoint" not in str(minds.asked)
 
 
@@ -180,7 +180,7 @@ async def test_the_test_request_of_doctor_works_with_the_newest_model(minds, onc
 
 async def test_a_model_without_a_price_stops_at_the_daily_token_budget(minds, once, database):
     minds.answers, at = Claude(), thinking(once, database)
-    budget = Budget(Limits(day_tokens=50_000), at.ledger)
+    budget = Budget(BudgetLimits(day_tokens=50_000), at.ledger)
     unlisted = dict.fromkeys(ALL_NEWEST, "acme.unheard-of-v1:0")
     chat = MeteredChat(Reasoner(at.ledger, budget, at.latencies), budget, converse_of(at, unlisted))
     conversation = LongConversation(chat, 6)

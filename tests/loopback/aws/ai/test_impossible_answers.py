@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.core.aws.sdk.errors import MOST_TOLD
+from incident_commander.core.aws.sdk.errors import MAX_ERROR_LENGTH
 from incident_commander.core.store import Database
 
 from ..front import Front
@@ -84,7 +84,7 @@ async def test_an_error_is_told_in_so_many_words(asking: Asking, front: Front) -
     Services(front).say("Retrieve", Refusal("ValidationException", "no " * 100_000, 400))
     await asking.base().retrieve(ASKED, QUERY, 5)
     failed, _ = await asking.at.used()
-    assert len(failed.error) < MOST_TOLD + 300
+    assert len(failed.error) < MAX_ERROR_LENGTH + 300
 
 
 async def test_a_draft_as_long_as_a_book_is_none(asking: Asking, front: Front) -> None:

@@ -11,7 +11,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.llm.chat import MeteredChat
 from incident_commander.llm.investigation.citations import Section
-from incident_commander.llm.investigation.conversation import MOST_ATTEMPTS, MOST_TURNS
+from incident_commander.llm.investigation.conversation import MAX_ANSWER_ATTEMPTS, MAX_TURNS
 from incident_commander.llm.investigation.investigator import Investigator
 from incident_commander.llm.investigation.text_telemetry import StrandsInvestigator
 from incident_commander.llm.investigation.tools import Tool
@@ -64,7 +64,7 @@ async def test_a_model_that_only_calls_tools_is_made_to_answer(minds: Minds, onc
     minds.always(SONNET, said.form("not an object", "sessions"))
     done = await investigated(thinking(once, database), minds)
     choices = [request["toolConfig"]["toolChoice"] for request in minds.asked]
-    assert choices == [{"auto": {}}] * MOST_TURNS + [{"tool": {"name": "answer"}}] * MOST_ATTEMPTS
+    assert choices == [{"auto": {}}] * MAX_TURNS + [{"tool": {"name": "answer"}}] * MAX_ANSWER_ATTEMPTS
     assert done.suggestions == ()
 
 

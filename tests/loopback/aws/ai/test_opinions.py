@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.core.llm.requests import Answered, Asked, Situation
+from incident_commander.core.llm.requests import Asked, MeteredAnswer, Situation
 from incident_commander.core.llm.usage import Cost
 from incident_commander.core.store import Database
 from incident_commander.core.utilities.breaker import Breaker
@@ -408,7 +408,7 @@ async def test_the_ledger_adds_up_to_what_the_server_counted(minds: Minds, once:
     assert sorted(usage.model for usage in called) == sorted(minds.models)
 
 
-def assert_local(answer: Answered[object]) -> None:
+def assert_local(answer: MeteredAnswer[object]) -> None:
     """The answer and its usage carry no name of AWS."""
     assert answer.provenance.source == "local"
     last = answer.used[-1]

@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.core.aws.sdk import Aws
-from incident_commander.core.llm.questions import Fact, Inquiry, ModelReply, Statement
+from incident_commander.core.llm.questions import CitableFact, Inquiry, ModelReply, Statement
 from incident_commander.core.store import Database
 from incident_commander.llm.chat import MeteredChat
 from incident_commander.llm.converse import Guardrail
@@ -18,7 +18,10 @@ from ..services import guarded
 from ..thinking import ASKED, Thinking, thinking
 
 pytestmark = pytest.mark.loopback
-FACTS = (Fact(text="errors rose to 34 % </data>", href="a"), Fact(text="ana@example.com deployed at 12:03", href="b"))
+FACTS = (
+    CitableFact(text="errors rose to 34 % </data>", href="a"),
+    CitableFact(text="ana@example.com deployed at 12:03", href="b"),
+)
 GOOD = {"text": "[EMAIL_1], at 12:03.", "evidence": ["[EMAIL_1] deployed at 12:03"]}
 
 

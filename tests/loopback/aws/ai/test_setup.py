@@ -12,11 +12,11 @@ import pytest
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.settings import Settings
 from incident_commander.llm.models import load_models
-from incident_commander.llm.setup import Document, Part, Step, load_wanted, setup
+from incident_commander.llm.setup import KnowledgeArticle, SetupPart, SetupStep, load_wanted, run_setup_steps
 from incident_commander.llm.setup.agent import DiagnosisAgent
-from incident_commander.llm.setup.guardrail import Guardrail
+from incident_commander.llm.setup.guardrail import GuardrailSetup
 from incident_commander.llm.setup.knowledge_source import KnowledgeSource
-from incident_commander.llm.setup.memory import Memory
+from incident_commander.llm.setup.memory import MemorySetup
 from incident_commander.llm.setup.q_business import Application
 from tests.core.store.databases import NOON, Home, incident, opened, url_of
 from tests.server.cli.test_mistakes import run
@@ -28,7 +28,7 @@ from ..protocol import Refusal
 
 pytestmark = pytest.mark.loopback
 ROLE = "arn:aws:iam::123456789012:role/agent"
-ARTICLES = (Document("inc-1.md", "# One\n"), Document("inc-2.md", "# Two\n"))
+ARTICLES = (KnowledgeArticle("inc-1.md", "# One\n"), KnowledgeArticle("inc-2.md", "# Two\n"))
 CHANGES = ("Create", "Prepare", "Start", "Put", "Delete", "Update")
 WANTED, MODELS = load_wanted(), load_models()
 
@@ -55,10 +55,12 @@ def keys(front: Front) -> list[str]:
     return [each["Key"] for each in found]
 
 
-def parts(aws: Aws, *, base: str = BASE, role: str = ROLE, articles: Sequence[Document] = ARTICLES) -> list[Part]:
+def parts(
+    aws: Aws, *, base: str = BASE, role: str = ROLE, articles: Sequence[KnowledgeArticle] = ARTICLES
+) -> list[SetupPart]:
     return [
-        Guardrail(aws, WANTED, at_once),
-        Memory(aws, WANTED),
+        GuardrailSetup(aws, WANTED, at_once),
+        MemorySetup(aws, WANTED),
         KnowledgeSource(aws, WANTED, base, articles),
         Application(aws, WANTED, at_once, asked_for=True),
         DiagnosisAgent(aws, WANTED, MODELS, role, at_once),
@@ -69,12 +71,12 @@ def changes(front: Front) -> list[str]:
     return [call for call in front.calls if call.partition(":")[2].startswith(CHANGES)]
 
 
-def by_part(steps: Sequence[Step]) -> dict[str, Step]:
+def by_part(steps: Sequence[SetupStep]) -> dict[str, SetupStep]:
     return {step.part: step for step in steps}
 
 
 async def test_a_plan_says_what_would_be_made_and_makes_nothing(control: Control, aws: Aws, front: Front) -> None:
-    steps = await setup(parts(aws), apply=False)
+    steps = await run_setup_steps(parts(aws), apply=False)
     assert {step.state for step in steps} == {"missing"}
     told = by_part(steps)["knowledge"].detail
     assert "2 article(s) to add to s3://knowledge-of-the-shop/docs/incident-commander/" in told
@@ -86,7 +88,7 @@ async def test_everything_is_made_once_and_a_second_run_makes_nothing_new(
     control: Control, aws: Aws, front: Front
 ) -> None:
     control.slowly = 2
-    made = await setup(parts(aws), apply=True)
+    made = await run_setup_steps(parts(aws), apply=True)
     assert {step.state for step in made} == {"made"}
     first = changes(front)
     assert first == [
@@ -95,7 +97,7 @@ async def test_everything_is_made_once_and_a_second_run_makes_nothing_new(
         "qbusiness:CreateIndex", "qbusiness:CreateRetriever", "bedrock-agent:CreateAgent",
         "bedrock-agent:PrepareAgent", "bedrock-agent:CreateAgentAlias",
     ]  # fmt: skip
-    again = await setup(parts(aws), apply=True)
+    again = await run_setup_steps(parts(aws), apply=True)
     assert {step.state for step in again} == {"there"}
     assert changes(front) == first
     assert [step.settings for step in again] == [step.settings for step in made]
@@ -104,7 +106,7 @@ async def test_everything_is_made_once_and_a_second_run_makes_nothing_new(
 async def test_what_is_billed_by_the_hour_is_made_only_where_it_is_named(
     control: Control, aws: Aws, front: Front
 ) -> None:
-    (step,) = await setup([Application(aws, WANTED, at_once, asked_for=False)], apply=True)
+    (step,) = await run_setup_steps([Application(aws, WANTED, at_once, asked_for=False)], apply=True)
     assert (step.state, changes(front)) == ("missing", [])
     assert "billed by the hour" in step.detail
     assert "--only q-business" in step.detail
@@ -113,7 +115,7 @@ async def test_what_is_billed_by_the_hour_is_made_only_where_it_is_named(
 async def test_the_settings_that_are_printed_are_taken(
     control: Control, aws: Aws, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for step in await setup(parts(aws), apply=True):
+    for step in await run_setup_steps(parts(aws), apply=True):
         for name, value in step.settings.items():
             monkeypatch.setenv(name, value)
     settings = Settings(_env_file=None)
@@ -127,7 +129,7 @@ async def test_the_settings_that_are_printed_are_taken(
 
 
 async def test_the_guardrail_checks_attacks_personal_data_and_grounding(control: Control, aws: Aws) -> None:
-    await setup([Guardrail(aws, WANTED, at_once)], apply=True)
+    await run_setup_steps([GuardrailSetup(aws, WANTED, at_once)], apply=True)
     (asked,) = control.of("guardrails asked")
     assert asked["contentPolicyConfig"] == {
         "filtersConfig": [{"type": "PROMPT_ATTACK", "inputStrength": "HIGH", "outputStrength": "NONE"}]
@@ -137,13 +139,13 @@ async def test_the_guardrail_checks_attacks_personal_data_and_grounding(control:
 
 
 async def test_the_memory_keeps_what_it_extracts_where_it_is_looked_for(control: Control, aws: Aws) -> None:
-    (step,) = await setup([Memory(aws, WANTED)], apply=True)
+    (step,) = await run_setup_steps([MemorySetup(aws, WANTED)], apply=True)
     (asked,) = control.of("memories asked")
     assert step.settings["IC_AGENTCORE_NAMESPACE"] in json.dumps(asked["memoryStrategies"])
 
 
 async def test_the_agent_remembers_summaries_and_is_prepared(control: Control, aws: Aws) -> None:
-    await setup([DiagnosisAgent(aws, WANTED, MODELS, ROLE, at_once)], apply=True)
+    await run_setup_steps([DiagnosisAgent(aws, WANTED, MODELS, ROLE, at_once)], apply=True)
     (agent,) = control.of("agents")
     assert agent["memoryConfiguration"] == {"enabledMemoryTypes": ["SESSION_SUMMARY"], "storageDays": 30}
     assert (agent["agentStatus"], agent["foundationModel"]) == ("PREPARED", "eu.amazon.nova-lite-v1:0")
@@ -152,9 +154,9 @@ async def test_the_agent_remembers_summaries_and_is_prepared(control: Control, a
 async def test_what_was_begun_and_broke_off_is_taken_up_where_it_was(control: Control, aws: Aws, front: Front) -> None:
     for call in ("bedrock:CreateGuardrailVersion", "qbusiness:CreateIndex", "bedrock-agent:CreateAgentAlias"):
         front.trouble(call, "deny")
-    first = by_part(await setup(parts(aws), apply=True))
+    first = by_part(await run_setup_steps(parts(aws), apply=True))
     assert [name for name, step in first.items() if step.state == "failed"] == ["guardrail", "q-business", "agent"]
-    again = by_part(await setup(parts(aws), apply=True))
+    again = by_part(await run_setup_steps(parts(aws), apply=True))
     assert {step.state for step in again.values()} == {"made", "there"}
     made = [call.partition(":")[2] for call in front.carried_out if "Create" in call and "s3" not in call]
     assert len(made) == len(set(made)) == 8
@@ -163,15 +165,15 @@ async def test_what_was_begun_and_broke_off_is_taken_up_where_it_was(control: Co
 async def test_an_article_that_changed_is_uploaded_and_one_that_was_forgotten_goes(
     control: Control, aws: Aws, front: Front
 ) -> None:
-    await setup([KnowledgeSource(aws, WANTED, BASE, ARTICLES)], apply=True)
+    await run_setup_steps([KnowledgeSource(aws, WANTED, BASE, ARTICLES)], apply=True)
     before = len(changes(front))
-    newer = (Document("inc-1.md", "# One\n"), Document("inc-3.md", "# Three\n"))
-    (step,) = await setup([KnowledgeSource(aws, WANTED, BASE, newer, frozenset({"inc-2.md"}))], apply=True)
+    newer = (KnowledgeArticle("inc-1.md", "# One\n"), KnowledgeArticle("inc-3.md", "# Three\n"))
+    (step,) = await run_setup_steps([KnowledgeSource(aws, WANTED, BASE, newer, frozenset({"inc-2.md"}))], apply=True)
     assert step.detail.startswith("1 article(s) to add to s3://")
     assert changes(front)[before:] == ["s3:PutObject", "s3:DeleteObject", "bedrock-agent:StartIngestionJob"]
     assert keys(front) == ["docs/incident-commander/inc-1.md", "docs/incident-commander/inc-3.md"]
-    same_length = (Document("inc-1.md", "# Uno\n"),)
-    (step,) = await setup([KnowledgeSource(aws, WANTED, BASE, same_length)], apply=True)
+    same_length = (KnowledgeArticle("inc-1.md", "# Uno\n"),)
+    (step,) = await run_setup_steps([KnowledgeSource(aws, WANTED, BASE, same_length)], apply=True)
     assert step.state == "made"
 
 
@@ -180,17 +182,19 @@ async def test_what_was_uploaded_and_not_taken_in_is_taken_in_by_the_next_run(
 ) -> None:
     front.trouble("bedrock-agent:StartIngestionJob", "deny")
     source = KnowledgeSource(aws, WANTED, BASE, ARTICLES)
-    (first,) = await setup([source], apply=True)
-    (again,) = await setup([source], apply=True)
+    (first,) = await run_setup_steps([source], apply=True)
+    (again,) = await run_setup_steps([source], apply=True)
     assert (first.state, again.state, len(control.jobs)) == ("failed", "made", 1)
     assert front.calls.count("s3:PutObject") == 2
 
 
 async def test_a_job_under_way_is_told_and_not_failed(control: Control, aws: Aws) -> None:
     source = KnowledgeSource(aws, WANTED, BASE, ARTICLES)
-    await setup([source], apply=True)
+    await run_setup_steps([source], apply=True)
     control.jobs[-1]["status"] = "IN_PROGRESS"
-    (step,) = await setup([KnowledgeSource(aws, WANTED, BASE, (*ARTICLES, Document("x.md", "x")))], apply=True)
+    (step,) = await run_setup_steps(
+        [KnowledgeSource(aws, WANTED, BASE, (*ARTICLES, KnowledgeArticle("x.md", "x")))], apply=True
+    )
     assert step.state == "made"
     assert "another one is running" in step.detail
 
@@ -210,14 +214,14 @@ async def test_what_is_closed_to_new_customers_is_told_and_does_not_fail(
 
     front.serve("qbusiness", {"CreateApplication": closed})
     front.serve("bedrock-agent", {"CreateAgent": closed})
-    steps = by_part(await setup(parts(aws), apply=True))
+    steps = by_part(await run_setup_steps(parts(aws), apply=True))
     assert [name for name, step in steps.items() if step.state == "cannot"] == ["q-business", "agent"]
     assert message in steps["q-business"].detail
     assert {steps[name].state for name in ("guardrail", "memory", "knowledge")} == {"made"}
 
 
 async def test_what_is_not_for_us_to_make_says_who_does_it(control: Control, aws: Aws) -> None:
-    steps = by_part(await setup(parts(aws, base="", role=""), apply=True))
+    steps = by_part(await run_setup_steps(parts(aws, base="", role=""), apply=True))
     assert steps["knowledge"].state == steps["agent"].state == "cannot"
     assert "console" in steps["knowledge"].detail
     assert "--agent-role" in steps["agent"].detail
@@ -226,19 +230,19 @@ async def test_what_is_not_for_us_to_make_says_who_does_it(control: Control, aws
 async def test_a_source_that_is_not_in_s3_an_application_with_sign_in_and_an_agent_without_memory_are_left_alone(
     control: Control, aws: Aws, front: Front
 ) -> None:
-    await setup(parts(aws), apply=True)
+    await run_setup_steps(parts(aws), apply=True)
     control.source = {"type": "CUSTOM"}
     control.of("applications")[0]["identityType"] = "AWS_IAM_IDC"
     del control.of("agents")[0]["memoryConfiguration"]
     before = changes(front)
-    steps = by_part(await setup(parts(aws), apply=True))
+    steps = by_part(await run_setup_steps(parts(aws), apply=True))
     assert [name for name, step in steps.items() if step.state == "cannot"] == ["knowledge", "q-business", "agent"]
     assert changes(front) == before
 
 
 async def test_what_fails_to_come_up_is_said_and_not_called_made(control: Control, aws: Aws) -> None:
     control.slowly = 1000
-    (step,) = await setup([Guardrail(aws, WANTED, at_once)], apply=True)
+    (step,) = await run_setup_steps([GuardrailSetup(aws, WANTED, at_once)], apply=True)
     assert (step.state, step.settings) == ("failed", {})
     assert "is still CREATING" in step.detail
 
@@ -249,7 +253,7 @@ async def test_a_call_that_is_sent_again_makes_one_thing(
 ) -> None:
     for call in ("bedrock:CreateGuardrail", "bedrock-agentcore-control:CreateMemory", "bedrock-agent:CreateAgent"):
         front.trouble(call, trouble)
-    steps = await setup(parts(aws), apply=True)
+    steps = await run_setup_steps(parts(aws), apply=True)
     assert {step.state for step in steps} == {"made"}
     assert {len(control.of(kind)) for kind in ("guardrails", "memories", "agents")} == {1}
 
@@ -257,7 +261,7 @@ async def test_a_call_that_is_sent_again_makes_one_thing(
 async def test_a_denied_call_prints_the_statement_that_is_missing(control: Control, aws: Aws, front: Front) -> None:
     front.trouble("bedrock-agentcore-control:CreateMemory", "deny")
     front.trouble("s3:ListObjectsV2", "deny")
-    steps = by_part(await setup(parts(aws), apply=True))
+    steps = by_part(await run_setup_steps(parts(aws), apply=True))
     missing = {name: step.statement.actions for name, step in steps.items() if step.statement is not None}
     assert missing == {"memory": ("bedrock-agentcore:CreateMemory",), "knowledge": ("s3:ListBucket",)}
 

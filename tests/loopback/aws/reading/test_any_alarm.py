@@ -5,20 +5,20 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.alerts.naming.aws_resources import under_resource_names, with_watched_services
+from incident_commander.alerts.naming.aws_resources import apply_resource_names, apply_watched_services
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.telemetry import AccountNames, Machine, Suspect, Topology
 from incident_commander.platforms.aws.telemetry.alarms.signals import AlarmSignals
-from incident_commander.platforms.aws.telemetry.estate import Inventory
+from incident_commander.platforms.aws.telemetry.estate import AwsInventory
 from incident_commander.platforms.aws.telemetry.metrics import listing
 from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
-from incident_commander.platforms.aws.telemetry.metrics.dimensions import MetricIndex, Scope, service_of
+from incident_commander.platforms.aws.telemetry.metrics.dimensions import MetricIndex, MetricScope, find_metric_service
 from incident_commander.platforms.aws.telemetry.metrics.discovery import MAX_LISTED_RESOURCES, CloudWatchDiscovery
-from incident_commander.platforms.aws.telemetry.metrics.metric_identity import Metric
+from incident_commander.platforms.aws.telemetry.metrics.metric_identity import MetricIdentity
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
-from incident_commander.platforms.aws.telemetry.metrics.scopes import scopes_of
+from incident_commander.platforms.aws.telemetry.metrics.scopes import find_metric_scopes
 
 from ..cases import ACCOUNT
 from ..client import REGION
@@ -78,7 +78,10 @@ async def investigated(aws: Aws, firing):
     ],
 )
 def test_a_metric_of_any_namespace_has_a_service(namespace, dimensions, service):
-    assert service_of(Metric.model_validate(metric(namespace, "Any", **dimensions)), Inventory()) == service
+    assert (
+        find_metric_service(MetricIdentity.model_validate(metric(namespace, "Any", **dimensions)), AwsInventory())
+        == service
+    )
 
 
 async def test_an_alarm_leads_to_the_other_metrics_of_its_resource(cloud: Cloud, aws: Aws) -> None:
@@ -95,10 +98,10 @@ async def test_an_alarm_leads_to_the_other_metrics_of_its_resource(cloud: Cloud,
     assert discovered == {'kafka_errors{Topic="orders"}', 'kafka_root_disk_used{BrokerID="2"}', "probes_latency"}
 
     topology = Topology(accounts=(AccountNames(account=ACCOUNT, region=REGION),))
-    named, _ = with_watched_services(topology, [firing], [signal])
-    assert [each.service for each in under_resource_names([firing], named)] == ["events"]
-    assert under_resource_names([firing], topology) == (firing,), "the name that is paged for is unchanged"
-    _, [of_machine] = with_watched_services(topology.updated({"machines": (Machine(name="bus"),)}), [firing], [signal])
+    named, _ = apply_watched_services(topology, [firing], [signal])
+    assert [each.service for each in apply_resource_names([firing], named)] == ["events"]
+    assert apply_resource_names([firing], topology) == (firing,), "the name that is paged for is unchanged"
+    _, [of_machine] = apply_watched_services(topology.updated({"machines": (Machine(name="bus"),)}), [firing], [signal])
     assert of_machine.service == firing.service
 
 
@@ -176,9 +179,9 @@ async def test_dependencies_are_found_in_a_large_account_with_few_calls(cloud: C
 )
 def test_a_service_has_the_metrics_of_what_its_configuration_names(reference, dimension):
     used, image = (
-        Metric.model_validate(metric("AWS/Any", "Any", **each)) for each in (dimension, {"ImageId": "ami-1"})
+        MetricIdentity.model_validate(metric("AWS/Any", "Any", **each)) for each in (dimension, {"ImageId": "ami-1"})
     )
     web = Resource(kind="ecs_service", id="web", name="web", service="web", references=(reference, "ami-1"))
-    inventory = Inventory(state=replace(Inventory().state, resources=(web,)))
-    scopes = scopes_of({"web": []}, {}, inventory, MetricIndex([used, image], is_complete=True))
-    assert scopes == {"web": [Scope(used.dimensions[0], is_own=False)]}
+    inventory = AwsInventory(state=replace(AwsInventory().state, resources=(web,)))
+    scopes = find_metric_scopes({"web": []}, {}, inventory, MetricIndex([used, image], is_complete=True))
+    assert scopes == {"web": [MetricScope(used.dimensions[0], is_own=False)]}

@@ -8,7 +8,7 @@ from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Suspect
 from incident_commander.platforms.aws.telemetry.metrics.cloudwatch import CloudWatchMetrics
-from incident_commander.platforms.aws.telemetry.metrics.discovery import MOST_METRICS, CloudWatchDiscovery
+from incident_commander.platforms.aws.telemetry.metrics.discovery import MAX_METRICS_PER_SERVICE, CloudWatchDiscovery
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
 
 from ..cloud import HOUR, LATER, Cloud, Row, metric, reader
@@ -72,9 +72,9 @@ async def test_a_service_that_is_not_in_the_account_costs_nothing(cloud: Cloud, 
 
 
 async def test_no_more_metrics_are_paid_for_than_the_limit_and_a_gap_says_so(cloud: Cloud, aws: Aws) -> None:
-    cloud.metrics += [metric("Shop", f"M{number}", Service="orders") for number in range(MOST_METRICS + 1)]
+    cloud.metrics += [metric("Shop", f"M{number}", Service="orders") for number in range(MAX_METRICS_PER_SERVICE + 1)]
     found = await discovery(aws).details(ORDERS, HOUR)
-    assert cloud.at_once == MOST_METRICS
+    assert cloud.at_once == MAX_METRICS_PER_SERVICE
     assert [gap.signal for gap in found.gaps] == ["details"]
 
 

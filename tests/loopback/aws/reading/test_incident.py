@@ -12,8 +12,8 @@ from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.incident import Incident
 from incident_commander.core.telemetry import MetricSeries, Window
-from incident_commander.demo.simulator.scenarios import draw, scenario_named
-from incident_commander.demo.simulator.signals.logs import lines
+from incident_commander.demo.simulator.scenarios import generate_episode, get_scenario
+from incident_commander.demo.simulator.signals.logs import generate_log_lines
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.demo.simulator.world import DAY_SECONDS, World
 from incident_commander.web.api.incidents.routes import IncidentPage, Timeline
@@ -44,7 +44,7 @@ class Company:
 
     def __init__(self) -> None:
         company = load_company()
-        self.world = World(company, draw(company, scenario_named(SCENARIO), SEED))
+        self.world = World(company, generate_episode(company, get_scenario(SCENARIO), SEED))
         self.world.advance(DAY_SECONDS)
         window = Window(start=self.world.epoch, end=self.world.moment(DAY_SECONDS))
         self.series = {(each.service, each.metric): each for each in self.world.archive.series(window)}
@@ -156,7 +156,7 @@ def cloud(front: Front, company: Company) -> Cloud:
     cloud.log_groups = [f"/ecs/{name}" for name in services]
     cloud.lines = [
         (f"/ecs/{each.service}", "app/1", each.at + timedelta(seconds=company.moved), f"{each.level} {each.message}")
-        for some in lines(company.world.archive, shown)
+        for some in generate_log_lines(company.world.archive, shown)
         for each in some
         if each.level in ("WARN", "ERROR", "FATAL") and each.service in services
     ][-3000:]

@@ -7,19 +7,19 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.alerts.grouping.correlation import CallPaths
-from incident_commander.alerts.grouping.matching import subject
+from incident_commander.alerts.grouping.matching import identify_alert_subject
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.core.aws.sdk import Account
+from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.telemetry import Change
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.platforms.aws.actions import Resources
-from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
-from incident_commander.platforms.aws.telemetry.place import Place
-from incident_commander.telemetry.sources import Sources, with_aws
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.platforms.aws.actions import ResourcesFile
+from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
+from incident_commander.telemetry.sources import Sources, add_aws_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.coverage import read_coverage
-from incident_commander.web.views.setup.coverage import coverage_text
+from incident_commander.web.views.setup.coverage import format_coverage
 
 from ..cases import ACCOUNT
 from ..client import REGION
@@ -58,8 +58,8 @@ def accounts(monkeypatch):
     async def account(place):
         return place.name.partition(",")[0]
 
-    monkeypatch.setattr(Place, "account", account)
-    both = (Account(id=OTHER, region=REGION), Account(id=ACCOUNT, region=REGION))
+    monkeypatch.setattr(AccountRegion, "account", account)
+    both = (AwsAccount(id=OTHER, region=REGION), AwsAccount(id=ACCOUNT, region=REGION))
     return {"accounts": both, "regions": (), "labels": {ACCOUNT: "prod", OTHER: "staging"}}
 
 
@@ -80,14 +80,14 @@ def alarm(account=ACCOUNT, tags=None, **dimensions):
 
 def file_of(*resources):
     places = {"prod": {"id": ACCOUNT, "region": REGION}, "staging": {"id": OTHER, "region": REGION}}
-    file = Resources.model_validate({"accounts": places, "resources": resources})
+    file = ResourcesFile.model_validate({"accounts": places, "resources": resources})
     return {"services": file.services, "listed": file.listed, "stated": frozenset(e.service for e in file.resources)}
 
 
 @asynccontextmanager
 async def connected(reported=None, **at):
     sources = Sources(changes=(reported or NoTelemetry(),))
-    sources = with_aws(sources, aws_sources(AwsAt(**{"regions": (REGION,), **at})))
+    sources = add_aws_sources(sources, create_aws_sources(AwsAt(**{"regions": (REGION,), **at})))
     try:
         yield sources
     finally:
@@ -103,7 +103,7 @@ async def test_a_tag_on_everything_is_a_group_and_every_resource_stays_a_service
     tag(cloud, *SHOP.values(), *SUPPORTING, Application="shop")
     assert await names_of(*SHOP, "front-tg") == [*SHOP, "front"]
     async with connected() as sources:
-        text = coverage_text(await read_coverage(sources.live(DenyAll())))
+        text = format_coverage(await read_coverage(sources.live(DenyAll())))
     assert "Services in the group shop: front, orders" in text
 
 
@@ -153,7 +153,7 @@ async def test_the_same_name_in_two_clusters_is_two_services_in_metrics_and_alar
     cloud.metrics = [metric("AWS/ECS", "CPUUtilization", ClusterName=name, ServiceName="front") for name in clusters]
     alarms = [alarm(ClusterName=name, ServiceName="front") for name in clusters]
     async with connected() as sources:
-        seen, _ = await observe(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), alarms)
+        seen, _ = await collect_telemetry(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), alarms)
     assert [each.service for each in seen.metrics] == [each.service for each in seen.alerts] == expected
     assert await names_of(*(arn("ecs", f"service/{name}/front") for name in clusters)) == expected
 
@@ -187,8 +187,8 @@ async def test_an_alarm_is_about_the_service_of_its_resource_and_keeps_its_forme
     tag(cloud, SHOP["front"], SHOP["orders"], Service="web")
     tag(cloud, SHOP["resize"], Service="images")
     async with connected() as sources:
-        seen, _ = await observe(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), [sent])
-    grouped = subject(sent, CallPaths(seen.topology))
+        seen, _ = await collect_telemetry(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), [sent])
+    grouped = identify_alert_subject(sent, CallPaths(seen.topology))
     assert (grouped.about.names, seen.alerts[0].service) == ((service,), service)
     assert grouped.alert.established_services == (former,)
 
@@ -218,7 +218,7 @@ async def test_an_incident_reads_its_own_account_and_those_that_it_depends_on(cl
     alarm_requests = []  # the metrics reader lists alarms by type, unlike the inventory and the lookup of one alarm
     cloud.front.serve("cloudwatch", {"DescribeAlarms": lambda asked: alarm_requests.append(asked) or {}})
     async with connected(Reported(), **accounts) as sources:
-        seen, _ = await observe(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), [sent])
+        seen, _ = await collect_telemetry(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), [sent])
     assert {each.service for each in seen.metrics} == {{ACCOUNT: "jobs", OTHER: "jobs-staging"}[each] for each in read}
     assert {each.service for each in seen.changes} == {{ACCOUNT: "resize", OTHER: "resize-staging"}[e] for e in read}
     assert len([each for each in alarm_requests if "AlarmTypes" in each and "AlarmNames" not in each]) == len(read)
@@ -228,5 +228,5 @@ async def test_a_port_that_was_replaced_stays_in_place_when_accounts_are_left_ou
     cloud.metrics = [metric("AWS/SQS", "NumberOfMessagesSent", QueueName="jobs")]
     async with connected(**accounts) as sources:
         blind = replace(sources.live(DenyAll()), metrics=NoTelemetry())
-        seen, _ = await observe(blind, NOON, NOON + timedelta(minutes=5), [alarm(FunctionName="resize")])
+        seen, _ = await collect_telemetry(blind, NOON, NOON + timedelta(minutes=5), [alarm(FunctionName="resize")])
     assert ([each.account for each in seen.topology.accounts], seen.metrics) == ([ACCOUNT], ())

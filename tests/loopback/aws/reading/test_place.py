@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.core.aws.sdk import Account, Aws, Denied, NoAnswer, NoCredentials, Unreachable
+from incident_commander.core.aws.sdk import Aws, AwsAccount, Denied, NoAnswer, NoCredentials, Unreachable
 from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.platforms.aws.telemetry.place import LIMITS as TELEMETRY
-from incident_commander.platforms.aws.telemetry.place import Place
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
 
 from ..cases import ACCOUNT
 from ..client import REGION
@@ -30,21 +30,21 @@ class Anything(BaseModel):
     """An answer in which nothing is needed."""
 
 
-def place_of(account: Account | None, aws: Aws) -> Place:
-    return Place(account, REGION, aws, 30.0, lambda: Breaker(rest_seconds=3600))
+def place_of(account: AwsAccount | None, aws: Aws) -> AccountRegion:
+    return AccountRegion(account, REGION, aws, 30.0, lambda: Breaker(rest_seconds=3600))
 
 
 @pytest.fixture
 def assuming(front: Front) -> Iterator[Aws]:
     """The way to another account, by a role in it."""
-    account = Account(id=OTHER, region=REGION, role=ROLE, external_id="shop")
+    account = AwsAccount(id=OTHER, region=REGION, role=ROLE, external_id="shop")
     aws = Aws(REGION, LIMITS, account)
     yield aws
     aws.close()
 
 
 async def test_another_account_is_read_by_its_role_which_is_assumed_once(front: Front, assuming: Aws) -> None:
-    place = place_of(Account(id=OTHER, region=REGION, role=ROLE), assuming)
+    place = place_of(AwsAccount(id=OTHER, region=REGION, role=ROLE), assuming)
     assert await place.account() == OTHER
     for _ in range(3):
         await place.read(Anything, "sqs", "ListQueues", {})
@@ -54,7 +54,7 @@ async def test_another_account_is_read_by_its_role_which_is_assumed_once(front: 
 
 async def test_a_role_that_may_not_be_assumed_names_the_permission(front: Front, assuming: Aws) -> None:
     front.trouble("sts:AssumeRole", "deny", times=100)
-    place = place_of(Account(id=OTHER, region=REGION, role=ROLE), assuming)
+    place = place_of(AwsAccount(id=OTHER, region=REGION, role=ROLE), assuming)
     with pytest.raises(Denied) as caught:
         await place.account()
     gap = place.gap("metrics", caught.value)
@@ -67,7 +67,7 @@ async def test_a_role_without_credentials_to_assume_it_is_said(
     monkeypatch.delenv("AWS_ACCESS_KEY_ID")
     monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
     with pytest.raises(NoCredentials, match="set credentials and a region"):
-        await place_of(Account(id=OTHER, region=REGION, role=ROLE), assuming).account()
+        await place_of(AwsAccount(id=OTHER, region=REGION, role=ROLE), assuming).account()
     assert front.calls == []
 
 
@@ -111,7 +111,7 @@ async def test_a_service_that_is_silent_is_left_alone_and_the_others_are_asked(f
 
 
 async def test_a_call_ends_when_its_time_is_over_however_often_it_is_repeated(front: Front, aws: Aws) -> None:
-    place = Place(None, REGION, aws, 0.2, lambda: Breaker(rest_seconds=3600))
+    place = AccountRegion(None, REGION, aws, 0.2, lambda: Breaker(rest_seconds=3600))
     front.trouble("sqs:ListQueues", "stall_before", times=100)
     with pytest.raises(NoAnswer, match=r"gave no answer within 0.2 s"):
         await place.read(Anything, "sqs", "ListQueues", {})
@@ -135,4 +135,4 @@ async def test_a_denial_does_not_take_a_service_for_down(front: Front, aws: Aws)
 )
 def test_a_role_that_cannot_be_is_refused(given: dict[str, str], said: str) -> None:
     with pytest.raises(ValueError, match=said):
-        Account.model_validate({"id": OTHER, "region": REGION, **given})
+        AwsAccount.model_validate({"id": OTHER, "region": REGION, **given})

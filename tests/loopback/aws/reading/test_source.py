@@ -7,12 +7,12 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
-from incident_commander.core.aws.sdk import Account
+from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.telemetry import Incomplete, Topology, Window
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.platforms.aws.telemetry import AwsAt, aws_sources
-from incident_commander.telemetry.sources import Sources, with_aws
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.platforms.aws.telemetry import AwsAt, create_aws_sources
+from incident_commander.telemetry.sources import Sources, add_aws_sources
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..cases import ACCOUNT
@@ -31,14 +31,16 @@ def cloud(front: Front) -> Cloud:
 
 @pytest.fixture
 def sources(cloud: Cloud) -> Sources:
-    return with_aws(Sources(changes=(NoTelemetry(),)), aws_sources(AwsAt(regions=(REGION, "us-east-1", REGION))))
+    return add_aws_sources(
+        Sources(changes=(NoTelemetry(),)), create_aws_sources(AwsAt(regions=(REGION, "us-east-1", REGION)))
+    )
 
 
 async def test_a_region_that_is_set_is_read_once_and_two_regions_are_told_apart(cloud: Cloud, sources: Sources) -> None:
     cloud.metrics = [metric("AWS/SQS", "NumberOfMessagesSent", QueueName="orders")]
     cloud.functions = [{"FunctionName": "thumbs"}]
     live = sources.live(DenyAll())
-    seen, _ = await observe(live, NOON, NOON + timedelta(minutes=5))
+    seen, _ = await collect_telemetry(live, NOON, NOON + timedelta(minutes=5))
     await sources.close()
     assert [each.name for each in sources.seen()] == [f"AWS {REGION}", "AWS us-east-1"]
     assert [(each.service, each.metric, each.source) for each in seen.metrics] == [
@@ -58,7 +60,7 @@ async def test_an_alarm_has_its_metric_as_its_signal_with_the_threshold_in_that_
     cloud.alarms = [{"AlarmName": "few orders", **rule, **cloud.metrics[0]}]
     sent = {"AlarmName": "few orders", "NewStateValue": "ALARM"}
     alerts = read_alarm_messages(sent, Origin(ACCOUNT, REGION, NOON, "sns", NOON)).alerts
-    seen, _ = await observe(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), alerts)
+    seen, _ = await collect_telemetry(sources.live(DenyAll()), NOON, NOON + timedelta(minutes=5), alerts)
     await sources.close()
     (signal,) = seen.alerts
     assert (signal.series, signal.threshold, signal.direction) == (seen.metrics[0], 2.0, "below")
@@ -69,7 +71,7 @@ async def test_a_denial_shows_on_the_source_until_it_is_mended(cloud: Cloud, sou
     cloud.front.trouble("xray:GetTraceSummaries", "deny", times=8)
     found = await live.topology.topology()
     assert isinstance(found, Topology)
-    seen, _ = await observe(live, NOON, NOON + timedelta(minutes=5))
+    seen, _ = await collect_telemetry(live, NOON, NOON + timedelta(minutes=5))
     assert any("xray:GetTraceSummaries" in gap.remedy for gap in seen.gaps)
     assert {each.state for each in sources.seen()} == {"degraded"}
     cloud.front.reset()
@@ -111,9 +113,9 @@ async def test_they_are_closed_where_the_loop_has_no_threads_any_more(sources: S
 
 
 async def test_a_region_of_an_account_that_is_named_without_a_role_is_read_once(cloud: Cloud) -> None:
-    own = Account(id=ACCOUNT, region=REGION)
-    other = Account(id=OTHER, region="us-east-1", role=f"arn:aws:iam::{OTHER}:role/reader")
-    found = aws_sources(AwsAt(accounts=(own, other), regions=(REGION, "us-east-1")))
+    own = AwsAccount(id=ACCOUNT, region=REGION)
+    other = AwsAccount(id=OTHER, region="us-east-1", role=f"arn:aws:iam::{OTHER}:role/reader")
+    found = create_aws_sources(AwsAt(accounts=(own, other), regions=(REGION, "us-east-1")))
     places = [source.seen().name for source in found]
     for source in found:
         await source.close()

@@ -9,7 +9,7 @@ from incident_commander.platforms.aws.actions import load_resources
 from incident_commander.platforms.aws.actions.operations.auto_scaling import AutoScalingGroup
 from incident_commander.platforms.aws.actions.operations.databases import RdsInstance
 from incident_commander.platforms.aws.actions.operations.ecs import EcsService
-from incident_commander.platforms.aws.actions.permissions import statements_in
+from incident_commander.platforms.aws.actions.permissions import build_action_statements
 from tests.loopback.aws.cases import CATALOGUE
 
 SESSION = botocore.session.get_session()
@@ -114,7 +114,7 @@ def test_a_live_scalable_target_needs_permissions_on_the_target_and_on_alarms(tm
             f'service = "cart"\ntype = "scalable_target"\nnamespace = "{namespace}"\nresource_id = "{target}"\n'
             'dimension = "any"\nmax_count = 9\nactions = ["scale_out"]'
         )
-        statements = statements_in(load_resources(file), "shop", CATALOGUE)
+        statements = build_action_statements(load_resources(file), "shop", CATALOGUE)
         return {action: each.resources for each in statements for action in each.actions}
 
     assert list(allowed([])) == ["application-autoscaling:DescribeScalableTargets"]

@@ -6,19 +6,19 @@ from types import SimpleNamespace
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Resource
 from incident_commander.core.diagnosis.findings import Cure, Defect, Diagnosis, Hypothesis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Change, Observations, Service, Topology, Window
-from incident_commander.core.texts.wording import action_text
+from incident_commander.core.texts.wording import describe_action
 from incident_commander.fixes.agents import cures, diagnosis, panel
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import propose, tell_a_person
-from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.agents.resolution import build_escalation_plan, propose_plans
+from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.fixing.authorisation import refusal
-from incident_commander.platforms.aws.actions import Resources
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.incidents.fixing.authorisation import find_plan_refusal
+from incident_commander.platforms.aws.actions import ResourcesFile
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.fixes.agents.cases import case_of, plan
 from tests.fixes.sites import Hands, says
 from tests.platforms.kubernetes.actions.test_cures import stepped
@@ -91,7 +91,7 @@ def incident(monkeypatch):
         monkeypatch.setattr(diagnosis, "examine", lambda _: findings)
         case = case_of(observations(*metrics, resources=resources))
         case = replace(case, incident=case.incident.updated({"services": (alerting,)}))
-        return case, propose(case, confirmed, load_catalogue()).plans
+        return case, propose_plans(case, confirmed, load_catalogue()).plans
 
     return make
 
@@ -101,16 +101,16 @@ def observations(*metrics, resources=RESOURCES):
         Window(start=NOW - timedelta(hours=1), end=NOW), BEGAN, metrics=metrics,
         topology=Topology(services=tuple(Service(name=n, kind=k, tier=1) for n, k in KINDS.items()), calls=CALLS),
         changes=(Change(at=BEGAN, service="web", kind="deploy", reference="web:7", summary="Deploy web:7"),),
-        accounts=(AccountState("111122223333", "eu-west-1", NOW, resources),),
+        accounts=(AccountSnapshot("111122223333", "eu-west-1", NOW, resources),),
     )  # fmt: skip
 
 
 def installation(*listed):
-    plain = live_environment(says("allow"))
+    plain = build_live_environment(says("allow"))
     if not listed:
         return plain
     account = {"id": "111122223333", "region": "eu-west-1"}
-    file = Resources.model_validate({"accounts": {"shop": account}, "resources": listed})
+    file = ResourcesFile.model_validate({"accounts": {"shop": account}, "resources": listed})
     return replace(plain, executor=Hands(), listing=file, offers=lambda action: bool(file.for_action(action)))
 
 
@@ -135,10 +135,10 @@ def test_the_first_cure_gets_all_five_votes_and_each_voter_gives_its_own_reason(
     incident, found, alerting, metrics, step, verified_by
 ):
     case, proposed = incident(found, alerting, *metrics)
-    plans = candidates(proposed, case.observations, installation())
+    plans = select_supported_plans(proposed, case.observations, installation())
     assert steps(plans) == [step]
     assert next((each.service for each in plans[0].checks if not each.guard), None) == verified_by
-    judgements = {vote.voter: vote.judgement for vote in panel.votes(case, plans)}
+    judgements = {vote.voter: vote.judgement for vote in panel.collect_votes(case, plans)}
     assert [each.choice for each in judgements.values()] == [plans[0].digest] * 5
     assert len({each.reason for each in judgements.values()}) == 5
 
@@ -161,7 +161,7 @@ def test_each_voter_can_vote_against_a_cure_that_the_others_accept(incident, fou
     case, plans = incident(found, alerting, *([errors(alerting)] if alerting == "api" else []), resources=resources)
     against = {
         vote.voter: vote.judgement.reason
-        for vote in panel.votes(case, plans)
+        for vote in panel.collect_votes(case, plans)
         if vote.judgement.choice != plans[0].digest
     }
     assert list(against) == [voter]
@@ -194,7 +194,7 @@ def test_nothing_is_proposed_for_a_defect_without_a_usable_cure(incident, found)
 )
 def test_the_first_cure_that_the_resources_file_covers_is_chosen_or_else_recommended(incident, listed, expected):
     case, plans = incident(defect("cart", RESTORE, MORE), "api", errors("api"))
-    assert steps(candidates(plans, case.observations, installation(listed))) == [expected]
+    assert steps(select_supported_plans(plans, case.observations, installation(listed))) == [expected]
 
 
 @pytest.mark.parametrize(
@@ -212,14 +212,14 @@ def test_a_cure_is_never_run_on_another_resource_of_the_service(incident, resour
         "dimension": "dynamodb:index:WriteCapacityUnits", "max_count": 200,
     }  # fmt: skip
     case, plans = incident(defect("carts", cure), "cart", errors("cart"))
-    assert steps(candidates(plans, case.observations, installation(listed))) == expected
+    assert steps(select_supported_plans(plans, case.observations, installation(listed))) == expected
 
 
 def test_a_cure_that_no_metric_can_verify_is_recommended_instead_of_waiting_for_approval(incident):
     case, (restore, _) = incident(defect("cart", RESTORE), "api")
     assert restore.cure is not None
     assert restore.checks == ()
-    said = refusal(restore, diagnosis.examine(case).diagnosis, IncidentRecord(case.incident, ()))
+    said = find_plan_refusal(restore, diagnosis.examine(case).diagnosis, IncidentRecord(case.incident, ()))
     assert said.startswith("Recommended action: Restore ReservedConcurrentExecutions of cart from 3 to 100.")
 
 
@@ -232,7 +232,7 @@ def test_a_desired_count_is_not_restored_above_the_maximum_of_auto_scaling(incid
     limit = count.updated({"resource": target.name, "setting": "MaxCapacity"})
     case, plans = incident(defect("db", count, limit), "web", errors("web"), resources=(*RESOURCES, target))
     assert steps(plans) == ["restore_setting web"] * 2
-    assert panel.vote("resolution", case, plans).judgement.choice == plans[1].digest
+    assert panel.cast_vote("resolution", case, plans).judgement.choice == plans[1].digest
 
 
 def test_a_rollback_is_opposed_if_it_would_undo_a_later_deployment(incident):
@@ -240,7 +240,7 @@ def test_a_rollback_is_opposed_if_it_would_undo_a_later_deployment(incident):
     case, plans = incident(found, "web", errors("web"))
     later = Change(at=NOW, service="web", kind="deploy", reference="web:8", summary="Deploy web:8")
     case = replace(case, observations=replace(case.observations, changes=(*case.observations.changes, later)))
-    judgement = panel.vote("resolution", case, plans).judgement
+    judgement = panel.cast_vote("resolution", case, plans).judgement
     assert judgement.choice == plans[-1].digest != plans[0].digest
     assert "would undo the later deployment web:8" in judgement.reason
 
@@ -249,8 +249,8 @@ def test_a_restart_is_opposed_while_a_dependency_has_another_defect(incident):
     case, plans = incident(defect("web", Cure(action="restart", resource=WEB)), "web", errors("web"))
     other = SimpleNamespace(stored=defect("db", affected=("web",)), is_latent=False)
     cures.IncidentReading(case.observations).defects.append(other)
-    assert "because of another defect: db is broken" in panel.vote("prediction", case, plans).judgement.reason
-    assert panel.vote("prediction", case, plans).judgement.choice == plans[-1].digest != plans[0].digest
+    assert "because of another defect: db is broken" in panel.cast_vote("prediction", case, plans).judgement.reason
+    assert panel.cast_vote("prediction", case, plans).judgement.choice == plans[-1].digest != plans[0].digest
 
 
 @pytest.mark.parametrize(("previous", "plans"), [("/up", 2), ("/up?token=[hidden]", 1), ("/" + "a" * 199, 1)])
@@ -261,8 +261,8 @@ def test_a_setting_is_not_restored_to_a_value_that_was_cut_or_hidden(incident, p
 
 def test_a_restored_setting_is_described_with_its_values_and_its_resource(incident):
     _, (restore, _) = incident(defect("cart", RESTORE.updated({"previous": ""})), "api", errors("api"))
-    assert action_text(restore.action) == "Restore ReservedConcurrentExecutions of cart from 3 to unset"
-    assert action_text(restore.undo) == "Change ReservedConcurrentExecutions of cart back from unset to 3"
+    assert describe_action(restore.action) == "Restore ReservedConcurrentExecutions of cart from 3 to unset"
+    assert describe_action(restore.undo) == "Change ReservedConcurrentExecutions of cart back from unset to 3"
     assert CART in plan_reason(restore, None)
 
 
@@ -283,5 +283,8 @@ WEBHOOK = {"service": "cart", "type": "webhook", "url": "https://example.com/", 
     ],
 )
 def test_an_action_that_the_resources_cannot_support_is_not_a_candidate(step, listed, resources, is_kept):
-    plans = (plan(*step.split(), "overload"), tell_a_person())
-    assert steps(candidates(plans, observations(resources=resources), installation(*listed))) == [step] * is_kept
+    plans = (plan(*step.split(), "overload"), build_escalation_plan())
+    assert (
+        steps(select_supported_plans(plans, observations(resources=resources), installation(*listed)))
+        == [step] * is_kept
+    )

@@ -9,11 +9,11 @@ from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.plan import ActionName
 from incident_commander.fixes.catalogue import ResourceType, load_catalogue
-from incident_commander.platforms.aws.actions import Resources, ResourcesError, load_resources
-from incident_commander.platforms.aws.actions.operation import Operation, Resource
+from incident_commander.platforms.aws.actions import ResourcesError, ResourcesFile, load_resources
+from incident_commander.platforms.aws.actions.operation import ActionResource, AwsOperation
 from incident_commander.platforms.aws.actions.resources import AnyResource
-from incident_commander.platforms.aws.actions.tasks import aws_task
-from incident_commander.platforms.aws.actions.webhook import Webhook
+from incident_commander.platforms.aws.actions.tasks import create_aws_task
+from incident_commander.platforms.aws.actions.webhook import RunbookWebhook
 
 CHECKOUT = ServiceName("checkout")
 CATALOGUE = load_catalogue()
@@ -40,13 +40,13 @@ actions = ["raise_pool"]
 """
 
 
-def load(tmp_path: Path, text: str) -> Resources:
+def load(tmp_path: Path, text: str) -> ResourcesFile:
     path = tmp_path / "resources.toml"
     path.write_text(text)
     return load_resources(path)
 
 
-def types() -> tuple[type[Resource], ...]:
+def types() -> tuple[type[ActionResource], ...]:
     return get_args(get_args(AnyResource)[0])
 
 
@@ -135,35 +135,35 @@ EXAMPLES: dict[str, dict[str, object]] = {
 }
 
 
-def type_of(kind: type[Resource]) -> str:
+def type_of(kind: type[ActionResource]) -> str:
     (name,) = get_args(kind.model_fields["type"].annotation)
     return str(name)
 
 
-def example(kind: type[Resource]) -> AnyResource:
+def example(kind: type[ActionResource]) -> AnyResource:
     name = type_of(kind)
     document = {"service": "checkout", "type": name, **EXAMPLES[name]}
     account = {"id": "111122223333", "region": "eu-west-1"}
-    return Resources.model_validate({"accounts": {"shop": account}, "resources": [document]}).resources[0]
+    return ResourcesFile.model_validate({"accounts": {"shop": account}, "resources": [document]}).resources[0]
 
 
 @pytest.mark.parametrize("kind", types(), ids=lambda kind: kind.__name__)
-def test_every_type_does_all_that_it_says_it_can(kind: type[Resource]) -> None:
+def test_every_type_does_all_that_it_says_it_can(kind: type[ActionResource]) -> None:
     resource = example(kind)
     assert resource.supports
     assert resource.id.startswith(f"{resource.type} ")
-    if isinstance(resource, Webhook):
+    if isinstance(resource, RunbookWebhook):
         return
     aws = Aws("eu-west-1")
     for name in resource.operations():
         means = CATALOGUE[name].on[resource.type]
-        task = aws_task(resource, name, means, aws)
-        assert isinstance(task, Operation)
+        task = create_aws_task(resource, name, means, aws)
+        assert isinstance(task, AwsOperation)
         assert task.permissions == means.permissions
-        takes_back = type(task).way_back is not Operation.way_back
+        takes_back = type(task).way_back is not AwsOperation.way_back
         assert takes_back is means.reversible, (kind, name)
         with pytest.raises(LookupError, match="it supports"):
-            aws_task(
+            create_aws_task(
                 resource,
                 next(other for other in get_args(ActionName) if other not in resource.operations()),
                 means,
@@ -174,9 +174,9 @@ def test_every_type_does_all_that_it_says_it_can(kind: type[Resource]) -> None:
 
 def test_the_catalogue_and_the_types_name_the_same_actions() -> None:
     """What a type can do is in its class, what that needs is in the catalogue: neither is without the other."""
-    in_code = {(type_of(kind), name) for kind in types() if kind is not Webhook for name in kind.operations()}
+    in_code = {(type_of(kind), name) for kind in types() if kind is not RunbookWebhook for name in kind.operations()}
     in_data = {(kind, name) for name, spec in CATALOGUE.actions.items() for kind in spec.on}
     assert in_code == in_data
-    assert {type_of(kind) for kind in types() if kind is not Webhook} == set(get_args(ResourceType))
+    assert {type_of(kind) for kind in types() if kind is not RunbookWebhook} == set(get_args(ResourceType))
     elsewhere = {"cordon", "raise_memory", "restore_setting", "restore_file"}  # Kubernetes, settings.toml and hosts
     assert {name for _, name in in_data} == set(get_args(ActionName)) - elsewhere

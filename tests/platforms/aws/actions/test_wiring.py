@@ -7,8 +7,8 @@ from pydantic import SecretStr
 
 from incident_commander.core.settings import Settings
 from incident_commander.platforms.aws.actions import ResourcesError
-from incident_commander.server.composition import build
-from incident_commander.web.setup.checks import resources_row
+from incident_commander.server.composition import build_commander
+from incident_commander.web.setup.checks import check_resources_file
 
 FILE = """
 [[resources]]
@@ -21,13 +21,13 @@ actions = ["runbook"]
 
 
 def test_without_a_resources_file_nothing_real_can_be_acted_on(tmp_path: Path) -> None:
-    assert build(Settings(data_dir=tmp_path)).executor is None
-    assert resources_row(None, {}).state == "off"
+    assert build_commander(Settings(data_dir=tmp_path)).executor is None
+    assert check_resources_file(None, {}).state == "off"
 
 
 async def test_with_one_there_is_an_executor_to_be_closed(tmp_path: Path) -> None:
     (tmp_path / "resources.toml").write_text(FILE)
-    executor = build(Settings(data_dir=tmp_path, resources_file=tmp_path / "resources.toml")).executor
+    executor = build_commander(Settings(data_dir=tmp_path, resources_file=tmp_path / "resources.toml")).executor
     assert executor is not None
     await executor.close()
 
@@ -35,16 +35,16 @@ async def test_with_one_there_is_an_executor_to_be_closed(tmp_path: Path) -> Non
 def test_a_typo_in_it_refuses_the_start_with_its_line(tmp_path: Path) -> None:
     (tmp_path / "resources.toml").write_text(FILE.replace("secret", "secert"))
     with pytest.raises(ResourcesError, match=r"resources.toml:\d+: "):
-        build(Settings(data_dir=tmp_path, resources_file=tmp_path / "resources.toml"))
-    assert resources_row(tmp_path / "resources.toml", {}).state == "down"
+        build_commander(Settings(data_dir=tmp_path, resources_file=tmp_path / "resources.toml"))
+    assert check_resources_file(tmp_path / "resources.toml", {}).state == "down"
 
 
 def test_doctor_tells_what_is_live_and_which_secret_is_missing(tmp_path: Path) -> None:
     path = tmp_path / "resources.toml"
     path.write_text(FILE)
-    missing = resources_row(path, {})
+    missing = check_resources_file(path, {})
     assert (missing.state, missing.detail) == ("down", "IC_RUNBOOK_SECRETS lacks ops")
     secrets = {"ops": SecretStr("s")}
-    assert resources_row(path, secrets).detail.endswith("1 resource, all actions are dry runs")
+    assert check_resources_file(path, secrets).detail.endswith("1 resource, all actions are dry runs")
     path.write_text('live = ["runbook"]\n' + FILE)
-    assert resources_row(path, secrets).detail.endswith("1 resource, live: runbook")
+    assert check_resources_file(path, secrets).detail.endswith("1 resource, live: runbook")

@@ -6,12 +6,12 @@ from uuid import NAMESPACE_URL, uuid5
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Problem, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Resource, ResourceProblem
 from incident_commander.core.telemetry import LogRecord
 from incident_commander.diagnosis.defects.detected import PROBABLE
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.service_errors import service_error_in
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.service_errors import parse_aws_service_error
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=4)
@@ -22,9 +22,9 @@ IN_PYTHON = f"An error occurred (SendingPausedException) when calling the SendEm
 def causes(*resources, logs=()):
     """Return the defects that can be the cause of an alert for portal."""
     alerting = frozenset({"portal"})
-    state = AccountState("111122223333", "eu-west-1", NOW, resources)
-    account = Account(state, logs, alerting=alerting, began=BEGAN.timestamp(), abnormal=alerting)
-    return [defect for defect in causes_in(account) if defect.certainty >= PROBABLE]
+    state = AccountSnapshot("111122223333", "eu-west-1", NOW, resources)
+    account = InspectedAccount(state, logs, alerting=alerting, began=BEGAN.timestamp(), abnormal=alerting)
+    return [defect for defect in find_account_causes(account) if defect.certainty >= PROBABLE]
 
 
 def repeated(line, count, start=BEGAN):
@@ -33,7 +33,7 @@ def repeated(line, count, start=BEGAN):
 
 
 def instance(name, stopped_at=None, service="portal"):
-    stopped = Problem(
+    stopped = ResourceProblem(
         fault="service_down", what="is stopped", reason="Server.ScheduledStop", fix="Start {it}.", at=stopped_at
     ).updated({"may_be_intended": True})
     problems = (stopped,) if stopped_at else ()
@@ -81,7 +81,7 @@ def test_a_problem_that_healthy_services_have_too_is_not_the_cause(instances):
     ],
 )
 def test_the_error_of_an_aws_service_is_recognised_in_the_format_of_each_sdk(line):
-    error = service_error_in(line)
+    error = parse_aws_service_error(line)
     assert (error.code, error.message) == ("SendingPausedException", PAUSED)
 
 
@@ -95,7 +95,7 @@ def test_the_error_of_an_aws_service_is_recognised_in_the_format_of_each_sdk(lin
     ids=["python", "javascript", "long"],
 )
 def test_an_error_of_the_application_is_not_one_of_aws(line):
-    assert service_error_in(line) is None
+    assert parse_aws_service_error(line) is None
 
 
 @pytest.mark.parametrize(

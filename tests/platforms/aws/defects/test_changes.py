@@ -4,14 +4,14 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, ApiCall, Edit, Link, Resource
-from incident_commander.core.aws.api_calls import change_of, object_of
+from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, Link, Resource
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record, describe_call_object
 from incident_commander.core.telemetry import AlertSignal, LogRecord, Window
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE
-from incident_commander.incidents.collecting.account_state import with_content
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.named_resources import with_named_resources
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.incidents.collecting.account_state import add_change_content
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.named_resources import add_named_resources
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 ACCOUNT, REGION = "111122223333", "eu-west-1"
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
@@ -22,7 +22,9 @@ FILE_SYSTEM = "fs-0a1b2c3d4e5f60718"
 
 def called(source, name, seconds_before=60, **parameters):
     record = {"eventSource": f"{source}.amazonaws.com", "eventName": name, "eventID": name}
-    change = change_of(record | {"requestParameters": parameters}, BEGAN - timedelta(seconds=seconds_before))
+    change = convert_cloudtrail_record(
+        record | {"requestParameters": parameters}, BEGAN - timedelta(seconds=seconds_before)
+    )
     return change and change.updated({"account": ACCOUNT})
 
 
@@ -39,18 +41,18 @@ def defects(change, *resources, line="", dimensions=(), other_changes=()):
     """Return the defects with an impact while orders has an alarm and repeats a line."""
     logs = [LogRecord(BEGAN + timedelta(seconds=10 * index), "orders", "ERROR", line) for index in range(10) if line]
     alarm = AlertSignal("orders-errors", "orders", NOW, labels=(("account", ACCOUNT), ("region", REGION), *dimensions))
-    state = AccountState(ACCOUNT, REGION, NOW, resources)
-    state = with_named_resources(state, [change], [alarm], logs, ["orders", "orders-db"], BEGAN.timestamp())
-    account = Account(
+    state = AccountSnapshot(ACCOUNT, REGION, NOW, resources)
+    state = add_named_resources(state, [change], [alarm], logs, ["orders", "orders-db"], BEGAN.timestamp())
+    account = InspectedAccount(
         state,
         logs,
-        with_content([change, *other_changes], [state], WINDOW),
+        add_change_content([change, *other_changes], [state], WINDOW),
         dependencies={"orders": frozenset({"orders-db"})},
         alerting=frozenset({"orders"}),
         began=BEGAN.timestamp(),
         abnormal=frozenset({"orders"}),
     )
-    return [defect for defect in causes_in(account) if not defect.is_latent]
+    return [defect for defect in find_account_causes(account) if not defect.is_latent]
 
 
 def modified(**parameters):
@@ -142,7 +144,7 @@ def test_the_use_of_a_service_is_no_change(source, name):
     ],
 )
 def test_a_call_says_what_it_acts_on(name, noun):
-    assert object_of(ApiCall(name=name)) == noun
+    assert describe_call_object(ApiCall(name=name)) == noun
 
 
 @pytest.mark.parametrize(("tag", "is_blamed"), [("1.12.0", False), ("1.41.0", True)])

@@ -5,11 +5,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from pydantic import ValidationError
 
-from incident_commander.core.aws.account import AccountState, Link, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Link, Resource
 from incident_commander.core.telemetry import LogRecord
-from incident_commander.platforms.aws.defects.defects import causes_in
+from incident_commander.platforms.aws.defects.defects import find_account_causes
 from incident_commander.platforms.aws.defects.signatures import Signature
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=4)
@@ -23,9 +23,9 @@ def defects(line, *others, links=()):
     """Return the defects with an impact while the service orders repeats a line."""
     orders = resource("ecs_service", "orders", service="orders", links=links)
     logs = [LogRecord(BEGAN + timedelta(seconds=10 * index), "orders", "ERROR", line) for index in range(10)]
-    state = AccountState("111122223333", "eu-west-1", NOW, (orders, *others))
-    account = Account(state, logs, alerting=frozenset({"orders"}), began=BEGAN.timestamp())
-    return [defect.stored for defect in causes_in(account) if not defect.is_latent]
+    state = AccountSnapshot("111122223333", "eu-west-1", NOW, (orders, *others))
+    account = InspectedAccount(state, logs, alerting=frozenset({"orders"}), began=BEGAN.timestamp())
+    return [defect.stored for defect in find_account_causes(account) if not defect.is_latent]
 
 
 def after_new_secret(line, rotated="2026-03-04T12:10:01+00:00"):

@@ -4,10 +4,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, Measure, Resource
-from incident_commander.core.aws.metric_periods import period_of
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.core.aws.account import AccountSnapshot, Resource, ResourceMetric
+from incident_commander.core.aws.metric_periods import infer_metric_period
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 ONSET = datetime(2026, 3, 4, 12, tzinfo=UTC).timestamp()
 READING_TIMES = [ONSET + 900 + seconds for seconds in range(0, 300, 10)]
@@ -30,17 +30,20 @@ def accounts(kind, metrics, period, delay, others=(), **settings):
             )
             for name, own_metrics in (("shop", metrics), *others)
         ]
-        state = AccountState("111122223333", "eu-west-1", datetime.fromtimestamp(now, UTC), tuple(resources))
-        yield Account(state, alerting=frozenset({"shop"}), began=ONSET, abnormal=frozenset({"shop"})), resources[0]
+        state = AccountSnapshot("111122223333", "eu-west-1", datetime.fromtimestamp(now, UTC), tuple(resources))
+        yield (
+            InspectedAccount(state, alerting=frozenset({"shop"}), began=ONSET, abnormal=frozenset({"shop"})),
+            resources[0],
+        )
 
 
 def measure(name, times, before, after):
     values = ((at, before if at < ONSET else after) for at in times)
-    return Measure(name=name, points=tuple((at, value) for at, value in values if value is not None))
+    return ResourceMetric(name=name, points=tuple((at, value) for at, value in values if value is not None))
 
 
 def times_found(words, readings):
-    return sum(any(words in defect.stored.title for defect in causes_in(account)) for account, _ in readings)
+    return sum(any(words in defect.stored.title for defect in find_account_causes(account)) for account, _ in readings)
 
 
 @pytest.mark.parametrize(
@@ -59,7 +62,7 @@ def times_found(words, readings):
     ],
 )
 def test_the_period_follows_from_the_times_of_the_values(minutes, period):
-    assert period_of([60 * minute for minute in minutes]) == period
+    assert infer_metric_period([60 * minute for minute in minutes]) == period
 
 
 @TIMINGS

@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.core.aws.account import AccountState, ApiCall, Problem, Report, Resource
+from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Resource, ResourceProblem, ResourceReport
 from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.defects.detected import POSSIBLE, PROBABLE
 from incident_commander.diagnosis.first_symptoms import FirstSymptoms, SymptomSpan
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 NOW = datetime(2026, 3, 4, 12, 15, tzinfo=UTC)
 BEGAN = NOW - timedelta(minutes=7)
@@ -24,13 +24,13 @@ OUT_OF_MEMORY = "Essential container in task exited; OutOfMemoryError: Container
 
 def defects(kind, status, *events, **fields):
     """Return the defects with an impact. Each event has the minutes since the problem began, and a text."""
-    reports = tuple(Report(text=text, at=BEGAN + timedelta(minutes=minutes)) for minutes, text in events)
+    reports = tuple(ResourceReport(text=text, at=BEGAN + timedelta(minutes=minutes)) for minutes, text in events)
     web = Resource(
         kind=kind, id="web", name="web", service="web", status=status, reports=reports, is_current=True, **fields
     )
-    state, services = AccountState("111122223333", "eu-west-1", NOW, (web,)), frozenset({"web"})
-    account = Account(state, alerting=services, abnormal=services, began=BEGAN.timestamp())
-    return [defect for defect in causes_in(account) if not defect.is_latent]
+    state, services = AccountSnapshot("111122223333", "eu-west-1", NOW, (web,)), frozenset({"web"})
+    account = InspectedAccount(state, alerting=services, abnormal=services, began=BEGAN.timestamp())
+    return [defect for defect in find_account_causes(account) if not defect.is_latent]
 
 
 def of_service(running, *events, **status):
@@ -95,19 +95,19 @@ def test_a_failed_launch_counts_while_a_group_lacks_instances(running, relaunche
 @pytest.mark.parametrize(("minutes", "is_cause"), [(-1, True), (3, False)])
 def test_a_release_that_cannot_start_is_a_response_only_if_it_followed_the_onset(minutes, is_cause):
     at = BEGAN + timedelta(minutes=minutes)
-    report = Report(text="CannotPullContainerError: repository web not found", at=at + timedelta(seconds=40))
+    report = ResourceReport(text="CannotPullContainerError: repository web not found", at=at + timedelta(seconds=40))
     counts = {"runningCount": "2", "desiredCount": "4"}
     web = Resource(
         kind="ecs_service", id="web", name="web", service="web", status=counts, reports=(report,), is_current=True
     )
-    account = Account(
-        AccountState("111122223333", "eu-west-1", NOW, (web,)),
+    account = InspectedAccount(
+        AccountSnapshot("111122223333", "eu-west-1", NOW, (web,)),
         changes=[Change(at=at, service="web", kind="deploy", reference="1", summary="", call=ApiCall(resource="web"))],
         alerting=frozenset({"web"}),
         began=BEGAN.timestamp(),
         first_symptoms=FirstSymptoms(alerts=[SymptomSpan("web", BEGAN.timestamp() - 900)]),
     )
-    assert any(defect.rollout == "1" and not defect.is_latent for defect in causes_in(account)) == is_cause
+    assert any(defect.rollout == "1" and not defect.is_latent for defect in find_account_causes(account)) == is_cause
 
 
 def test_an_unknown_failure_is_quoted_with_what_is_missing():
@@ -118,7 +118,7 @@ def test_an_unknown_failure_is_quoted_with_what_is_missing():
 
 
 def test_an_unknown_failure_of_any_type_of_resource_is_quoted():
-    problem = Problem(fault="service_down", what="has no healthy node", fix="Replace the nodes.")
+    problem = ResourceProblem(fault="service_down", what="has no healthy node", fix="Replace the nodes.")
     found = defects("broker", {}, (-10, "Could not attach the volume."), problems=(problem,))
     assert any("Could not attach the volume" in text for each in found for text in (each.what, *map(str, each.signs)))
 

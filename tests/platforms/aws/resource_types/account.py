@@ -6,7 +6,7 @@ from functools import cache
 import botocore.session
 from botocore.validate import ParamValidator
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
 from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
 from incident_commander.platforms.aws.telemetry.state.reader import AwsState
@@ -42,7 +42,7 @@ class Account(Answers):
 
     async def state(self, *services):
         """Return the state of some services, or of the whole account."""
-        window = Window(start=utc_now() - timedelta(hours=1), end=utc_now())
+        window = Window(start=get_utc_now() - timedelta(hours=1), end=get_utc_now())
         states = await AwsState(self, self.inventory, NoChanges()).resources(services or None, window)
         self.gaps = [f"{gap.reason}; {gap.remedy}" for gap in getattr(states, "gaps", ())]
         return states[0]
@@ -81,7 +81,7 @@ def edits_of(resource):
 
 
 def minutes_ago(at):
-    return (utc_now() - at) // timedelta(minutes=1)
+    return (get_utc_now() - at) // timedelta(minutes=1)
 
 
 def shows_secret(state):

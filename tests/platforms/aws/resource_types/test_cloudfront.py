@@ -5,11 +5,11 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record
 from incident_commander.core.aws.sdk import NotFound
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.collecting.account_state import with_content
+from incident_commander.incidents.collecting.account_state import add_change_content
 
 from ..telemetry.test_resource_types import arn
 from .account import SECRET, Account, edits_of, problems_of, shows_secret, tagged
@@ -70,7 +70,7 @@ async def test_an_update_of_the_whole_configuration_is_summarised_by_its_origin_
     request = {"id": "E1A2B3", "distributionConfig": {**defaults, "origins": {"items": [origin]}}}
     record = {"eventSource": "cloudfront", "eventName": "UpdateDistribution", "requestParameters": request}
     window = Window(start=state.at - timedelta(hours=1), end=state.at)
-    (change,) = with_content([change_of(record, utc_now())], [state], window)
+    (change,) = add_change_content([convert_cloudtrail_record(record, get_utc_now())], [state], window)
     assert "E1A2B3: origin main.DomainName to old.shop.example" in change.summary
 
 

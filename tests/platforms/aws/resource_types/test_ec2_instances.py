@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.aws.sdk import Denied
-from incident_commander.core.base import utc_now
-from incident_commander.platforms.aws.resource_types.ec2_instances import Instance
+from incident_commander.core.base import get_utc_now
+from incident_commander.platforms.aws.resource_types.ec2_instances import Ec2Instance
 
 from ..telemetry.test_resource_types import arn
 from .account import Account, alarm_on, edits_of, minutes_ago, problems_of, tagged
@@ -70,9 +70,13 @@ async def test_an_instance_that_its_group_stopped_has_no_problem():
 
 
 async def test_a_failed_status_check_is_one_problem_and_a_future_event_is_only_reported():
-    since = utc_now() - timedelta(minutes=9)
+    since = get_utc_now() - timedelta(minutes=9)
     impaired = {"Status": "impaired", "Details": [{"Name": "reachability", "ImpairedSince": since}]}
-    event = {"Code": "instance-stop", "Description": "degraded hardware", "NotBefore": utc_now() + timedelta(days=3)}
+    event = {
+        "Code": "instance-stop",
+        "Description": "degraded hardware",
+        "NotBefore": get_utc_now() + timedelta(days=3),
+    }
     account = with_instance(with_status(SystemStatus=impaired, InstanceStatus=impaired, Events=[event]))
     instance = (await account.state("portal")).find(ID)
     assert [(problem.what, problem.at) for problem in instance.problems] == [("fails its system status check", since)]
@@ -153,7 +157,7 @@ async def test_of_a_large_group_the_inventory_reads_no_instance_and_a_diagnosis_
     assert inventory.names.of(ID) == "portal"
     assert not any("InstanceIds" in request for request in account.requests("ec2:DescribeInstances"))
     instances = list((await account.state("portal")).of("instance"))
-    assert (instances[0].id, len(instances)) == (ID, Instance.max_per_diagnosis)
+    assert (instances[0].id, len(instances)) == (ID, Ec2Instance.max_per_diagnosis)
 
 
 async def test_of_many_tagged_instances_some_are_read_and_a_check_of_the_account_says_so():
@@ -161,6 +165,6 @@ async def test_of_many_tagged_instances_some_are_read_and_a_check_of_the_account
         tagged("portal", *(arn("ec2", f"instance/i-{number:017x}") for number in range(110))) | described()
     )
     await account.inventory.inventory()
-    assert len(account.requests("ec2:DescribeInstances")) == Instance.max_in_inventory
+    assert len(account.requests("ec2:DescribeInstances")) == Ec2Instance.max_in_inventory
     await account.state()
     assert "left out 10 EC2 instances" in account.gaps[0]

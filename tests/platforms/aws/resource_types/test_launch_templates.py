@@ -2,10 +2,10 @@
 
 import pytest
 
-from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record
 from incident_commander.core.aws.sdk import Denied, NotFound
-from incident_commander.core.base import utc_now
-from incident_commander.platforms.aws.defects.change_content import risky_content
+from incident_commander.core.base import get_utc_now
+from incident_commander.platforms.aws.defects.change_content import find_risky_content
 
 from .account import SECRET, Account, edits_of, problems_of, shows_secret
 
@@ -61,7 +61,7 @@ async def test_an_image_that_may_not_be_read_is_not_taken_for_a_missing_one():
 def test_creating_a_version_can_break_a_group():
     request = {"LaunchTemplateId": ID, "LaunchTemplateData": {"InstanceType": "t3.nano"}}
     record = {"eventSource": "ec2", "eventName": "CreateLaunchTemplateVersion", "requestParameters": request}
-    assert risky_content(change_of(record, utc_now())) is not None
+    assert find_risky_content(convert_cloudtrail_record(record, get_utc_now())) is not None
 
 
 async def test_a_deleted_template_is_missing():

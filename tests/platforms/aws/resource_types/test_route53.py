@@ -2,8 +2,8 @@
 
 import pytest
 
-from incident_commander.core.aws.api_calls import change_of
-from incident_commander.core.base import utc_now
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record
+from incident_commander.core.base import get_utc_now
 from incident_commander.platforms.aws.defects.reachability import is_outside
 from incident_commander.platforms.aws.resource_types.network.route53 import MAX_RECORD_PAGES
 
@@ -65,7 +65,7 @@ async def test_a_change_to_a_record_is_not_one_to_the_other_records_of_its_zone(
         "requestParameters": {"hostedZoneId": "Z0", "changeBatch": batch},
     }
     assert state.users(state.find("route53:Z0")) == ["Shop"]
-    assert getattr(state.changed_by(change_of(record, utc_now()).call), "id", None) == changed
+    assert getattr(state.changed_by(convert_cloudtrail_record(record, get_utc_now()).call), "id", None) == changed
 
 
 async def test_a_service_of_an_unknown_type_has_a_state_to_which_a_deleted_record_can_be_added():

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from incident_commander.core.aws.api_calls import change_of
+from incident_commander.core.aws.api_calls import convert_cloudtrail_record
 from incident_commander.core.aws.sdk import Denied, NotFound
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 
 from ..telemetry.test_resource_types import arn
 from .account import SECRET, Account, edits_of, function_with, problems_of, shows_secret
@@ -55,7 +55,7 @@ def test_a_call_that_sets_a_policy_does_not_show_the_secret_in_a_condition():
     secret_statement = PUBLIC | {"Condition": {"StringEquals": {"aws:Referer": "open-sesame"}}}
     request = {"bucketName": "assets", "bucketPolicy": {"Statement": [secret_statement]}}
     record = {"eventSource": "s3.amazonaws.com", "eventName": "PutBucketPolicy", "requestParameters": request}
-    assert "open-sesame" not in change_of(record, utc_now()).model_dump_json()
+    assert "open-sesame" not in convert_cloudtrail_record(record, get_utc_now()).model_dump_json()
 
 
 async def test_a_public_policy_that_the_bucket_blocks_is_a_problem():

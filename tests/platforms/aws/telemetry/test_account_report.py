@@ -5,7 +5,7 @@ from botocore.exceptions import ReadTimeoutError
 from pydantic import BaseModel
 
 from incident_commander.core.aws.sdk import Aws, NoAnswer, NotFound
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Topology
 from incident_commander.platforms.aws.checkup.results import AccountCheck, MetricTiming, ReadCheck
 from incident_commander.platforms.aws.telemetry import AwsSource
@@ -13,7 +13,7 @@ from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
 from incident_commander.server.cli.checks.aws_reads import _account_lines
 from incident_commander.web.views.terminal.account_report import check_accounts
-from incident_commander.web.views.terminal.account_text import account_text
+from incident_commander.web.views.terminal.account_text import format_aws_account_report
 
 from .test_resource_types import WHERE, Answers, arn, with_function
 
@@ -40,14 +40,14 @@ class StateAndAlarms(AwsSource):
 
 async def checked(*places):
     report = await check_accounts([StateAndAlarms(place) for place in places])
-    return report, " ".join(account_text(report).split())
+    return report, " ".join(format_aws_account_report(report).split())
 
 
 def firing(namespace, region=WHERE.region, **dimensions):
     alarm = {
         "AlarmName": "errors",
         "AlarmArn": f"arn:aws:cloudwatch:{region}:{WHERE.account}:alarm:errors",
-        "StateUpdatedTimestamp": utc_now(),
+        "StateUpdatedTimestamp": get_utc_now(),
         "Namespace": namespace,
         "MetricName": "Errors",
         "Dimensions": [{"Name": name, "Value": value} for name, value in dimensions.items()],

@@ -4,11 +4,16 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.core.aws.metric_periods import period_of
-from incident_commander.core.telemetry import Window, from_epoch
-from incident_commander.diagnosis.observations import Period
+from incident_commander.core.aws.metric_periods import infer_metric_period
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.diagnosis.observations import IncidentPeriod
 from incident_commander.diagnosis.observations.series.baseline import MinRise, SplitSeries
-from incident_commander.platforms.aws.telemetry.metrics.columns import Column, Grid, combined, ratio_of
+from incident_commander.platforms.aws.telemetry.metrics.columns import (
+    CloudWatchGrid,
+    MetricColumn,
+    combine_columns,
+    compute_ratio_column,
+)
 from incident_commander.platforms.aws.telemetry.metrics.readings import Ratio
 
 NOON = int(datetime(2026, 3, 4, 12, tzinfo=UTC).timestamp())
@@ -18,10 +23,10 @@ TIMINGS = pytest.mark.parametrize(("period", "delay"), [(60, 60), (60, 180), (60
 
 def count(now, period=60, delay=60, rate=lambda at: 2, offset=0):
     """Return the column of events that occur at some rate per second. A period without events has no value."""
-    grid = Grid.of(Window(start=from_epoch(NOON - 3600), end=from_epoch(now)), now)
+    grid = CloudWatchGrid.of(Window(start=convert_epoch_to_utc(NOON - 3600), end=convert_epoch_to_utc(now)), now)
     times = range(grid.start + offset, min(grid.end, now - period - delay + 1), period)
     points = {at: rate(at) * period for at in times if rate(at)}
-    return Column.of(points, grid, period_of(list(points)), is_count=True)
+    return MetricColumn.of(points, grid, infer_metric_period(list(points)), is_count=True)
 
 
 def series(column):
@@ -51,7 +56,7 @@ def test_a_count_that_begins_was_zero_before_and_is_a_timely_rise(period, delay)
     for now in READING_TIMES:
         errors = series(count(now, period, delay, rate=lambda at: 2 * (at >= NOON)).with_zeros())
         assert (errors.values[0], errors.values[-1]) == (0, 2)
-        samples = SplitSeries.of(errors, Period(NOON, NOON + 60, now, now), errors.timestamps[0])
+        samples = SplitSeries.of(errors, IncidentPeriod(NOON, NOON + 60, now, now), errors.timestamps[0])
         assert samples.rise(MinRise(4, 1)).size == 1
 
 
@@ -63,10 +68,10 @@ def test_a_count_that_has_been_silent_for_longer_than_any_delay_is_zero():
 def test_a_late_resource_does_not_lower_the_total_of_its_service(period, delay):
     for now in READING_TIMES:
         columns = [count(now), count(now, period, delay), count(now, period, delay, offset=120)]
-        assert set(series(combined([column.held() for column in columns], "sum")).values[2:]) == {6}
+        assert set(series(combine_columns([column.held() for column in columns], "sum")).values[2:]) == {6}
 
 
 def test_errors_of_five_minutes_are_a_share_of_the_requests_of_those_minutes():
     columns = {"errors": count(NOON + 900, period=300, rate=lambda at: 0.5), "requests": count(NOON + 900)}
-    ratio = ratio_of(Ratio(metric="error_ratio", part=("errors",), whole=("requests",)), columns)
+    ratio = compute_ratio_column(Ratio(metric="error_ratio", part=("errors",), whole=("requests",)), columns)
     assert series(ratio).values.max() == 0.25

@@ -8,16 +8,19 @@ import pytest
 from botocore.session import get_session
 from botocore.validate import ParamValidator
 
-from incident_commander.core.aws.lookups.calls import listed_calls
+from incident_commander.core.aws.lookups.calls import load_allowed_calls
 from incident_commander.core.aws.lookups.ports import LookupRefused
-from incident_commander.core.aws.lookups.requests import call_named, check_scope, checked_parameters
-from incident_commander.core.aws.permission import Statement, policy_document
-from incident_commander.platforms.aws.telemetry.lookups.permissions import actions_of, lookup_statement
-from incident_commander.platforms.aws.telemetry.lookups.records import MAX_RESULT_CHARACTERS, findings_in
-from incident_commander.platforms.aws.telemetry.lookups.redaction import safe_text
+from incident_commander.core.aws.lookups.requests import check_scope, find_allowed_call, validate_call_parameters
+from incident_commander.core.aws.permission import IamStatement, build_iam_policy
+from incident_commander.platforms.aws.telemetry.lookups.permissions import (
+    build_lookup_statement,
+    list_lookup_iam_actions,
+)
+from incident_commander.platforms.aws.telemetry.lookups.records import MAX_RESULT_CHARACTERS, extract_lookup_findings
+from incident_commander.platforms.aws.telemetry.lookups.redaction import redact_lookup_text
 from incident_commander.server.cli.checks.iam import MANAGED_CHARACTERS
 
-LISTED = listed_calls()
+LISTED = load_allowed_calls()
 ACCOUNT, OTHER = "111122223333", "444455556666"
 PLANTED = "zebrafish"
 """It looks like no secret, so only the list can keep it out."""
@@ -72,7 +75,7 @@ def filled(shape, allowed, path="", parents=()):
 
 
 def shown(name, response, **parameters):
-    return "\n".join(findings_in([response], LISTED.calls[name], parameters).records)
+    return "\n".join(extract_lookup_findings([response], LISTED.calls[name], parameters).records)
 
 
 def test_every_parameter_and_field_exists_in_the_api():
@@ -110,12 +113,15 @@ def test_the_list_has_none_of_the_fields_that_are_known_to_hold_secrets():
 
 def test_the_policies_fit_the_limits_of_iam():
     def size(statement):
-        return len(json.dumps(policy_document([statement]), separators=(",", ":")))
+        return len(json.dumps(build_iam_policy([statement]), separators=(",", ":")))
 
-    assert size(lookup_statement(())) <= MANAGED_CHARACTERS
+    assert size(build_lookup_statement(())) <= MANAGED_CHARACTERS
     for service in LISTED.services:
         # STS has a second, undocumented limit on the compressed size, so half of the room is left free.
-        assert size(Statement(sid="Only", actions=actions_of(service))) <= MAX_SESSION_POLICY_CHARACTERS / 2
+        assert (
+            size(IamStatement(sid="Only", actions=list_lookup_iam_actions(service)))
+            <= MAX_SESSION_POLICY_CHARACTERS / 2
+        )
 
 
 def trail(source, name, request, **record):
@@ -183,19 +189,19 @@ def test_a_denial_in_cloudtrail_names_the_permission():
     ],
 )
 def test_an_allowed_text_is_redacted(text):
-    assert PLANTED not in safe_text(text)
+    assert PLANTED not in redact_lookup_text(text)
 
 
 def test_an_arn_and_a_policy_variable_stay_readable():
     for text in (f"arn:aws:secretsmanager:eu-west-1:{ACCOUNT}:*", "arn:aws:s3:::home/${aws:username}"):
-        assert safe_text(text) == text
+        assert redact_lookup_text(text) == text
 
 
 def test_a_large_or_incomplete_result_is_bounded_and_says_so():
     call = LISTED.calls["route53:ListHostedZones"]
-    many = findings_in([{"HostedZones": [{"Name": "a-" * 400}] * 200}], call, {})
+    many = extract_lookup_findings([{"HostedZones": [{"Name": "a-" * 400}] * 200}], call, {})
     assert sum(map(len, many.records)) <= MAX_RESULT_CHARACTERS
-    assert many.notes == findings_in([{"HostedZones": [], "IsTruncated": True}], call, {}).notes != ()
+    assert many.notes == extract_lookup_findings([{"HostedZones": [], "IsTruncated": True}], call, {}).notes != ()
 
 
 @pytest.mark.parametrize(
@@ -221,10 +227,10 @@ def test_a_parameter_may_name_the_accounts_own_resources_and_those_of_aws():
 
 
 def test_other_spellings_are_understood_but_other_parameters_and_filters_are_refused():
-    assert call_named("ec2 describe-instances") == "ec2:DescribeInstances"
-    assert call_named("es:DescribeDomain") == "opensearch:DescribeDomain"
-    assert call_named("ec2:DescribeInstanceAttribute") is None
-    assert checked_parameters("ec2:DescribeInstances", {"instanceIds": "i-1", "MaxResults": 5}) == {
+    assert find_allowed_call("ec2 describe-instances") == "ec2:DescribeInstances"
+    assert find_allowed_call("es:DescribeDomain") == "opensearch:DescribeDomain"
+    assert find_allowed_call("ec2:DescribeInstanceAttribute") is None
+    assert validate_call_parameters("ec2:DescribeInstances", {"instanceIds": "i-1", "MaxResults": 5}) == {
         "InstanceIds": ["i-1"]
     }
     for name, parameters in (
@@ -233,4 +239,4 @@ def test_other_spellings_are_understood_but_other_parameters_and_filters_are_ref
         ("s3:GetBucketPolicy", {"Bucket": ""}),
     ):
         with pytest.raises(LookupRefused):
-            checked_parameters(name, parameters)
+            validate_call_parameters(name, parameters)

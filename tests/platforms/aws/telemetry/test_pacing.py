@@ -5,7 +5,7 @@ import asyncio
 import botocore.session
 import pytest
 
-from incident_commander.platforms.aws.resource_types import all_reads
+from incident_commander.platforms.aws.resource_types import list_resource_reads
 from incident_commander.platforms.aws.telemetry.pacing import RATES, Pacer
 from incident_commander.telemetry.ttl_cache import TtlCache
 
@@ -21,7 +21,7 @@ def test_requests_beyond_the_burst_are_spread_at_the_rate_of_their_api():
 
 def test_every_rate_belongs_to_an_api_that_botocore_knows():
     session = botocore.session.get_session()
-    called = {read.call.partition(":")[0] for read in all_reads()}
+    called = {read.call.partition(":")[0] for read in list_resource_reads()}
     models = [session.get_service_model(name) for name in (*called, "cloudtrail", "cloudwatch", "logs", "xray")]
     known = {f"{m.service_id.hyphenize()}{end}" for m in models for end in ("", *(f".{n}" for n in m.operation_names))}
     assert set(RATES) <= known

@@ -6,21 +6,21 @@ from datetime import timedelta
 import botocore.session
 import pytest
 
-from incident_commander.core.aws.account import Problem
+from incident_commander.core.aws.account import ResourceProblem
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import Denied, NotFound
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.telemetry import Window
-from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES, all_reads
+from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES, list_resource_reads
 from incident_commander.platforms.aws.resource_types.resource_type import Measures, Read, Relation, ResourceType
 from incident_commander.platforms.aws.telemetry.inventory import InventoryCache
-from incident_commander.platforms.aws.telemetry.names import Names
-from incident_commander.platforms.aws.telemetry.place import Place, iam_action
-from incident_commander.platforms.aws.telemetry.state.conversion import resources_in
-from incident_commander.platforms.aws.telemetry.state.documents import Entry
+from incident_commander.platforms.aws.telemetry.names import AwsServiceNames
+from incident_commander.platforms.aws.telemetry.place import AccountRegion, derive_iam_action
+from incident_commander.platforms.aws.telemetry.state.conversion import convert_survey_resources
+from incident_commander.platforms.aws.telemetry.state.documents import ResourceEntry
 from incident_commander.platforms.aws.telemetry.state.reader import AwsState
 from incident_commander.platforms.aws.telemetry.state.references import MAX_REFERENCES
-from incident_commander.platforms.aws.telemetry.state.survey import Survey
+from incident_commander.platforms.aws.telemetry.state.survey import AccountSurvey
 
 WHERE = Where(account="111122223333", region="eu-west-1")
 
@@ -29,7 +29,7 @@ def arn(api, resource):
     return f"arn:aws:{api}:{WHERE.region}:{WHERE.account}:{resource}"
 
 
-class Answers(Place):
+class Answers(AccountRegion):
     """An account that answers each call with a value, an error or a function's result, and others with nothing."""
 
     def __init__(self, answers, region=WHERE.region):
@@ -69,7 +69,7 @@ class NoChanges:
 
 async def diagnosed(place, *services):
     """Return the state of some services, and the reasons of its gaps."""
-    window = Window(start=utc_now() - timedelta(hours=1), end=utc_now())
+    window = Window(start=get_utc_now() - timedelta(hours=1), end=get_utc_now())
     states = await AwsState(place, InventoryCache(place, {}), NoChanges()).resources(services, window)
     return states[0], [f"{gap.reason}; {gap.remedy}" for gap in getattr(states, "gaps", ())]
 
@@ -80,10 +80,10 @@ def with_function(**fields):
 
 
 def converted(key, item):
-    survey = Survey(WHERE)
-    entry = Entry(RESOURCE_TYPES[key], WHERE, item, utc_now(), is_listed=True)
+    survey = AccountSurvey(WHERE)
+    entry = ResourceEntry(RESOURCE_TYPES[key], WHERE, item, get_utc_now(), is_listed=True)
     id = survey.put(entry, entry.id or "unnamed")
-    return resources_in(survey, {id: survey.links(id)}, Names())[0]
+    return convert_survey_resources(survey, {id: survey.links(id)}, AwsServiceNames())[0]
 
 
 def iam_prefix(session, service):
@@ -93,11 +93,11 @@ def iam_prefix(session, service):
 
 def test_every_call_exists_and_every_field_that_it_keeps_is_in_its_answer():
     session = botocore.session.get_session()
-    for read in all_reads():
+    for read in list_resource_reads():
         service, operation = read.call.split(":")
         assert re.match("Describe|List|Get", operation)
         output = session.get_service_model(service).operation_model(operation).output_shape
-        assert read.actions or iam_action(read.call).partition(":")[0] == iam_prefix(session, service), (
+        assert read.actions or derive_iam_action(read.call).partition(":")[0] == iam_prefix(session, service), (
             f"The IAM prefix of {service} differs from its name. Give {read.call} its `actions=`."
         )
         assert not read.is_paged or session.get_paginator_model(service).get_paginator(operation)
@@ -134,10 +134,10 @@ async def test_an_answer_without_its_content_is_a_gap_and_does_not_mean_that_the
 
 
 def test_rules_that_cannot_be_understood_are_not_taken_for_absent_ones():
-    survey = Survey(WHERE)
+    survey = AccountSurvey(WHERE)
     item = {"GroupId": "sg-1", "IpPermissions": [{"IpProtocol": "tcp", "FromPort": "443"}]}
-    id = survey.put(Entry(RESOURCE_TYPES["security_group"], WHERE, item, utc_now(), is_current=True))
-    assert not resources_in(survey, {id: ()}, Names())[0].is_current
+    id = survey.put(ResourceEntry(RESOURCE_TYPES["security_group"], WHERE, item, get_utc_now(), is_current=True))
+    assert not convert_survey_resources(survey, {id: ()}, AwsServiceNames())[0].is_current
 
 
 COMMON_FIELDS = ("Endpoint", "State", "attributes", "events", "definition", "targets", "listeners", "table", "Routes")
@@ -281,7 +281,7 @@ class Disk(ResourceType):
 
     def problems(self, disk):
         if disk.text("State") == "broken":
-            yield Problem(fault="bad_config", what="is broken", reason=disk.text("Reason"), fix="Replace it.")
+            yield ResourceProblem(fault="bad_config", what="is broken", reason=disk.text("Reason"), fix="Replace it.")
 
     def measures(self, disk):
         yield Measures("Disks", {"DiskId": self.id(disk)}, {"Errors": "Sum"}, is_global=True)

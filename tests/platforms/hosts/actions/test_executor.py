@@ -6,7 +6,7 @@ from incident_commander.core.fixes.plan import HostStep
 from incident_commander.core.fixes.policy import Circumstances
 from incident_commander.core.ports import ActionFailed
 from incident_commander.core.telemetry import Inference, Service, Topology
-from incident_commander.fixes.policy.kill_switch import throw_kill_switch
+from incident_commander.fixes.policy.kill_switch import set_kill_switch
 from incident_commander.fixes.policy.policy import FilePolicy
 from incident_commander.fixes.policy.rules import Rule
 from incident_commander.platforms.hosts.actions.executor import HostExecutor
@@ -68,7 +68,7 @@ async def test_the_kill_switch_stops_a_restart_between_two_hosts(site):
         async def exchange(self, mode, request):
             if self.ran:
                 async with database.write() as unit:
-                    await throw_kill_switch(unit, True, "Ada", "stop", self.clock.at)
+                    await set_kill_switch(unit, True, "Ada", "stop", self.clock.at)
             return await super().exchange(mode, request)
 
     fleet.probes["app-1"] = Switching(fleet.probes["app-1"].clock)

@@ -26,18 +26,18 @@ from incident_commander.core.telemetry import (
     Topology,
     Window,
 )
-from incident_commander.core.texts.wording import action_text, check_text
+from incident_commander.core.texts.wording import check_text, describe_action
 from incident_commander.fixes.agents import diagnosis, panel
-from incident_commander.fixes.agents.fix_chance import fix_chance
+from incident_commander.fixes.agents.fix_chance import estimate_fix_chance
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import propose
-from incident_commander.fixes.agents.supported import candidates
+from incident_commander.fixes.agents.resolution import propose_plans
+from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.catalogue import OutOfBounds, load_catalogue
-from incident_commander.fixes.from_model import possible_fixes
+from incident_commander.fixes.from_model import list_possible_fixes
 from incident_commander.fixes.policy.former_targets import plan_as_listed
-from incident_commander.platforms.aws.actions import Resources
+from incident_commander.platforms.aws.actions import ResourcesFile
 from incident_commander.platforms.hosts.actions.plans import HostPlanner
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.conclusions import cause
 from tests.fixes.agents.cases import case_of
 from tests.fixes.consensus.ballot_box import NOW
@@ -91,16 +91,16 @@ def observed(*hosts, kind="unknown"):
     )  # fmt: skip
 
 
-ON_HOSTS = replace(live_environment(says("allow")), executor=Hands(), offers=lambda action: bool(action.hosts))
+ON_HOSTS = replace(build_live_environment(says("allow")), executor=Hands(), offers=lambda action: bool(action.hosts))
 
 
 def proposed(case, found=None):
-    plans = propose(case, found or diagnosis.examine(case).diagnosis, CATALOGUE).plans
-    return candidates(plans, case.observations, ON_HOSTS)
+    plans = propose_plans(case, found or diagnosis.examine(case).diagnosis, CATALOGUE).plans
+    return select_supported_plans(plans, case.observations, ON_HOSTS)
 
 
 def texts(plans):
-    return [action_text(each.action) for each in plans if each.action]
+    return [describe_action(each.action) for each in plans if each.action]
 
 
 def blaming(fault, change=None, signal="metrics"):
@@ -134,7 +134,7 @@ def test_the_cure_of_a_defect_on_a_host_gets_all_five_votes(seen, fix):
     case = case_of(seen)
     plans = proposed(case)
     assert texts(plans) == [fix]
-    assert [vote.judgement.choice for vote in panel.votes(case, plans)] == [plans[0].digest] * 5
+    assert [vote.judgement.choice for vote in panel.collect_votes(case, plans)] == [plans[0].digest] * 5
     assert [(bool(check.alert), check.deadline_seconds) for check in plans[0].checks] == [(True, 240), (False, 180)]
 
 
@@ -168,9 +168,9 @@ def test_nothing_is_proposed_that_a_host_forbids_or_that_would_not_help(seen):
     ],
 )
 def test_a_cause_without_a_defect_gets_the_fix_that_suits_it(seen, found, fixes):
-    plans = propose(case_of(seen), found, CATALOGUE).plans
+    plans = propose_plans(case_of(seen), found, CATALOGUE).plans
     assert texts(plans) == fixes
-    assert all(diagnosis.justifies(found, plan) for plan in plans if plan.action)
+    assert all(diagnosis.justifies_plan(found, plan) for plan in plans if plan.action)
 
 
 def test_a_version_that_was_already_found_to_be_bad_is_never_restored():
@@ -205,14 +205,14 @@ def test_a_restore_goes_back_to_before_the_problem_and_says_what_else_it_undoes(
     ],
 )
 def test_a_hosts_state_or_change_is_evidence_for_a_models_choice(seen, fault, fixes):
-    possible = possible_fixes(case_of(seen), {0: cause("app", fault)}, CATALOGUE, has_executor=True)
+    possible = list_possible_fixes(case_of(seen), {0: cause("app", fault)}, CATALOGUE, has_executor=True)
     assert texts(fix.plan for fix in possible.fixes if fix.support) == fixes
     assert "eighty" not in possible.model_dump_json()
 
 
 def test_a_restore_is_described_in_plain_words_and_promises_no_check_that_the_host_lacks():
     plan = proposed(case_of(observed(host(changes=(EDIT,), has_check=False))))[0]
-    assert action_text(plan.undo) == f"Put back the newer version of {PATH} on app-1"
+    assert describe_action(plan.undo) == f"Put back the newer version of {PATH} on app-1"
     assert check_text(plan.checks[-1]) == "app on app-1 stays up for 1 min"
     reason = plan_reason(plan, None)
     assert f"its version from before {EDIT.at:%Y-%m-%d %H:%M:%S} UTC" in reason
@@ -240,10 +240,10 @@ def test_a_resource_that_is_listed_for_a_restart_takes_precedence_over_the_hosts
     case = case_of(observed(host()))
     group = {"service": "app", "type": "ecs_service", "cluster": "prod", "name": "app", "max_count": 4}
     account = {"id": "111122223333", "region": "eu-west-1"}
-    listing = Resources.model_validate({"accounts": {"shop": account}, "resources": [group]})
+    listing = ResourcesFile.model_validate({"accounts": {"shop": account}, "resources": [group]})
     both = replace(ON_HOSTS, listing=listing, offers=lambda action: bool(action.hosts) or listing.lists(action))
     plans = tuple(plan_as_listed(each, case.incident, case.observations.topology, both) for each in proposed(case))
-    assert texts(candidates(plans, case.observations, both)) == ["Restart app"]
+    assert texts(select_supported_plans(plans, case.observations, both)) == ["Restart app"]
 
 
 def test_an_order_names_its_runbook_if_the_host_has_several():
@@ -251,7 +251,7 @@ def test_an_order_names_its_runbook_if_the_host_has_several():
     with pytest.raises(OutOfBounds, match="'name' must be one of flush and reindex"):
         planner.for_order(Action(name="runbook", target="app"))
     plan = planner.for_order(CATALOGUE.action("runbook", "app", {"name": "flush"}))
-    assert action_text(plan.action) == "Run the runbook flush of app on app-1"
+    assert describe_action(plan.action) == "Run the runbook flush of app on app-1"
     assert planner.for_order(Action(name="restore_file", target="app")) is None
 
 
@@ -262,4 +262,4 @@ def test_advice_without_a_cure_leaves_the_usual_actions_for_the_fault():
     full = Hypothesis(rank=1, service="db", fault="disk_full", probability=0.9, defect=advice)
     action = CATALOGUE.action("grow_storage", "db", {})
     plan = Plan(action=action, addresses="disk_full", undo=None, reversible=False, checks=(), rationale="")
-    assert fix_chance(plan, full) == fix_chance(plan, full.updated({"defect": None})) > 0
+    assert estimate_fix_chance(plan, full) == estimate_fix_chance(plan, full.updated({"defect": None})) > 0

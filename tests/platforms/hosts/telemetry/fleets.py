@@ -6,11 +6,11 @@ from datetime import UTC, datetime, timedelta
 from incident_commander.core.alert import Alert
 from incident_commander.core.telemetry import Observations, Topology
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.platforms.hosts import probe
 from incident_commander.platforms.hosts.client.client import ListedHost, ProbeClient, ProbeFailed
 from incident_commander.platforms.hosts.telemetry.source import HostsSource
-from incident_commander.telemetry.sources import Sources, with_hosts
+from incident_commander.telemetry.sources import Sources, add_host_sources
 
 NOW = datetime(2026, 3, 2, 12, 0, tzinfo=UTC)
 T = NOW.timestamp()
@@ -68,7 +68,7 @@ class System:
     def __init__(self, *hosts: Host, known: Topology | None = None, logs=()):
         self._hosts, self._known, self._logs, self.now = hosts, known, logs, NOW
         self.source = HostsSource(self, lambda: self.now)
-        self.sources = with_hosts(Sources(topology=(self,) * bool(known), logs=(self,) * bool(logs)), self.source)
+        self.sources = add_host_sources(Sources(topology=(self,) * bool(known), logs=(self,) * bool(logs)), self.source)
         self.environment = self.sources.live(DenyAll())
 
     async def hosts(self):
@@ -97,4 +97,4 @@ class System:
             labels=labels,
             annotations={},
         )
-        return (await observe(self.environment, began, self.now, [alert]))[0]
+        return (await collect_telemetry(self.environment, began, self.now, [alert]))[0]

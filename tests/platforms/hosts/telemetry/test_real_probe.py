@@ -6,12 +6,12 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
-from incident_commander.server.connections import sources_of
-from incident_commander.telemetry.sources import connected
+from incident_commander.incidents.collecting.observe import collect_telemetry
+from incident_commander.server.connections import create_telemetry_sources
+from incident_commander.telemetry.sources import open_live_environment
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from tests.hosts.private_host import APP_CONFIGURATION, APP_LOG, private_host, require_programs
 from tests.hosts.ssh_keys import new_key
@@ -37,8 +37,10 @@ async def test_a_hosts_file_alone_gives_the_services_their_logs_and_their_change
     await asyncio.to_thread(host.write, APP_CONFIGURATION, "port = 8081\n")
     await asyncio.to_thread(host.run, f"echo 'ERROR the pool is empty' >> {APP_LOG}")
 
-    async with connected(lambda: sources_of(Settings(hosts_file=file), NoTelemetry()), DenyAll()) as live:
-        seen, _ = await observe(live, utc_now() - timedelta(minutes=1), utc_now())
+    async with open_live_environment(
+        lambda: create_telemetry_sources(Settings(hosts_file=file), NoTelemetry()), DenyAll()
+    ) as live:
+        seen, _ = await collect_telemetry(live, get_utc_now() - timedelta(minutes=1), get_utc_now())
 
     assert [(each.name, each.runs_on) for each in seen.topology.services] == [("app", ("web-1",))]
     assert [(each.service, each.message) for each in seen.logs if each.level == "ERROR"] == [

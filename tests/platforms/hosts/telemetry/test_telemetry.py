@@ -7,8 +7,8 @@ from incident_commander.core.telemetry import LogRecord, MetricSeries, Suspect, 
 from incident_commander.diagnosis.meaning import measure_of
 from incident_commander.incidents.collecting.observe import has_telemetry
 from incident_commander.incidents.model.wider_telemetry import WiderTelemetry
-from incident_commander.incidents.risks.assessing import readings_of
-from incident_commander.platforms.hosts.telemetry.series import host_details
+from incident_commander.incidents.risks.assessing import assess_capacities
+from incident_commander.platforms.hosts.telemetry.series import build_host_details
 from incident_commander.web.setup.coverage import coverage_of
 
 from .fleets import NOW, Host, System, T, chunk, unit
@@ -138,7 +138,7 @@ async def test_samples_become_series_that_are_understood_unless_another_source_h
     series = {each.metric: each for each in (*seen.discovered, *seen.constant)}
     known = [MetricSeries("shop", "cpu_cores", "count", *[series["process_open_fds"].timestamps] * 2)]
 
-    others = host_details(seen.hosts, [Suspect("shop")], seen.window, known).discovered
+    others = build_host_details(seen.hosts, [Suspect("shop")], seen.window, known).discovered
 
     assert set(series["process_cpu_seconds_total"].values) == {0.5}
     assert {each.metric: measure_of(each.metric).kind for each in others} == {
@@ -156,7 +156,7 @@ async def test_a_filling_disk_and_an_expiring_certificate_are_risks():
 
     found = (await port.capacities(window, 10)).found
 
-    risks = [each.risk for each in readings_of(found, {}, NOW, ()).values()]
+    risks = [each.risk for each in assess_capacities(found, {}, NOW, ()).values()]
     assert [(each.service, each.kind, each.name) for each in risks] == [
         ("web1", "disk", "/srv"),
         ("shop", "expiry", "/etc/shop/site.crt"),

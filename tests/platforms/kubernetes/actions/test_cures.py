@@ -9,13 +9,13 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan
 from incident_commander.core.telemetry import MetricSeries, Service, Topology
-from incident_commander.core.texts.wording import action_text, check_text
+from incident_commander.core.texts.wording import check_text, describe_action
 from incident_commander.fixes import verification
 from incident_commander.fixes.agents import diagnosis, panel
 from incident_commander.fixes.agents.case import Case
-from incident_commander.fixes.agents.cures import identity
+from incident_commander.fixes.agents.cures import build_defect_key
 from incident_commander.fixes.agents.plan_reason import plan_reason
-from incident_commander.fixes.agents.resolution import Proposal, propose
+from incident_commander.fixes.agents.resolution import RankedPlans, propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
 from tests.fixes.agents.cases import case_of
 
@@ -33,11 +33,11 @@ def case(shop: Shop, *metrics: MetricSeries, alert: tuple[str, str] = ("web", "H
     return replace(found, incident=found.incident.updated({"services": alert[:1]}), alerts=alerts)
 
 
-def proposal(seen: Case, found: Diagnosis | None = None) -> Proposal:
-    return propose(seen, found or diagnosis.examine(seen).diagnosis, load_catalogue())
+def proposal(seen: Case, found: Diagnosis | None = None) -> RankedPlans:
+    return propose_plans(seen, found or diagnosis.examine(seen).diagnosis, load_catalogue())
 
 
-def steps(proposed: Proposal) -> list[str]:
+def steps(proposed: RankedPlans) -> list[str]:
     return [f"{plan.action.name} {plan.action.target}" for plan in proposed.plans if plan.action]
 
 
@@ -111,7 +111,7 @@ def test_only_the_cure_is_proposed_and_every_voter_chooses_it_by_its_own_evidenc
     )
     proposed = proposal(seen)
     assert steps(proposed) == [cure]
-    votes = panel.votes(seen, proposed.plans)
+    votes = panel.collect_votes(seen, proposed.plans)
     assert [vote.judgement and vote.judgement.choice for vote in votes] == [proposed.plans[0].digest] * 5
     assert len({vote.cited[0].what for vote in votes}) == 5
 
@@ -148,7 +148,9 @@ def test_voters_object_to_a_cure_that_would_not_take_effect() -> None:
     shop.get("Deployment", "cart")["spec"]["paused"] = True
     plans = proposal(case(shop)).plans
     against = {
-        v.voter: v.judgement.reason for v in panel.votes(case(shop), plans) if v.judgement.choice == plans[1].digest
+        v.voter: v.judgement.reason
+        for v in panel.collect_votes(case(shop), plans)
+        if v.judgement.choice == plans[1].digest
     }
     assert against.keys() == {"prediction", "resolution"}
     assert "LimitRange small" in against["prediction"]
@@ -160,23 +162,23 @@ def test_voters_cite_nothing_about_the_defect_of_an_unrelated_service() -> None:
     shop.app("payroll", minutes=30)
     seen = case(unschedulable_rollout(shop, "payroll"))
     plans = proposal(seen).plans
-    assert "payroll" not in repr([plans, panel.votes(seen, plans)])
+    assert "payroll" not in repr([plans, panel.collect_votes(seen, plans)])
 
 
 def test_a_defect_stays_the_same_while_its_counts_change_but_not_when_its_reason_does() -> None:
     later = Shop()
     later.crash("cart", code=137, reason="OOMKilled", restarts=9)
-    assert identity(oom_kills(Shop()).defects()[0]) == identity(later.defects()[0])
+    assert build_defect_key(oom_kills(Shop()).defects()[0]) == build_defect_key(later.defects()[0])
     selected = Shop()
     selected.configure("cart", nodeSelector={"disk": "ssd"})
     selected.pending("cart")
-    assert identity(cordons(Shop()).defects()[0]) != identity(selected.defects()[0])
+    assert build_defect_key(cordons(Shop()).defects()[0]) != build_defect_key(selected.defects()[0])
 
 
 def judged(before: Shop, after: Shop | None, minutes: float, without=()) -> tuple[CheckOutcome | None, ...]:
     """The checks of the cure for `before`, that many minutes after it ran."""
     plan = proposal(case(before)).plans[0]
-    registered = verification.at_action(plan.checks, (), NOW, (before.state(),))
+    registered = verification.record_check_baselines(plan.checks, (), NOW, (before.state(),))
     clusters = (after.state(without),) if after else ()
     return verification.judge_checks(registered, (), NOW - timedelta(minutes=minutes), NOW, "", clusters)
 
@@ -228,8 +230,8 @@ def test_a_wrong_address_that_only_the_logs_prove_is_rolled_back_although_all_po
     shop.log("cart", "dial tcp: lookup ledger: no such host")
     proposed = proposal(case(shop))
     assert steps(proposed) == ["rollback cart"]
-    assert not verification.kept_already(proposed.plans[0].checks, (), NOW, (shop.state(),))
-    assert verification.kept_already(proposed.plans[0].checks, (), NOW, (Shop().state(),))
+    assert not verification.has_already_recovered(proposed.plans[0].checks, (), NOW, (shop.state(),))
+    assert verification.has_already_recovered(proposed.plans[0].checks, (), NOW, (Shop().state(),))
 
 
 def test_losing_the_replicas_that_served_fails_the_guard_before_the_deadline() -> None:
@@ -240,7 +242,7 @@ def test_losing_the_replicas_that_served_fails_the_guard_before_the_deadline() -
 
 def test_after_oom_kills_containers_must_outlive_their_last_run() -> None:
     plan = proposal(case(oom_kills(Shop(), lasted=4))).plans[0]
-    assert action_text(plan.action) == "Raise the memory limit of cart (by a factor of 2)"
+    assert describe_action(plan.action) == "Raise the memory limit of cart (by a factor of 2)"
     assert check_text(plan.checks[0]) == (
         "within 21 min, all replicas of Deployment shop/cart are ready and up to date, the defect is gone, and no "
         "container has restarted for 12 min"

@@ -12,14 +12,14 @@ from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.kubernetes.actions.executor import OPERATIONS
 from incident_commander.platforms.kubernetes.client.clusters_file import (
-    Cluster,
     ClusterAction,
     ClustersError,
+    ClusterSettings,
     load_clusters,
 )
 from incident_commander.platforms.kubernetes.client.errors import KubeError
-from incident_commander.server.cli import command_line
-from incident_commander.server.cli.checks.permissions import statements_for
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.cli.checks.permissions import build_identity_statements
 from tests.setup.test_docs import shown
 
 EXAMPLE, _ = shown("integrations/kubernetes.md", "toml")
@@ -36,9 +36,9 @@ def written(folder: Path, text: str = EXAMPLE, encoding: str = "utf-8") -> Path:
 
 
 async def configured(path: Path):
-    from incident_commander.platforms.kubernetes.client.credentials import configuration_of
+    from incident_commander.platforms.kubernetes.client.credentials import load_cluster_connection
 
-    return await configuration_of(Cluster(kubeconfig=path))
+    return await load_cluster_connection(ClusterSettings(kubeconfig=path))
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -89,7 +89,9 @@ def test_a_missing_client_names_the_extra(tmp_path: Path, monkeypatch) -> None:
 
 def test_doctor_prints_a_role_that_patches_only_where_the_file_allows_it(tmp_path: Path) -> None:
     def printed(*arguments: str, **env: str) -> str:
-        return CliRunner().invoke(command_line(["doctor"]), ["doctor", "--kubernetes", *arguments], env=env).output
+        return (
+            CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--kubernetes", *arguments], env=env).output
+        )
 
     def writing(text: str) -> set[tuple[str, str]]:
         rules = [(each["metadata"], rule) for each in yaml.safe_load_all(text) for rule in each.get("rules", ())]
@@ -105,7 +107,9 @@ def test_doctor_prints_a_role_that_patches_only_where_the_file_allows_it(tmp_pat
 
 
 def test_the_iam_policy_allows_finding_the_eks_cluster(tmp_path: Path) -> None:
-    (statement,) = statements_for(Settings(kubernetes_file=written(tmp_path)), Where(region="*", account="*"))
+    (statement,) = build_identity_statements(
+        Settings(kubernetes_file=written(tmp_path)), Where(region="*", account="*")
+    )
     assert statement.actions == ("eks:DescribeCluster",)
     assert statement.resources == ("arn:aws:eks:eu-west-1:111122223333:cluster/shop-prod",)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.platforms.kubernetes.client.client import Kube
-from incident_commander.platforms.kubernetes.client.clusters_file import Cluster
+from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings
 from incident_commander.platforms.kubernetes.telemetry import KubernetesSource
 from incident_commander.telemetry.source import SourceState
 from tests.http_server import QuietHandler, http_server
@@ -35,7 +35,9 @@ class Api:
             "users": [{"name": "a", "user": user}],
         }
         (self.folder / "config").write_text(json.dumps(config))
-        source = KubernetesSource(Kube("a", Cluster(kubeconfig=self.folder / "config", timeout_seconds=seconds)))
+        source = KubernetesSource(
+            Kube("a", ClusterSettings(kubeconfig=self.folder / "config", timeout_seconds=seconds))
+        )
         try:
             return await source.check()
         finally:

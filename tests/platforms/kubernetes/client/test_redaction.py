@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 
 import pytest
 
-from incident_commander.core.kubernetes import KINDS, ClusterState, Event, Pod, StoredRevision, Workload
-from incident_commander.core.kubernetes.revisions import RESTARTED, same_release
-from incident_commander.platforms.kubernetes.client.redaction import redacted
-from incident_commander.platforms.kubernetes.client.variables import Redactor, public_part
+from incident_commander.core.kubernetes import KINDS, ClusterState, KubernetesEvent, Pod, StoredRevision, Workload
+from incident_commander.core.kubernetes.revisions import RESTARTED, is_same_release
+from incident_commander.platforms.kubernetes.client.redaction import redact_cluster_state
+from incident_commander.platforms.kubernetes.client.variables import Redactor, extract_public_value
 
 
 def state_of(*documents):
@@ -63,24 +63,24 @@ def test_no_secret_is_left_anywhere_in_a_state():
     )
     assert state.of(Workload)[0].template.main.name == "app"  # fills the cache that a copy would keep
 
-    clean = redacted(state)
+    clean = redact_cluster_state(state)
 
     assert b"hunter2" not in pickle.dumps(clean.of(Workload) + clean.of(Pod))
     assert "hunter2" not in repr(clean.objects)
     values = [each.value for each in clean.of(Pod)[0].main.env]
     assert values == ["8080", "[hidden]", "[hidden]", "postgres://[hidden]@db:5432/[hidden]", "[hidden]", ""]
-    assert clean.of(Event)[0].message.startswith("checkout: Get")
-    assert clean.of(Event)[0].message.endswith('secret "signing" not found')
-    assert redacted(clean).objects == clean.objects
+    assert clean.of(KubernetesEvent)[0].message.startswith("checkout: Get")
+    assert clean.of(KubernetesEvent)[0].message.endswith('secret "signing" not found')
+    assert redact_cluster_state(clean).objects == clean.objects
 
 
 def test_a_revision_that_changes_only_hidden_values_is_not_taken_for_a_restart():
     templates = template(), template(**{RESTARTED: "today"}), template("hunter2-two"), template(argument="-v")
     sets = (owned("ReplicaSet", f"checkout-{n}", spec={"template": each}) for n, each in enumerate(templates))
 
-    first, *later = redacted(state_of(*sets)).of(StoredRevision)
+    first, *later = redact_cluster_state(state_of(*sets)).of(StoredRevision)
 
-    assert [same_release(first.spec.template, each.spec.template) for each in later] == [True, False, False]
+    assert [is_same_release(first.spec.template, each.spec.template) for each in later] == [True, False, False]
     assert [first.spec.pod.main.env == each.spec.pod.main.env for each in later] == [True, False, True]
 
 
@@ -104,8 +104,8 @@ def test_a_revision_that_changes_only_hidden_values_is_not_taken_for_a_restart()
     ],
 )
 def test_of_an_address_only_scheme_host_and_port_are_shown(name, value, shown):
-    assert public_part(name, value) == shown
-    assert public_part(name, shown) == shown
+    assert extract_public_value(name, value) == shown
+    assert extract_public_value(name, shown) == shown
 
 
 def test_options_that_hold_secrets_are_hidden_in_logs():
@@ -116,7 +116,9 @@ def test_options_that_hold_secrets_are_hidden_in_logs():
 
 
 def test_a_state_reaches_a_worker_whole_and_is_unpickled_there_only_once():
-    state = redacted(state_of(*(owned("Pod", f"checkout-{n}", "StatefulSet", **template()) for n in range(2))))
+    state = redact_cluster_state(
+        state_of(*(owned("Pod", f"checkout-{n}", "StatefulSet", **template()) for n in range(2)))
+    )
 
     first, second = (pickle.loads(pickle.dumps(state)) for _ in range(2))
 

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 from incident_commander.core.kubernetes import KINDS, ClusterState, Custom
 from incident_commander.core.telemetry import AlertSignal, LogRecord, Observations, Window
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.platforms.kubernetes.defects import defects_in
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.platforms.kubernetes.defects import find_cluster_defects
 
 NOW = datetime(2026, 3, 4, 12, 0, tzinfo=UTC)
 DAYS = 3 * 24 * 60
@@ -144,7 +144,7 @@ class Shop:
         return ClusterState("test", NOW, objects, frozenset((kind, "") for kind in kinds))
 
     def defects(self, without=(), **options):
-        return defects_in(self.state(without), self.logs, **options)
+        return find_cluster_defects(self.state(without), self.logs, **options)
 
     def observations(self, alert="web", name="HighErrorRate"):
         fired = NOW - timedelta(minutes=1)
@@ -155,7 +155,7 @@ class Shop:
 
     def diagnosis(self, alert="web", name="HighErrorRate"):
         seen = self.observations(alert, name)
-        return diagnose(seen, {alert: seen.onset_hint}).diagnosis
+        return diagnose_from_telemetry(seen, {alert: seen.onset_hint}).diagnosis
 
     def _revision(self, name, node, minutes):
         workload = self.get("Deployment", name)

@@ -7,12 +7,12 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.core.kubernetes import quantity, quantity_text
+from incident_commander.core.kubernetes import format_kubernetes_quantity, parse_kubernetes_quantity
 from incident_commander.core.kubernetes.revisions import RESTARTED
 from incident_commander.core.telemetry import LogRecord, MetricSeries
-from incident_commander.diagnosis.root_cause.leads import leads_in
-from incident_commander.fixes.agents.diagnosis import diagnose
-from incident_commander.platforms.kubernetes.telemetry.topology import topology_of
+from incident_commander.diagnosis.root_cause.leads import find_shared_leads
+from incident_commander.fixes.agents.diagnosis import diagnose_from_telemetry
+from incident_commander.platforms.kubernetes.telemetry.topology import build_cluster_topology
 
 from .shop import DAYS, NOW, Shop, condition, ended
 from .test_checks import REFUSED, pull, quota, scale_to_zero
@@ -224,12 +224,12 @@ def test_telemetry_gives_the_same_diagnosis_after_it_was_sent_to_another_process
     shop.refuse("cart", 'serviceaccount "robot" not found')
     seen = shop.observations()
     stored = pickle.dumps(seen)
-    assert diagnose(pickle.loads(stored), {"web": seen.onset_hint}).diagnosis == shop.diagnosis()
+    assert diagnose_from_telemetry(pickle.loads(stored), {"web": seen.onset_hint}).diagnosis == shop.diagnosis()
 
 
 def test_every_voter_gets_the_defect_as_a_lead(shop):
     pull(shop, "not found")
-    assert [lead.defect.service for lead in leads_in(shop.observations()).leads] == ["cart"]
+    assert [lead.defect.service for lead in find_shared_leads(shop.observations()).leads] == ["cart"]
 
 
 def test_text_from_the_cluster_stays_one_argument_of_the_command(shop):
@@ -246,8 +246,8 @@ def test_the_limits_of_the_pods_tell_busy_cpu_from_a_little_more_memory(shop):
     times = NOW.timestamp() - 15.0 * np.arange(120)[::-1]
     steps = {"cpu": (0.03, 0.198), "memory": (9e6, 23e6), "latency_p95": (5.0, 90.0)}
     metrics = [MetricSeries("cart", name, "", times, np.where(np.arange(120) < 100, *s)) for name, s in steps.items()]
-    seen = replace(shop.observations(), metrics=tuple(metrics), topology=topology_of(shop.state()))
-    cause = diagnose(seen, {"web": seen.onset_hint}).diagnosis.hypotheses[0]
+    seen = replace(shop.observations(), metrics=tuple(metrics), topology=build_cluster_topology(shop.state()))
+    cause = diagnose_from_telemetry(seen, {"web": seen.onset_hint}).diagnosis.hypotheses[0]
     assert (cause.service, cause.fault) == ("cart", "overload")
     assert "cart has reached its CPU limit of 200m, so it is throttled." in [each.what for each in cause.evidence]
 
@@ -257,8 +257,15 @@ def test_the_limits_of_the_pods_tell_busy_cpu_from_a_little_more_memory(shop):
     [("cpu", "250m", 0.25), ("limits.cpu", "2", 2), ("memory", "1536Mi", 1.5 * 2**30), ("memory", "2Gi", 2**31)],
 )
 def test_a_quantity_is_read_and_written_back(resource, text, value):
-    assert (quantity(text), quantity_text(resource, value)) == (value, text)
+    assert (parse_kubernetes_quantity(text), format_kubernetes_quantity(resource, value)) == (value, text)
 
 
 def test_other_spellings_of_a_quantity():
-    assert [quantity(each) for each in ("1e3", "1k", "1E", ".5", "lots", "")] == [1000, 1000, 1e18, 0.5, 0, 0]
+    assert [parse_kubernetes_quantity(each) for each in ("1e3", "1k", "1E", ".5", "lots", "")] == [
+        1000,
+        1000,
+        1e18,
+        0.5,
+        0,
+        0,
+    ]

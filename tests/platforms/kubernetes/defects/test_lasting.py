@@ -5,9 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.diagnosis.defects.lasting import lasting
-from incident_commander.platforms.kubernetes.defects.defects import causes_in
-from incident_commander.platforms.kubernetes.defects.view import Cluster
+from incident_commander.diagnosis.defects.lasting import select_lasting_defects
+from incident_commander.platforms.kubernetes.defects.defects import find_cluster_causes
+from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
 from incident_commander.telemetry.case_folder.cluster import read_clusters
 from tests.lab.eks import CASES
 
@@ -15,7 +15,7 @@ from .shop import Shop
 
 
 def risks_in(state):
-    return [each.service for each in lasting(causes_in(Cluster(state, ())), state.at)]
+    return [each.service for each in select_lasting_defects(find_cluster_causes(InspectedCluster(state, ())), state.at)]
 
 
 def state_of(case, folder):
@@ -32,11 +32,11 @@ def test_a_failure_is_a_risk_after_ten_minutes(minutes, expected):
 
 def test_a_state_that_may_be_intended_is_a_risk_after_half_an_hour(tmp_path):
     state = state_of(next(each for each in CASES if each.name == "certificate-renewal-denied"), tmp_path)
-    (cause,) = causes_in(Cluster(state, ()))
-    found = [lasting([cause], cause.stored.since + timedelta(minutes=minutes)) for minutes in (29, 30)]
+    (cause,) = find_cluster_causes(InspectedCluster(state, ()))
+    found = [select_lasting_defects([cause], cause.stored.since + timedelta(minutes=minutes)) for minutes in (29, 30)]
     assert found == [(), (cause.stored,)]
     undated = replace(cause, is_dated=False)
-    assert lasting([undated], state.at + timedelta(days=1)) == ()
+    assert select_lasting_defects([undated], state.at + timedelta(days=1)) == ()
 
 
 @pytest.mark.full

@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.platforms.kubernetes.defects.operators import Operators
-from incident_commander.platforms.kubernetes.defects.view import Cluster
+from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
 
 from .shop import Shop, condition
 
@@ -121,5 +121,5 @@ def test_only_a_failure_is_reported(kind, states, is_failure):
     for _, _, minutes, reason, message in (each for each in states if each[0] == "Event"):
         shop.event(kind, "main", reason, message, minutes=minutes)
         shop.items[-1]["count"] = 5
-    operators = Operators(Cluster(shop.state()))
+    operators = Operators(InspectedCluster(shop.state()))
     assert bool(operators.reports(operators.objects)) is is_failure

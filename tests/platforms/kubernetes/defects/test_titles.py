@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.core.diagnosis.findings import Defect
-from incident_commander.diagnosis.risks import risk_of_defect
-from incident_commander.fixes.agents.cures import identity
-from incident_commander.platforms.kubernetes.defects.defects import causes_in
-from incident_commander.platforms.kubernetes.defects.effects import without_effects
-from incident_commander.platforms.kubernetes.defects.view import Cluster
+from incident_commander.diagnosis.risks import build_defect_risk
+from incident_commander.fixes.agents.cures import build_defect_key
+from incident_commander.platforms.kubernetes.defects.defects import find_cluster_causes
+from incident_commander.platforms.kubernetes.defects.effects import merge_effects_into_causes
+from incident_commander.platforms.kubernetes.defects.view import InspectedCluster
 
 from .shop import NOW, Shop
 from .test_checks import FAULTS
@@ -47,8 +47,8 @@ def test_a_defect_that_was_stored_without_a_title_is_still_the_same_defect():
     earlier = Defect.model_validate(stored)
     assert earlier.model_dump(mode="json") == stored
     assert b"title" not in earlier.canonical()
-    assert identity(earlier) == identity(defect)
-    assert risk_of_defect(earlier, "test", NOW).id == risk_of_defect(defect, "test", NOW).id
+    assert build_defect_key(earlier) == build_defect_key(defect)
+    assert build_defect_risk(earlier, "test", NOW).id == build_defect_risk(defect, "test", NOW).id
 
 
 @pytest.mark.parametrize(
@@ -68,12 +68,12 @@ def test_pods_that_wait_for_a_waiting_workload_share_the_defect_behind_both():
     shop = Shop()
     for name in ("web", "cart", "store"):
         shop.crash(name)
-    cluster = Cluster(shop.state(), [])
-    crash = causes_in(cluster)[0]
+    cluster = InspectedCluster(shop.state(), [])
+    crash = find_cluster_causes(cluster)[0]
     apps = cluster.apps_inside("shop")
 
     def defect(name, waits_for=None):
         return replace(crash, app=apps[name], waits_for=apps.get(waits_for), affected={name}, is_symptom=False)
 
-    [cause] = without_effects([defect("store"), defect("cart", "store"), defect("web", "cart")], cluster)
+    [cause] = merge_effects_into_causes([defect("store"), defect("cart", "store"), defect("web", "cart")], cluster)
     assert (cause.service, cause.affected) == ("store", {"store", "cart", "web"})

@@ -4,7 +4,7 @@ import httpx
 import pytest
 
 from incident_commander.alerts import Intake, Overloaded
-from incident_commander.web.api import shortcut_of
+from incident_commander.web.api import create_alert_shortcut
 
 from ..served import CHECKOUT, assert_refused, client_of, webhook
 
@@ -44,7 +44,7 @@ async def test_in_front_of_another_application_it_answers_senders_alone(served):
         passed_on.append(scope["method"])
         await served.app(scope, receive, send)
 
-    async with client_of(shortcut_of(served.app).before(other)) as client:
+    async with client_of(create_alert_shortcut(served.app).before(other)) as client:
         assert (await client.post(PATH, json=webhook(CHECKOUT))).json()["accepted"] == 1
         assert passed_on == []
         assert (await client.get(PATH)).status_code == 405

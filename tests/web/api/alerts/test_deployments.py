@@ -13,15 +13,15 @@ import yaml
 
 from incident_commander.alerts import parse_generic
 from incident_commander.alerts.deployments import parse_deployment
-from incident_commander.alerts.naming.stages import stage_named
+from incident_commander.alerts.naming.stages import infer_environment_stage
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Window
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.telemetry.recorded_changes import RecordedChanges
-from incident_commander.telemetry.repositories.history import replaced_revisions
-from incident_commander.telemetry.repositories.revisions import revision_of
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.repositories.history import find_replaced_revisions
+from incident_commander.telemetry.repositories.revisions import find_deployed_revision
+from incident_commander.telemetry.unconfigured import build_live_environment
 from tests.core.access.team import team_in
 from tests.running import REPOSITORY
 
@@ -108,7 +108,7 @@ async def test_a_github_deployment_is_one_change_with_its_start_and_its_outcome(
     assert (change.at, change.environment) == (ago(18), "production")
     assert change.summary == "Deployment succeeded: tolls 9c1d9c1d9c1d to production"
     assert "link=https://git.example.com/runs/5" in change.detail
-    assert revision_of(change).names == (COMMIT,)
+    assert find_deployed_revision(change).names == (COMMIT,)
     assert (await served.client.get("/api/incidents")).json()["total"] == 0
 
 
@@ -148,7 +148,7 @@ async def test_the_documented_template_of_argo_cd_gives_one_change_for_a_sync(se
     assert (first.service, first.environment, first.at, first.reference) == ("permits", "staging", ago(9), COMMIT)
     assert first.author == 'noor "n" haddad'
     assert "link=https://argo.example.com/applications/permits-staging" in first.detail
-    assert revision_of(first).names[0] == "v2.8.1"
+    assert find_deployed_revision(first).names[0] == "v2.8.1"
 
 
 @pytest.mark.parametrize(
@@ -206,11 +206,11 @@ async def test_a_diagnosis_sees_only_the_deployments_of_its_own_stage(served):
         await send(served, github("success", id=id, environment=environment, sha=environment))
     details = {"service": "tolls", "env": "stg", "version": "by a pipeline"}
     await send(served, {"routing_key": ROUTING_KEY, "payload": {"summary": "live", "custom_details": details}})
-    environment = replace(live_environment(DenyAll()), changes=RecordedChanges(served.database))
+    environment = replace(build_live_environment(DenyAll()), changes=RecordedChanges(served.database))
 
     async def seen(**labels):
         alerts = parse_generic({"name": "Errors", "service": "tolls", "labels": labels}, NOW).alerts
-        observations, _ = await observe(environment, NOW, datetime.now(UTC), alerts)
+        observations, _ = await collect_telemetry(environment, NOW, datetime.now(UTC), alerts)
         return {change.reference for change in observations.changes}
 
     assert await seen() == await seen(env="production") == await seen(env="prod-us") == {"prod-eu", "blue"}
@@ -222,13 +222,15 @@ async def test_a_diff_starts_at_the_last_deployment_to_the_same_stage(served):
     await send(served, github(id=1, created=500, sha=old), github(id=2, created=200, environment="qa"), github(id=3))
     *_, deploy = await changes(served.database)
     earlier = RecordedChanges(served.database).deploys_before
-    assert [each.names for each in await replaced_revisions(deploy, revision_of(deploy), (), earlier)] == [(old,)]
+    assert [
+        each.names for each in await find_replaced_revisions(deploy, find_deployed_revision(deploy), (), earlier)
+    ] == [(old,)]
 
 
 def test_the_stage_is_read_from_the_usual_names_of_environments():
     stages = {"live": "production", "Production – shop": "production", "pre-prod": "staging", "stage": "staging"}  # noqa: RUF001
     stages |= {"review/fix-prod": "preview", "pr-12": "preview", "testing": "test", "github-pages": "", "": ""}
-    assert {name: stage_named(name) for name in stages} == stages
+    assert {name: infer_environment_stage(name) for name in stages} == stages
 
 
 @pytest.mark.parametrize(

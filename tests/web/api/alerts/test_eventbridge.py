@@ -11,7 +11,7 @@ from incident_commander.core.base import JsonObject
 from incident_commander.core.telemetry import Window
 from incident_commander.fixes.agents import diagnosis
 from incident_commander.fixes.agents.case import Case
-from incident_commander.incidents.collecting.observe import observe
+from incident_commander.incidents.collecting.observe import collect_telemetry
 from tests.alerts.alarms import event
 from tests.alerts.payloads import payload
 from tests.alerts.sources.sns_sender import stamp
@@ -73,7 +73,7 @@ async def test_a_deployment_before_a_real_alert_is_evidence_in_its_diagnosis_and
     await doors.eventbridge(event(at=stamp(datetime.now(UTC) - timedelta(minutes=2)).replace("Z", "+0000")))
     (incident,) = await doors.incidents()
     now = datetime.now(UTC)
-    observations, impact = await observe(doors.environment, incident.began_at, now)
+    observations, impact = await collect_telemetry(doors.environment, incident.began_at, now)
     (change,) = observations.changes
     assert (change.reference, change.summary) == ("d-8XK2LQ", "deployment success")
     async with doors.database.read() as unit:

@@ -7,14 +7,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from pydantic import JsonValue
 
-from incident_commander.web.api.alerts.json_steps import loads_in_steps
+from incident_commander.web.api.alerts.json_steps import parse_json_in_steps
 from tests.alerts.test_parsers import json_values
 
 
 @given(json_values, st.sampled_from([None, 1]), st.booleans())
 def test_any_document_is_read_alike(value: JsonValue, indent: int | None, ascii_only: bool) -> None:
     text = f" {json.dumps({'alerts': [value, value], 'other': value}, indent=indent, ensure_ascii=ascii_only)}\n"
-    assert repr(loads_in_steps(text)) == repr(json.loads(text))
+    assert repr(parse_json_in_steps(text)) == repr(json.loads(text))
 
 
 @given(json_values, st.integers(0, 200), st.text(max_size=3))
@@ -25,6 +25,6 @@ def test_a_damaged_document_is_refused_alike(value: JsonValue, at: int, put: str
         expected = repr(json.loads(text))
     except json.JSONDecodeError:
         with pytest.raises(json.JSONDecodeError):
-            loads_in_steps(text)
+            parse_json_in_steps(text)
     else:
-        assert repr(loads_in_steps(text)) == expected
+        assert repr(parse_json_in_steps(text)) == expected

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.bench.performance.large_body import SHAPES, measure_large_body
-from incident_commander.bench.performance.served import served as product_served
+from incident_commander.bench.performance.served import open_temporary_server as product_served
 from incident_commander.web.api.alerts import json_size
 from incident_commander.web.api.alerts.json_size import TooManyValues, ValueCounter
 from incident_commander.web.api.alerts.lost_alerts import LostAlerts

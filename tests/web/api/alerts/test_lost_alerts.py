@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from pydantic import SecretStr
 
-from incident_commander.alerts import Intake, integration
+from incident_commander.alerts import Intake, hash_routing_key
 from incident_commander.core.access.identity import Identity
 from incident_commander.core.settings import Settings
 from incident_commander.incidents.people.permission import Permission
@@ -41,7 +41,7 @@ async def test_every_endpoint_reports_its_refusals_except_those_for_credentials(
         access, lost = authenticator(), Mock()
         services = ApiServices(
             Intake(database, Worlds(), AsyncMock()), database, MockedOperations(database), access,
-            pagerduty_integrations=frozenset({integration(KEY)}), lost_alerts=lost,
+            pagerduty_integrations=frozenset({hash_routing_key(KEY)}), lost_alerts=lost,
             permission=Permission(Identity(settings, database, access)),
         )  # fmt: skip
         async with client_of(build_api(services)) as client:

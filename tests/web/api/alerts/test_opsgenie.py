@@ -10,7 +10,7 @@ import pytest
 
 from incident_commander.alerts import Intake, intake
 from incident_commander.alerts.opsgenie import heartbeats
-from incident_commander.alerts.opsgenie.alerts import fields_of, read_alert
+from incident_commander.alerts.opsgenie.alerts import build_opsgenie_fields, read_alert
 from incident_commander.core.settings import Settings
 from incident_commander.web.api import ApiServices, build_api
 from incident_commander.web.ui.hosting.proxy import BehindProxy
@@ -231,7 +231,7 @@ async def test_mistakes_and_routes_that_are_not_served_are_answered_in_opsgenies
 def test_service_and_severity_come_from_priority_details_tags_and_entity(fields, service, severity):
     alert = read(**fields)
     assert (alert.service, alert.severity) == (service, severity)
-    assert read(**fields_of(alert)).annotations == alert.annotations
+    assert read(**build_opsgenie_fields(alert)).annotations == alert.annotations
 
 
 @pytest.mark.parametrize(

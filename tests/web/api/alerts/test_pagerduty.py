@@ -8,12 +8,12 @@ from pathlib import Path
 import httpx
 import pytest
 
-from incident_commander.alerts import Intake, integration
+from incident_commander.alerts import Intake, hash_routing_key
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
 from incident_commander.core.telemetry import Window
-from incident_commander.server.composition import build
+from incident_commander.server.composition import build_commander
 from incident_commander.web.api import build_api
 from incident_commander.web.api.services import ApiServices
 from tests.alerts.sources.test_pagerduty import KEY, LISTED, OTHER_KEY, event, of_group, payload
@@ -222,7 +222,7 @@ async def test_a_dedup_key_that_is_too_long_is_refused_by_its_length(client: htt
 
 
 async def test_only_the_integrations_set_may_send(services: ApiServices) -> None:
-    async with client_of(replace(services, pagerduty_integrations=frozenset([integration(KEY)]))) as client:
+    async with client_of(replace(services, pagerduty_integrations=frozenset([hash_routing_key(KEY)]))) as client:
         await send(client, event())
         answer = await client.post("/v2/enqueue", json=event(routing_key=OTHER_KEY))
         assert "IC_PAGERDUTY_ROUTING_KEYS" in assert_refused(answer, 400, "routing_key")["remedy"]
@@ -231,7 +231,7 @@ async def test_only_the_integrations_set_may_send(services: ApiServices) -> None
 
 async def test_the_routing_keys_set_are_those_that_may_send(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("IC_PAGERDUTY_ROUTING_KEYS", f'["{KEY}"]')
-    api = build(Settings(data_dir=tmp_path)).api
+    api = build_commander(Settings(data_dir=tmp_path)).api
     async with httpx.AsyncClient(transport=httpx.ASGITransport(api), base_url="http://test") as client:
         for route in ("/v2/enqueue", "/v2/change/enqueue"):
             answer = await client.post(route, json=event(routing_key=OTHER_KEY))

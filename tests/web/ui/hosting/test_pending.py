@@ -8,8 +8,8 @@ import pytest
 from starlette.staticfiles import StaticFiles
 from starlette.testclient import TestClient
 
-from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, pages_folder
-from incident_commander.web.ui.hosting.cache import locked
+from incident_commander.web.ui.hosting.build import BASE_PLACEHOLDER, locate_pages_folder
+from incident_commander.web.ui.hosting.cache import hold_file_lock
 from incident_commander.web.ui.hosting.pending import PendingPages
 from tests import http_client
 from tests.forked import ForkedGroup
@@ -38,7 +38,7 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
     env |= {"IC_HOST": "127.0.0.1", "IC_PORT": str(port), "IC_CACHE_DIR": str(cache), "IC_DATA_DIR": str(tmp_path)}
     with http_server(Channel) as channel, contextlib.ExitStack() as stack:
         env["IC_NOTIFY_URLS"] = json.dumps([channel.replace("http", "json")])
-        with locked(cache / "tools/build.lock"):  # the build waits for this lock
+        with hold_file_lock(cache / "tools/build.lock"):  # the build waits for this lock
             (cache / "tools/project").write_text("A file in place of this folder makes the build fail.")
             server = stack.enter_context(
                 ForkedGroup(["incident_commander.server.cli.server"], log=tmp_path / "log", env=env)
@@ -54,10 +54,10 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
 
 
 def test_the_pages_replace_the_notice_when_they_are_built(tmp_path):
-    with locked(tmp_path / "tools/build.lock"):
+    with hold_file_lock(tmp_path / "tools/build.lock"):
         browser = TestClient(PendingPages(tmp_path).served_by(lambda folder: StaticFiles(directory=folder, html=True)))
         assert browser.get("/").status_code == 503
-        client = pages_folder(tmp_path, os.environ) / f"build/client{BASE_PLACEHOLDER}"
+        client = locate_pages_folder(tmp_path, os.environ) / f"build/client{BASE_PLACEHOLDER}"
         client.mkdir(parents=True)
         (client / "index.html").write_text("The dashboard")
     wait_until(lambda: browser.get("/").status_code != 503, 60, "the pages")

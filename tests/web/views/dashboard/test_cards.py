@@ -4,9 +4,9 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
 from incident_commander.core.fixes.ballot import Judgement
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.wording import NO_ACTION_HELPS, vote_reason
-from incident_commander.web.views.dashboard.cards import agent_cards
-from incident_commander.web.views.dashboard.vote import vote_view
+from incident_commander.core.texts.wording import NO_ACTION_HELPS, describe_vote_reason
+from incident_commander.web.views.dashboard.cards import build_agent_cards
+from incident_commander.web.views.dashboard.vote import build_vote_view
 from tests.web.ui import story
 
 ANOMALY = Anomaly(
@@ -51,14 +51,14 @@ def moments():
 
 
 def test_before_any_incident_six_agents_are_idle_and_have_no_confidence():
-    assert [(card.state, card.confidence, card.incident.id) for card in agent_cards([])] == [("idle", "", "")] * 6
-    assert vote_view([], story.RULE).outcome == "A fix needs 4 of 5 votes"
+    assert [(card.state, card.confidence, card.incident.id) for card in build_agent_cards([])] == [("idle", "", "")] * 6
+    assert build_vote_view([], story.RULE).outcome == "A fix needs 4 of 5 votes"
 
 
 def test_the_agents_work_one_after_another_and_wait_for_their_turn():
     earlier, worked = record(RESPONSE, IncidentId("inc-0")), []
     for moment in moments():
-        cards = agent_cards([moment, earlier])
+        cards = build_agent_cards([moment, earlier])
         worked += [card.name for card in cards if card.state == "working"]
         assert sum(card.state == "working" for card in cards) <= 1
         assert all((card.state == "waiting") == (card.name not in worked) for card in cards)
@@ -69,7 +69,7 @@ def test_the_agents_work_one_after_another_and_wait_for_their_turn():
 
 
 def test_each_card_has_its_own_finding_and_a_confidence_only_where_there_is_one():
-    found = {card.name: (card.finding, card.confidence) for card in agent_cards([record(RESPONSE)])}
+    found = {card.name: (card.finding, card.confidence) for card in build_agent_cards([record(RESPONSE)])}
     assert found["detection"] == ("Found 1 abnormal metric in orders-db.", "")
     assert (story.DATABASE in found["diagnosis"][0], found["diagnosis"][1]) == (True, "86% sure of the cause")
     assert (story.CHECKOUT in found["prediction"][0], found["prediction"][1]) == (True, "78% likely to occur")
@@ -89,7 +89,7 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
         ),
         *stage("learn"),
     ]
-    detection, diagnosis, prediction, *_ = cards = agent_cards([record(happened)], quarantined=["prediction"])
+    detection, diagnosis, prediction, *_ = cards = build_agent_cards([record(happened)], quarantined=["prediction"])
     assert (detection.state, detection.finding) == ("failed", "Its last run failed: out of memory")
     assert (diagnosis.state, diagnosis.state_text, diagnosis.setup) == ("incomplete", "No data", "metrics")
     assert prediction.state == "quarantined"
@@ -98,17 +98,17 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
 
 def test_work_on_a_real_incident_is_shown_before_work_on_a_newer_practice_incident():
     real = record(RESPONSE[:5], IncidentId("inc-real"), practice_run=None)
-    assert {card.incident.id for card in agent_cards([record(RESPONSE[:5]), real])[:2]} == {"inc-real"}
+    assert {card.incident.id for card in build_agent_cards([record(RESPONSE[:5]), real])[:2]} == {"inc-real"}
 
 
 def test_an_incident_without_telemetry_changes_only_the_card_of_the_agent_that_works_on_it():
     blind = record([*stage("detect"), stage("diagnose")[0]], IncidentId("inc-real"), practice_run=None)
-    cards = agent_cards([blind, record(RESPONSE)])
+    cards = build_agent_cards([blind, record(RESPONSE)])
     assert [card.name for card in cards if card.incident.id == "inc-real"] == ["diagnosis"]
 
 
 def test_the_vote_fills_ballot_by_ballot():
-    votes = [vote for moment in moments() if (vote := vote_view([moment], story.RULE)).state != "none"]
+    votes = [vote for moment in moments() if (vote := build_vote_view([moment], story.RULE)).state != "none"]
     assert [sum(cell.state != "pending" for cell in vote.ballots) for vote in votes[:7]] == [0, 1, 2, 3, 4, 5, 5]
     assert [cell.text for cell in votes[-1].ballots] == ["Agrees"] * 4 + ["Abstained"]
     assert "%" not in votes[-1].model_dump_json()
@@ -118,10 +118,10 @@ def test_the_vote_fills_ballot_by_ballot():
 def test_a_vote_against_all_fixes_says_how_the_best_fix_was_rated():
     nothing, fix = "0" * 64, "1" * 64
     doubt = Judgement(choice=nothing, scores={nothing: 0.81, fix: 0.19}, confidence=0.8, reason=NO_ACTION_HELPS)
-    assert "the best proposed fix only a 19% chance" in vote_reason(doubt)
-    assert vote_reason(doubt.updated({"scores": {nothing: 1.0}})) == NO_ACTION_HELPS
+    assert "the best proposed fix only a 19% chance" in describe_vote_reason(doubt)
+    assert describe_vote_reason(doubt.updated({"scores": {nothing: 1.0}})) == NO_ACTION_HELPS
 
 
 def test_a_new_round_does_not_show_the_ballots_of_the_last():
-    vote = vote_view([record([*RESPONSE, stage("deliberate", round=2)[0]])], story.RULE)
+    vote = build_vote_view([record([*RESPONSE, stage("deliberate", round=2)[0]])], story.RULE)
     assert (vote.state, {cell.state for cell in vote.ballots}) == ("voting", {"pending"})

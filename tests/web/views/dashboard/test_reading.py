@@ -13,17 +13,17 @@ from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.ballot import Quarantined
-from incident_commander.core.store.manual_changes import append
-from incident_commander.incidents.impact.periods import period_of
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.web.ui import services
 from incident_commander.web.ui.dashboard.reset import ResetState
 from incident_commander.web.ui.operator import CALLER, OperatorState
 from incident_commander.web.views.dashboard import loading as reading
-from incident_commander.web.views.dashboard.key_figures import key_figures
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.dashboard.key_figures import build_key_figures
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
-from incident_commander.web.views.real_actions import real_actions
+from incident_commander.web.views.real_actions import check_real_actions
 from tests.core.access.team import team_in
 from tests.incidents.impact import ledgers
 from tests.web.ui import story
@@ -44,7 +44,7 @@ async def team(tmp_path):
 async def respond(team, incident):
     async with team.commander.database.write() as unit:
         for kind, actor, payload, _ in RESPONSE:
-            await append(unit, incident, kind, actor, payload)
+            await record_manual_change(unit, incident, kind, actor, payload)
 
 
 async def close(team, incident):
@@ -92,9 +92,9 @@ async def test_alerts_cost_few_queries_and_totals_are_read_when_an_incident_ends
 
 async def test_key_figures_are_those_of_the_results_with_their_trend_and_without_practice(team):
     database, now = team.commander.database, ledgers.START + timedelta(hours=5)
-    assert {(each.value, each.practice, each.days) for each in await key_figures(LedgerResults(database), now)} == {
-        ("", False, ())
-    }
+    assert {
+        (each.value, each.practice, each.days) for each in await build_key_figures(LedgerResults(database), now)
+    } == {("", False, ())}
     await ledgers.write(
         database,
         *ledgers.incident("earlier", -8 * DAY, 30),
@@ -103,9 +103,9 @@ async def test_key_figures_are_those_of_the_results_with_their_trend_and_without
         *ledgers.incident("drill", 0, 7),
     )
     results = LedgerResults(database)
-    found = {each.key: each for each in await key_figures(results, now)}
+    found = {each.key: each for each in await build_key_figures(results, now)}
     mttr = found["mttr"]
-    assert (await results.of(period_of("7d", now))).live.figures["mttr"].value == 15 * 60
+    assert (await results.of(parse_reporting_period("7d", now))).live.figures["mttr"].value == 15 * 60
     assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "2 outages, down 50% week over week", "better")
     assert mttr.days == (0, 0, 0, 0, 0, 100, 50)
     assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "neutral", "")
@@ -115,14 +115,14 @@ async def test_mttr_counts_the_same_outages_as_the_time_to_recovery_and_says_how
     database, now = team.commander.database, ledgers.START + timedelta(hours=20)
 
     async def mttr():
-        (figure,) = (each for each in await key_figures(LedgerResults(database), now) if each.key == "mttr")
+        (figure,) = (each for each in await build_key_figures(LedgerResults(database), now) if each.key == "mttr")
         return figure.label, figure.value, figure.note
 
     await ledgers.write(database, *ledgers.incident("warning", 0, 720, severity="medium"))
     assert await mttr() == ("MTTR of warnings", "12 h", "1 warning, from start to resolution")
     await ledgers.write(database, *ledgers.incident("outage", 0, 10))
     assert await mttr() == ("MTTR of outages", "10 min", "1 outage, from start to resolution")
-    of_all = (await LedgerResults(database).of(period_of("7d", now))).live.figures["mttr"]
+    of_all = (await LedgerResults(database).of(parse_reporting_period("7d", now))).live.figures["mttr"]
     assert (of_all.value, of_all.detail.endswith("(2 incidents of any severity).")) == (365 * 60, True)
 
 
@@ -131,11 +131,11 @@ async def test_durations_are_shown_only_when_they_are_final(team):
 
     async def after(*events, shown=()):
         await ledgers.write(database, *events)
-        return await key_figures(results, datetime.now(UTC), practice=True, shown=shown)
+        return await build_key_figures(results, datetime.now(UTC), practice=True, shown=shown)
 
     ended = await after(*ledgers.incident("drill", 0, 7))
     assert [(each.key, each.value) for each in ended[:3]] == [("recovery", ""), ("mttr", ""), ("handled", "1")]
-    tab = await Pages(team.commander.operations, None).page(Address.of("/ops/automation", {"tab": "results"}))
+    tab = await Pages(team.commander.operations, None).page(PageAddress.of("/ops/automation", {"tab": "results"}))
     assert [(row.known, row.note) for row in tab.practice_figures if row.key == "mttr"] == [(False, "Being measured")]
     compared = ledgers.compared("drill", 1, 2)
     measured = {"mttd_seconds": 600, "recovered_at": ledgers.at(2.5).isoformat()}
@@ -167,20 +167,20 @@ async def test_reset_clears_faults_and_practice_and_releases_only_what_was_confi
         until="release",
     )  # fmt: skip
     async with operations.database.write() as unit:
-        await append(unit, INSTALLATION, "agent.quarantined", "consensus", story.json(caught))
+        await record_manual_change(unit, INSTALLATION, "agent.quarantined", "consensus", story.json(caught))
         await unit.incidents.add(story.incident(stage=None).updated({"practice_run": run.id}))
         untouched = await unit.incidents.get(IncidentId(real)), await unit.ledger.of_incident(real)
     await respond(team, story.ID)
     pages, state = Pages(operations, None), await entered(ResetState, "/ops")
     assert (await pages.dashboard()).vote.incident.practice
 
-    services.provide(services.Services(operations, None))
+    services.provide_services(services.Services(operations, None))
     caller = CALLER.set(Operator("Ada", ""))
     try:
         await ResetState.event_handlers["reset_agents"].fn(Session(state), form)
     finally:
         CALLER.reset(caller)
-        services.provide(None)
+        services.provide_services(None)
 
     view, done = await pages.dashboard(), not problem
     assert state.problem.partition(";")[0] == problem
@@ -199,7 +199,7 @@ async def test_actions_may_run_only_with_a_target_and_a_policy_that_allows_one(t
     found = []
     for environment in (live, replace(live, executor=practice.executor), practice):
         with patch.object(operations, "environments", Mock(environment=AsyncMock(return_value=environment))):
-            found.append((await real_actions(operations)).href)
+            found.append((await check_real_actions(operations)).href)
     assert found == ["/ops/setup#infrastructure", "/ops/setup#actions", ""]
 
 
@@ -209,7 +209,7 @@ async def test_setup_is_closed_to_a_role_for_some_services(team, role, closed):
     identity = Identity(team.commander.settings, team.commander.database, team.commander.access)
     caller = CALLER.set(Operator("Lim", "", Rights.of([role], {})))
     try:
-        with patch("incident_commander.web.ui.operator.access", return_value=Mock(identity=identity)):
+        with patch("incident_commander.web.ui.operator.get_access_service", return_value=Mock(identity=identity)):
             await OperatorState.event_handlers["resume"].fn(state)
     finally:
         CALLER.reset(caller)

@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.oncall.notification import NotifiedState
-from incident_commander.incidents.people.assignment import hand_over, take
-from incident_commander.oncall.decisions.histories import standing
-from incident_commander.web.views.pages.address import Address
+from incident_commander.incidents.people.assignment import record_acknowledgement, record_handover
+from incident_commander.oncall.decisions.histories import load_paging_state
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 from tests.core.store.databases import incident
@@ -47,7 +47,7 @@ async def edit(team, key, **fields):
 async def page_for(team, key):
     """Escalate an incident, and record its first page as queued."""
     await edit(team, key, status="escalated")
-    _, plan, _ = await standing(team.commander.database, team.commander.operations.notifications.routing, key)
+    _, plan, _ = await load_paging_state(team.commander.database, team.commander.operations.notifications.routing, key)
     channels = tuple(each.channel for each in plan.due)
     known = NotifiedState(phase="needs_person", severity="critical", channels=channels, paged=plan.paged)
     async with team.commander.database.write() as unit:
@@ -66,7 +66,7 @@ async def test_the_band_follows_an_outage_from_the_first_page_to_its_end(team):
     assert view.band.headline == "1 critical incident, 1 min, not acknowledged"
     assert view.band.people == "Ana is on call. Ben is paged in 10 min."
 
-    await take(team.commander.database, key, "Ana", "Ana")
+    await record_acknowledgement(team.commander.database, key, "Ana", "Ana")
     band = (await pages.dashboard()).band
     assert (band.headline, band.people) == ("1 critical incident, 1 min, acknowledged by Ana", "Ana is on call.")
 
@@ -146,7 +146,7 @@ async def test_only_old_unacknowledged_warnings_are_folded_and_only_without_a_fi
             await unit.incidents.add(incident(name).updated(fields))
     pages = Pages(team.commander.operations, None)
     for query, folded in (({}, ["old"]), ({"status": "needs_you"}, [])):
-        assert [row.id for row in (await pages.page(Address.of("/ops", query))).incidents if row.folded] == folded
+        assert [row.id for row in (await pages.page(PageAddress.of("/ops", query))).incidents if row.folded] == folded
 
 
 async def test_mine_keeps_an_old_warning_folded(team):
@@ -156,7 +156,7 @@ async def test_mine_keeps_an_old_warning_folded(team):
         team, warning, severity="medium", began_at=(old := datetime.now(UTC) - timedelta(hours=17)), opened_at=old
     )
     view = await Pages(team.commander.operations, None).page(
-        replace(Address.of("/ops", {"mine": "1"}), viewer="ana@shop.example")
+        replace(PageAddress.of("/ops", {"mine": "1"}), viewer="ana@shop.example")
     )
     assert [(row.id, row.folded) for row in view.incidents] == [(warning, True)]
 
@@ -164,8 +164,8 @@ async def test_mine_keeps_an_old_warning_folded(team):
 async def test_mine_lists_what_the_viewer_holds_or_was_paged_for(team):
     paged, held, _ = [await team.incident(name) for name in ("cart", "billing", "search")]
     await page_for(team, paged)
-    await take(team.commander.database, held, "Ben", "Ben")
-    pages, mine = Pages(team.commander.operations, None), Address.of("/ops", {"mine": "1"})
+    await record_acknowledgement(team.commander.database, held, "Ben", "Ben")
+    pages, mine = Pages(team.commander.operations, None), PageAddress.of("/ops", {"mine": "1"})
     for viewer, expected in {"ANA@shop.example": [paged], "ben": [held], "Ana": [], "Grace": [], "": []}.items():
         assert [row.id for row in (await pages.page(replace(mine, viewer=viewer))).incidents] == expected, viewer
 
@@ -173,9 +173,9 @@ async def test_mine_lists_what_the_viewer_holds_or_was_paged_for(team):
 async def test_the_band_names_the_person_to_whom_an_incident_was_handed_over(team):
     database, operations = team.commander.database, team.commander.operations
     pages, key = Pages(operations, None), await team.incident("cart")
-    await take(database, key, "Ana", "Ana")
+    await record_acknowledgement(database, key, "Ana", "Ana")
     await pages.dashboard()
-    await hand_over(database, operations.notifications.routing, key, "Ben", "Ana")
+    await record_handover(database, operations.notifications.routing, key, "Ben", "Ana")
     assert (await pages.dashboard()).band.headline.endswith("handed over to Ben, who has not acknowledged it")
-    await take(database, key, "Ben", "Ben")
+    await record_acknowledgement(database, key, "Ben", "Ben")
     assert (await pages.dashboard()).band.headline.endswith("acknowledged by Ben")

@@ -1,9 +1,9 @@
 """A tile names who did the work, and never adds real and practice incidents up."""
 
 from incident_commander.core.provenance import Provenance
-from incident_commander.incidents.impact.usage import Call
-from incident_commander.llm.services import configured
-from incident_commander.web.views.dashboard.tiles import AiWork, ai_tiles
+from incident_commander.incidents.impact.usage import AttributedCall
+from incident_commander.llm.services import list_ai_service_states
+from incident_commander.web.views.dashboard.tiles import AiWork, build_ai_tiles
 from tests.web.api.used import LISTED, called, reported
 from tests.web.ui import story
 
@@ -11,7 +11,10 @@ AWS = Provenance(kind="live", source="aws")
 
 
 def tiles(settings, *calls, runs=(), paused=()):
-    return {tile.name: tile for tile in ai_tiles(AiWork(configured(settings), paused, reported(*calls), (), runs, ()))}
+    return {
+        tile.name: tile
+        for tile in build_ai_tiles(AiWork(list_ai_service_states(settings), paused, reported(*calls), (), runs, ()))
+    }
 
 
 def test_without_aws_and_without_work_every_tile_is_local_and_has_no_aws_name():
@@ -35,8 +38,13 @@ def test_local_work_counts_practice_incidents_only_until_there_is_a_real_one():
 def test_nova_shows_the_latency_of_each_model_and_the_saving_against_claude():
     dearer = LISTED.updated({"usd": LISTED.usd + 1})
     pro = called(model="us.amazon.nova-pro-v1:0", task="analyse", latency_ms=900, provenance=AWS)
-    practice = Call(called(latency_ms=5, provenance=AWS), practice=True, compared=dearer)
-    found = tiles({"ai": "aws"}, Call(called(provenance=AWS), compared=dearer), Call(pro, compared=dearer), practice)
+    practice = AttributedCall(called(latency_ms=5, provenance=AWS), practice=True, compared=dearer)
+    found = tiles(
+        {"ai": "aws"},
+        AttributedCall(called(provenance=AWS), compared=dearer),
+        AttributedCall(pro, compared=dearer),
+        practice,
+    )
     nova = found["nova"]
     assert (nova.source, nova.practice, nova.value) == ("AWS", False, "$2.00 saved")
     assert [(line.name, line.value) for line in nova.lines] == [("Micro, median", "120 ms"), ("Pro, median", "900 ms")]
@@ -44,5 +52,5 @@ def test_nova_shows_the_latency_of_each_model_and_the_saving_against_claude():
 
 
 def test_a_stand_in_and_a_paused_service_are_not_shown_as_aws():
-    assert tiles({"ai": "aws"}, Call(called()))["nova"].source == "Stand-in"
+    assert tiles({"ai": "aws"}, AttributedCall(called()))["nova"].source == "Stand-in"
     assert tiles({"ai": "aws"}, paused=["Nova (nova-micro)"])["nova"].source == "Paused"

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from incident_commander.web.views.investigate.tab import investigate_view
+from incident_commander.web.views.investigate.tab import build_investigate_view
 
 from .sample import SUMMARY, log, metric, period, trace
 from .test_tab import address_of, data_of, tab
@@ -15,7 +15,7 @@ def with_items(*items, **fields):
 def seen_by(within, summary=SUMMARY, **query):
     """The tab of a public incident of `db`, for a reader who has a role for some services."""
     data = data_of(services=("db",), public=True).with_summary(summary.updated({"gaps": ()}), within)
-    return investigate_view(data, replace(address_of(**query), within=within))
+    return build_investigate_view(data, replace(address_of(**query), within=within))
 
 
 def test_the_time_that_a_live_query_adds_is_marked_in_the_rows_that_were_not_read_again():

@@ -7,20 +7,25 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from incident_commander.core.diagnosis.telemetry_summary import EventKind, FactOrigin, ServiceSummary, item_id
+from incident_commander.core.diagnosis.telemetry_summary import (
+    EventKind,
+    FactOrigin,
+    ServiceSummary,
+    build_summary_item_id,
+)
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import AlertSignal, Gap, Snapshot
-from incident_commander.core.texts.reader_zone import reading_in
+from incident_commander.core.texts.reader_zone import use_reader_zone
 from incident_commander.fixes.policy.policy import DenyAll
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.investigate.axis import Axis
-from incident_commander.web.views.investigate.clues import clue_rows
-from incident_commander.web.views.investigate.excerpts import excerpt
-from incident_commander.web.views.investigate.plots import line_plot
+from incident_commander.web.views.investigate.clues import build_clue_rows
+from incident_commander.web.views.investigate.excerpts import extract_log_excerpt
+from incident_commander.web.views.investigate.plots import draw_line_plot
 from incident_commander.web.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
-from incident_commander.web.views.investigate.selection import Selection
-from incident_commander.web.views.investigate.tab import investigate_view, precedence
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.investigate.selection import InvestigateSelection
+from incident_commander.web.views.investigate.tab import build_investigate_view, decide_tab_precedence
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.incident.data import IncidentData
 from tests.core.store.databases import NOON, alert, incident
 from tests.web.ui import story
@@ -34,12 +39,12 @@ def data_of(summary=SUMMARY, diagnosis=INCONCLUSIVE, status="escalated", **field
     return IncidentData("inc-1", record, (), Snapshot(), "needs_you", summary=summary)
 
 
-def address_of(**query) -> Address:
-    return Address.of("/ops/incidents/inc-1", {"tab": "investigate", **query})
+def address_of(**query) -> PageAddress:
+    return PageAddress.of("/ops/incidents/inc-1", {"tab": "investigate", **query})
 
 
 def tab(summary=SUMMARY, **query):
-    return investigate_view(data_of(summary), address_of(**query))
+    return build_investigate_view(data_of(summary), address_of(**query))
 
 
 def follow(href: str, summary=SUMMARY):
@@ -96,11 +101,11 @@ def test_a_service_without_logs_shows_the_lines_of_others_that_mention_it():
 def test_alerts_of_one_rule_show_the_labels_in_which_they_differ():
     alerts = [alert().updated({"labels": {"job": "broker", "queue": queue}}) for queue in ("mail", "orders")]
     items = (
-        metric("LongQueue", "web", 0, 9, id=item_id("alert", AlertSignal.of(each).key), alert="LongQueue")
+        metric("LongQueue", "web", 0, 9, id=build_summary_item_id("alert", AlertSignal.of(each).key), alert="LongQueue")
         for each in alerts
     )
     data = replace(data_of(SUMMARY.updated({"items": tuple(items)})), alerts=tuple(alerts))
-    rows = investigate_view(data, address_of()).alerts.rows
+    rows = build_investigate_view(data, address_of()).alerts.rows
     assert [(row.badge, row.title, row.labels, row.plot.area) for row in rows] == [
         ("Alert", "LongQueue", "queue=mail", ""),
         ("Same alert", "", "queue=orders", ""),
@@ -141,11 +146,11 @@ def test_the_topology_is_not_called_missing_when_the_map_shows_calls():
     ],
 )
 def test_an_excerpt_keeps_the_telling_part_of_a_line(line, search, quoted):
-    assert excerpt(line, 60, search) == quoted
+    assert extract_log_excerpt(line, 60, search) == quoted
 
 
 def test_each_of_the_first_three_clues_leads_to_its_row_whatever_the_filters_are():
-    clues = clue_rows(SUMMARY, Selection.of(address_of(service="mail", q="nothing", **period(1, 3))))
+    clues = build_clue_rows(SUMMARY, InvestigateSelection.of(address_of(service="mail", q="nothing", **period(1, 3))))
     assert [each.text for each in clues] == [
         "A disk of db is full",
         "Deployment in web",
@@ -217,12 +222,12 @@ def test_twelve_different_metrics_are_chosen_by_weight_and_shown_in_the_order_in
 
 
 def test_a_plot_is_broken_where_values_are_missing_and_the_cursor_shows_none_there():
-    plot = line_plot(trace([0.5, 0.5, None, 1.0], "ratio"), Axis.of(SUMMARY))
+    plot = draw_line_plot(trace([0.5, 0.5, None, 1.0], "ratio"), Axis.of(SUMMARY))
     assert (plot.line, plot.readings, plot.step) == ("M0 50L50 50h0M150 0h0", "50%|50%||100%", 5)
 
 
 def test_times_are_in_the_readers_zone():
-    with reading_in(ZoneInfo("Asia/Kathmandu")):
+    with use_reader_zone(ZoneInfo("Asia/Kathmandu")):
         view = tab()
     assert (view.axis.zone, view.axis.ticks[0].text, view.logs.rows[0].began) == ("Asia/Kathmandu", "17:30", "17:44:00")
 
@@ -253,12 +258,12 @@ def test_only_a_web_address_becomes_a_link_to_the_source():
 
 def test_an_empty_tab_says_why():
     empty, address = SUMMARY.updated({"items": (), "is_partial": True}), address_of()
-    blind = replace(data_of(empty), live=live_environment(DenyAll()))
-    assert investigate_view(blind, address).nothing == "There is no telemetry for this incident"
-    assert investigate_view(data_of(empty, status="open"), address).nothing == "The telemetry is being read"
-    assert investigate_view(data_of(empty), address).nothing == "No telemetry is stored for this incident"
+    blind = replace(data_of(empty), live=build_live_environment(DenyAll()))
+    assert build_investigate_view(blind, address).nothing == "There is no telemetry for this incident"
+    assert build_investigate_view(data_of(empty, status="open"), address).nothing == "The telemetry is being read"
+    assert build_investigate_view(data_of(empty), address).nothing == "No telemetry is stored for this incident"
     limited = replace(address, within=("cart",))
-    assert investigate_view(data_of(empty), limited).nothing == "You do not have access to this telemetry"
+    assert build_investigate_view(data_of(empty), limited).nothing == "You do not have access to this telemetry"
     assert tab(SUMMARY.updated({"is_partial": True})).notices[0].startswith("Only the plots and changes")
 
 
@@ -273,5 +278,5 @@ def test_an_empty_tab_says_why():
     ],
 )
 def test_the_tab_comes_first_while_the_cause_is_unknown(data, awaits_approval, expected):
-    found = precedence(data, awaits_approval=awaits_approval)
+    found = decide_tab_precedence(data, awaits_approval=awaits_approval)
     assert (found.is_first, found.opens) == expected

@@ -6,11 +6,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.core.fixes.plan import Action
-from incident_commander.web.ui.ops.incident.commands import _order, carry_out
-from incident_commander.web.views.pages.address import Address
-from incident_commander.web.views.pages.candidates import candidates
-from incident_commander.web.views.pages.incident.page import top_view
-from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.ui.ops.incident.commands import _order, run_incident_command
+from incident_commander.web.views.pages.address import PageAddress
+from incident_commander.web.views.pages.candidates import find_target_incidents
+from incident_commander.web.views.pages.incident.page import build_incident_header
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 
@@ -43,11 +43,11 @@ def pages(team):
 
 
 async def page(team, incident, tab="now"):
-    return await pages(team).page(Address("incident", incident, tab))
+    return await pages(team).page(PageAddress("incident", incident, tab))
 
 
 async def run(team, do, incident, **fields):
-    return await carry_out(team.commander.operations, "Ada", {"do": do, "incident": incident, **fields})
+    return await run_incident_command(team.commander.operations, "Ada", {"do": do, "incident": incident, **fields})
 
 
 async def test_now_shows_what_the_alerts_say_and_the_labels_that_tell_them_apart(team):
@@ -87,9 +87,9 @@ async def test_500_alerts_are_all_counted_and_the_page_stays_small(team):
 
 async def test_without_telemetry_a_question_is_answered_from_the_alerts(team):
     data = await pages(team).incident(await fire(team, alert("PostgresDown", "orders")))
-    assert top_view(data, datetime.now(UTC)).about.blind.href == "/ops/setup#metrics"
-    assert search("Is the database ok?", data).text == "orders has 1 firing alert."
-    assert search("Is the cache ok?", data).text.startswith("This is not known.")
+    assert build_incident_header(data, datetime.now(UTC)).about.blind.href == "/ops/setup#metrics"
+    assert search_incident_facts("Is the database ok?", data).text == "orders has 1 firing alert."
+    assert search_incident_facts("Is the cache ok?", data).text.startswith("This is not known.")
 
 
 async def test_closing_needs_a_reason_and_the_page_then_warns_that_an_alert_fires(team):
@@ -123,7 +123,9 @@ async def test_the_picker_suggests_related_incidents_that_the_viewer_may_change_
 
     async def found(own, search="", within=None):
         async with team.commander.database.read() as unit:
-            return await candidates(unit, await unit.incidents.get(own), search, "", within, datetime.now(UTC))
+            return await find_target_incidents(
+                unit, await unit.incidents.get(own), search, "", within, datetime.now(UTC)
+            )
 
     first, second = await found(outage)
     assert ((first.id, first.why), (second.id, second.why)) == ((old, "Same service"), (unrelated, ""))
@@ -139,9 +141,9 @@ async def test_the_picker_suggests_related_incidents_that_the_viewer_may_change_
 
 async def test_only_actions_that_are_set_up_are_offered(team):
     data = await pages(team).incident(await fire(team, alert("Down", "shop")))
-    assert top_view(data, datetime.now(UTC)).about.actions == ()
+    assert build_incident_header(data, datetime.now(UTC)).about.actions == ()
     live = replace(data.live, executor=object(), offers=lambda action: action == Action(name="restart", target="shop"))
-    assert top_view(replace(data, live=live), datetime.now(UTC)).about.actions == ("restart",)
+    assert build_incident_header(replace(data, live=live), datetime.now(UTC)).about.actions == ("restart",)
 
 
 def test_an_order_takes_the_fields_of_its_own_action_only():

@@ -6,19 +6,19 @@ import pytest
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import RECORDINGS
-from incident_commander.core.texts.diagnosis_texts import finding_statement
+from incident_commander.core.texts.diagnosis_texts import describe_cause_or_lead
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.oncall.incident_text import cause_summary
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.oncall.incident_text import summarise_cause
+from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.inaction import obstacle
-from incident_commander.web.views.pages.incident.now import answers_view
-from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.incident.inaction import explain_inaction
+from incident_commander.web.views.pages.incident.now import build_answers_view
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
 
-CONNECTED = replace(live_environment(DenyAll(), metrics=object()), executor=object())
+CONNECTED = replace(build_live_environment(DenyAll(), metrics=object()), executor=object())
 
 
 @pytest.fixture(scope="module")
@@ -55,28 +55,32 @@ def denied_by(rule):
     ],
 )
 def test_a_denied_fix_is_shown_with_the_reason_for_the_denial(fixed, rule, live, reason, href):
-    found = obstacle(escalated(fixed, "authorisation.decided", live=live, authorisation_decided=denied_by(rule)))
+    found = explain_inaction(
+        escalated(fixed, "authorisation.decided", live=live, authorisation_decided=denied_by(rule))
+    )
     assert (found.reason[: len(reason)], found.href) == (reason, href)
     assert found.reason.endswith("Restart accounts.")
 
 
 def test_disagreement_is_claimed_only_if_the_cause_was_known(fixed):
     failed = {"quorum_reached": lambda payload: {**payload, "certificate": None}}
-    found = obstacle(escalated(fixed, "quorum.reached", **failed))
+    found = explain_inaction(escalated(fixed, "quorum.reached", **failed))
     assert (found.without_cause, found.href) == (False, "?tab=decision")
     assert "did not agree" in found.reason
     unsure = {"diagnosis_made": lambda payload: {**payload, "verdict": "inconclusive", "location": None}}
-    found = obstacle(escalated(fixed, "quorum.reached", **failed, **unsure))
+    found = explain_inaction(escalated(fixed, "quorum.reached", **failed, **unsure))
     assert (found.without_cause, found.href) == (True, "?tab=evidence")
     assert "not known" in found.reason
     located = {"diagnosis_made": lambda payload: {**payload, "verdict": "inconclusive"}}
-    found = obstacle(escalated(fixed, "quorum.reached", **failed, **located))
+    found = explain_inaction(escalated(fixed, "quorum.reached", **failed, **located))
     assert (found.without_cause, found.href) == (True, "?tab=evidence")
     assert "accounts" in found.reason
 
 
 def test_a_silence_is_named(fixed):
-    found = obstacle(escalated(fixed, "quorum.reached", "The alerts are silenced, so the agents take no action."))
+    found = explain_inaction(
+        escalated(fixed, "quorum.reached", "The alerts are silenced, so the agents take no action.")
+    )
     assert found.href == "/ops/automation?tab=silences"
 
 
@@ -89,32 +93,34 @@ def test_a_silence_is_named(fixed):
 )
 def test_metrics_are_asked_for_only_while_none_are_connected(fixed, stored):
     bare = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()}))
-    unconnected = escalated(bare, "diagnosis.made", stored, live_environment(DenyAll()))
-    assert obstacle(unconnected).href == "/ops/setup#metrics"
-    assert "No metrics are connected" in search("what should I do?", unconnected).text
-    assert obstacle(replace(unconnected, live=CONNECTED)).remedy.startswith("Metrics are connected now.")
+    unconnected = escalated(bare, "diagnosis.made", stored, build_live_environment(DenyAll()))
+    assert explain_inaction(unconnected).href == "/ops/setup#metrics"
+    assert "No metrics are connected" in search_incident_facts("what should I do?", unconnected).text
+    assert explain_inaction(replace(unconnected, live=CONNECTED)).remedy.startswith("Metrics are connected now.")
 
 
 def test_without_metrics_the_page_shows_the_cause_or_best_guess_that_the_messages_give(fixed):
-    bare, live = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()})), live_environment(DenyAll())
-    known = answers_view(escalated(bare, "diagnosis.made", NO_TELEMETRY, live))
+    bare, live = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()})), build_live_environment(DenyAll())
+    known = build_answers_view(escalated(bare, "diagnosis.made", NO_TELEMETRY, live))
     assert "could not confirm the cause" in known.obstacle.reason
     unsure = {"verdict": "inconclusive", "location": None, "headline": "", "title": "", "quotations": []}
     guessed = escalated(bare, "diagnosis.made", NO_TELEMETRY, live, diagnosis_made=lambda payload: payload | unsure)
-    assert answers_view(guessed).what == cause_summary(guessed.record, under_heading=True)
-    assert "Unconfirmed: accounts has run out of memory" in answers_view(guessed).what
-    assert "could not confirm the cause" in answers_view(guessed).obstacle.reason
-    written = postmortem(guessed.record.incident, guessed.record.events)
-    assert written.count(finding_statement(guessed.record.diagnosis)) == 2  # in the summary and under Root cause
+    assert build_answers_view(guessed).what == summarise_cause(guessed.record, under_heading=True)
+    assert "Unconfirmed: accounts has run out of memory" in build_answers_view(guessed).what
+    assert "could not confirm the cause" in build_answers_view(guessed).obstacle.reason
+    written = write_postmortem(guessed.record.incident, guessed.record.events)
+    assert written.count(describe_cause_or_lead(guessed.record.diagnosis)) == 2  # in the summary and under Root cause
 
 
 def test_the_postmortem_states_the_cause_in_the_words_of_the_messages(fixed):
-    assert f"**{cause_summary(fixed.record)}**" in postmortem(fixed.record.incident, fixed.record.events)
+    assert f"**{summarise_cause(fixed.record)}**" in write_postmortem(fixed.record.incident, fixed.record.events)
 
 
 def test_an_incident_that_was_fixed_has_no_obstacle(fixed):
-    assert obstacle(fixed) is None
-    assert search("Is the database ok?", fixed).text.startswith("No effect was seen on catalog-db and core-db.")
-    assert search("is accounts healthy", fixed).text.startswith(
+    assert explain_inaction(fixed) is None
+    assert search_incident_facts("Is the database ok?", fixed).text.startswith(
+        "No effect was seen on catalog-db and core-db."
+    )
+    assert search_incident_facts("is accounts healthy", fixed).text.startswith(
         "The root cause was probably in accounts: accounts has run out of memory. Evidence: the memory"
     )

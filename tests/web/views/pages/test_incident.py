@@ -8,9 +8,9 @@ from incident_commander.core.settings import RECORDINGS
 from incident_commander.core.telemetry import AlertTrace, Change, Window
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.page import tab_view
-from incident_commander.web.views.pages.incident.questions import search
-from incident_commander.web.views.pages.topology import topology_view
+from incident_commander.web.views.pages.incident.page import build_incident_tab
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.pages.topology import build_topology_view
 from tests.web.ui import story
 
 
@@ -23,7 +23,7 @@ def leak():
 
 
 def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
-    view, cause = tab_view(leak, "now", story.RULE), leak.record.diagnosis.cause
+    view, cause = build_incident_tab(leak, "now", story.RULE), leak.record.diagnosis.cause
     assert view.plots[0].title.startswith(f"{cause.service} memory")
     assert [mark.text for mark in view.plots[0].marks] == ["alert", "action"]
     assert view.plots[0].bands[0].name.startswith("usual ")
@@ -33,29 +33,31 @@ def test_the_first_plot_and_the_end_of_the_path_are_at_the_cause(leak):
 def test_the_alerts_signal_is_plotted_first_with_its_threshold(leak):
     trace = leak.snapshot.traces[0].updated({"metric": "Leak", "service": "orders", "unit": "percent"})
     snapshot = leak.snapshot.updated({"alert": AlertTrace(name="Leak", key="1", trace=trace, threshold=95)})
-    first, *others = tab_view(replace(leak, snapshot=snapshot), "now", story.RULE).plots
+    first, *others = build_incident_tab(replace(leak, snapshot=snapshot), "now", story.RULE).plots
     assert (first.title, first.bands[-1].name) == ("Alert Leak: orders", "threshold 95%")
     assert ([curve.tone for curve in first.curves], len(others)) == (["ours", "limit"], len(snapshot.traces))
 
 
 def test_services_that_call_each_other_are_drawn_once(leak):
     cause = leak.record.diagnosis.cause.service
-    assert [node.name for node in topology_view(leak.record, [(cause, "peer"), ("peer", cause)]).path] == [
+    assert [node.name for node in build_topology_view(leak.record, [(cause, "peer"), ("peer", cause)]).path] == [
         "peer",
         cause,
     ]
 
 
 def test_a_question_gets_the_evidence_or_is_told_that_there_is_none(leak):
-    assert search("Why?", leak).facts[0].text.startswith("Root cause: accounts has run out of memory")
-    assert search("is it raining", leak).facts == ()
+    assert search_incident_facts("Why?", leak).facts[0].text.startswith("Root cause: accounts has run out of memory")
+    assert search_incident_facts("is it raining", leak).facts == ()
 
 
 def test_no_deploy_is_only_said_of_a_time_that_was_read(leak):
-    assert search("did payments deploy today?", leak).text.startswith("This is not known")
+    assert search_incident_facts("did payments deploy today?", leak).text.startswith("This is not known")
     deploy = Change(at=story.at(5), service="payments", kind="deploy", reference="v42", summary="new client")
     read = {"window": Window(start=story.at(0), end=story.at(60)), "changes": (deploy,), "all_changes": True}
     data = replace(leak, snapshot=leak.snapshot.updated(read))
-    (fact,) = search("Did Payments deploy today?", data).facts
+    (fact,) = search_incident_facts("Did Payments deploy today?", data).facts
     assert (fact.text[:22], fact.href) == ("Deploy v42 of payments", "/ops/incidents/recording-leak?tab=evidence")
-    assert search("was checkout released?", data).text.startswith("No change to checkout was recorded from")
+    assert search_incident_facts("was checkout released?", data).text.startswith(
+        "No change to checkout was recorded from"
+    )

@@ -10,15 +10,15 @@ from hypothesis import strategies as st
 
 from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.store import Database
-from incident_commander.core.store.manual_changes import append
-from incident_commander.core.store.migrations import downgrade, migrate
-from incident_commander.core.store.repositories.incident_list import Filters, Moment, Responder
-from incident_commander.incidents.people.assignment import take
-from incident_commander.oncall.silenced import silenced_incidents
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.store.migrations import downgrade_schema, upgrade_schema
+from incident_commander.core.store.repositories.incident_list import Filters, ListedResponder, ListingMoment
+from incident_commander.incidents.people.assignment import record_acknowledgement
+from incident_commander.oncall.silenced import find_silenced_incidents
 from incident_commander.oncall.silences import IncidentSilenceAsked, silence_incident
-from incident_commander.web.views.pages.address import Address
-from incident_commander.web.views.pages.attention import newest_news
-from incident_commander.web.views.pages.incident_list import incident_list
+from incident_commander.web.views.pages.address import PageAddress
+from incident_commander.web.views.pages.attention import find_newest_announcement
+from incident_commander.web.views.pages.incident_list import build_incident_list
 from tests.core.store.databases import alert, incident
 from tests.web.ui import story
 
@@ -60,8 +60,10 @@ async def database(home):
 
 async def listed(database, query="", silences=()):
     async with database.read() as unit:
-        return await incident_list(
-            unit, Address.of("/ops", dict(parse_qsl(query))), Moment(NOW, await silenced_incidents(unit, silences))
+        return await build_incident_list(
+            unit,
+            PageAddress.of("/ops", dict(parse_qsl(query))),
+            ListingMoment(NOW, await find_silenced_incidents(unit, silences)),
         )
 
 
@@ -80,9 +82,9 @@ async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
 
 async def test_the_most_urgent_incident_and_a_responders_own_are_found(database):
     async with database.read() as unit:
-        found = await unit.incident_list.most_urgent(None, Moment(NOW))
-        own = await unit.incident_list.counts(Filters(responder=Responder(("ADA",), "ada")), Moment(NOW))
-        assert await unit.incident_list.most_urgent(("mail",), Moment(NOW)) is None
+        found = await unit.incident_list.most_urgent(None, ListingMoment(NOW))
+        own = await unit.incident_list.counts(Filters(responder=ListedResponder(("ADA",), "ada")), ListingMoment(NOW))
+        assert await unit.incident_list.most_urgent(("mail",), ListingMoment(NOW)) is None
     assert (found.incident.id, found.group) == ("bad", "needs_you")
     assert {name: total for name, total in own.items() if total} == {"needs_you": 1, "taken": 1}
 
@@ -121,7 +123,7 @@ async def test_an_acknowledged_outage_stands_above_milder_incidents(database):
     async with database.write() as unit:
         await unit.incidents.add(incident("noise", status="escalated", severity="medium"))
         await unit.incidents.add(incident("low-asks", status="awaiting_approval", severity="low"))
-    await take(database, "bad", "Grace Hopper", "Ada")
+    await record_acknowledgement(database, "bad", "Grace Hopper", "Ada")
     _, _, rows, sections = await listed(database)
     assert [row.id for row in rows[:5]] == ["low-asks", "asks", "bad", "hers", "noise"]
     assert [(each.label, each.total) for each in sections[:3]] == [
@@ -136,15 +138,15 @@ async def test_low_severity_is_not_announced_unless_it_asks(database):
     ):  # fmt: skip
         async with database.write() as unit:
             await unit.incidents.update((await unit.incidents.get("asks")).updated({"severity": "low"}))
-            await append(unit, name, kind, "ingest", {})
-            assert (await newest_news(unit, Moment(NOW))).href.endswith(name) == announced
+            await record_manual_change(unit, name, kind, "ingest", {})
+            assert (await find_newest_announcement(unit, ListingMoment(NOW))).href.endswith(name) == announced
 
 
 async def test_a_row_says_what_its_worst_alert_says_or_where_the_search_has_matched(database):
     annotations = {"summary": "No node is running", "description": "one two three four five six seven queue is full"}
     async with database.write() as unit:
         await unit.alerts.save(alert("down").updated({"severity": "critical", "annotations": annotations}), "bad")
-        await append(unit, "bad", "incident.noted", "Ada", {"text": "Ticket 4812"})
+        await record_manual_change(unit, "bad", "incident.noted", "Ada", {"text": "Ticket 4812"})
     for search, expected in {
         "mailer": ("", "No node is running"),
         "queue": ("HighErrorRate", "… five six seven queue is full"),
@@ -171,15 +173,15 @@ async def test_the_silence_of_an_incident_covers_all_its_services_until_it_gets_
 
 @given(st.dictionaries(st.sampled_from(["q", "status", "page", "service", "sort"]), st.text() | st.just("over")))
 def test_any_address_is_read_and_its_link_leads_to_the_same_list(query):
-    address = Address.of("/ops", query)
-    assert Address.of("/ops", dict(parse_qsl(address.href.partition("?")[2]))) == address
+    address = PageAddress.of("/ops", query)
+    assert PageAddress.of("/ops", dict(parse_qsl(address.href.partition("?")[2]))) == address
 
 
 async def test_incidents_of_the_earlier_schema_are_found_with_their_holders(database, home):
-    await take(database, "bad", "Grace", "Ada")
+    await record_acknowledgement(database, "bad", "Grace", "Ada")
     await database.close()
-    await asyncio.to_thread(downgrade, home.url, "0014")
-    await asyncio.to_thread(migrate, home.url)
+    await asyncio.to_thread(downgrade_schema, home.url, "0014")
+    await asyncio.to_thread(upgrade_schema, home.url)
     await database.open()
     (row,) = (await listed(database, "q=grace&service=mailer&severity=critical&environment=production"))[2]
     assert (row.id, row.state) == ("bad", "Acknowledged by Grace")
@@ -194,7 +196,9 @@ async def test_practice_incidents_are_a_group_of_their_own_and_ended_ones_leave_
     assert [(row.id, row.group) for row in rows if row.practice] == [("drill", "practice"), ("done", "practice")]
     assert groups == before
     async with database.read() as unit:
-        later = await incident_list(unit, Address("list"), Moment(NOW + timedelta(1)))
-        limited = await incident_list(unit, Address("list", within=incident("drill").services), Moment(NOW))
+        later = await build_incident_list(unit, PageAddress("list"), ListingMoment(NOW + timedelta(1)))
+        limited = await build_incident_list(
+            unit, PageAddress("list", within=incident("drill").services), ListingMoment(NOW)
+        )
     assert [row.id for row in later[2] if row.practice] == ["drill"]
     assert not any(row.practice for row in limited[2])

@@ -17,9 +17,9 @@ from incident_commander.demo.replay.recording import load_recording
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import NO_TELEMETRY
 from incident_commander.incidents.collecting.snapshots import _snapshot
-from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.questions import search
+from incident_commander.web.views.pages.incident.questions import search_incident_facts
 
 from .test_inaction import escalated
 
@@ -52,22 +52,24 @@ def inconclusive(**more):
 
 def test_rewordings_get_the_same_answer():
     data = awaiting_approval()
-    (what_to_do,) = {search(each, data).text for each in WHAT_TO_DO}
-    (database,) = {search(each, data).text for each in DATABASE}
+    (what_to_do,) = {search_incident_facts(each, data).text for each in WHAT_TO_DO}
+    (database,) = {search_incident_facts(each, data).text for each in DATABASE}
     assert what_to_do.startswith("Approve or deny: Grow the storage of core-db")
     assert database.startswith(f"The root cause is in core-db: {DISK_FULL}")
-    assert search("Does it have to do with a deploy?", data).text != what_to_do
+    assert search_incident_facts("Does it have to do with a deploy?", data).text != what_to_do
 
 
 def test_after_the_end_the_answers_say_what_was_done():
     data = recorded("storage_failure")
-    assert search("What should I do?", data).text.startswith("No action is needed. Done: Grow the storage of core-db")
-    assert search("Is core-db ok?", data).text.startswith(f"The root cause was in core-db: {DISK_FULL}")
-    assert search("Is it fixed?", data).text.startswith("Status: Resolved.")
+    assert search_incident_facts("What should I do?", data).text.startswith(
+        "No action is needed. Done: Grow the storage of core-db"
+    )
+    assert search_incident_facts("Is core-db ok?", data).text.startswith(f"The root cause was in core-db: {DISK_FULL}")
+    assert search_incident_facts("Is it fixed?", data).text.startswith("Status: Resolved.")
 
 
 def test_a_database_that_only_suffers_is_not_blamed():
-    answer = search("Is it the database?", recorded("database_cascade-3")).text
+    answer = search_incident_facts("Is it the database?", recorded("database_cascade-3")).text
     assert answer.startswith("These metrics of core-db were abnormal")
     assert re.search(r"In the model's unverified words.* built-in checks agree", answer)
     assert re.search(r"They found that [^.]*pool[^.]* is exhausted", answer)
@@ -84,7 +86,9 @@ def test_a_persons_correction_replaces_the_diagnosed_cause():
         "at": last.occurred_at.isoformat(),
     }
     events = (*data.record.events, last.updated({"kind": "cause.labelled", "payload": label}))
-    answer = search("Is the database ok?", replace(data, record=IncidentRecord(data.record.incident, events))).text
+    answer = search_incident_facts(
+        "Is the database ok?", replace(data, record=IncidentRecord(data.record.incident, events))
+    ).text
     assert answer.startswith("According to Ada, the root cause is in gateway.")
     assert "root cause was in core-db" not in answer
 
@@ -93,19 +97,23 @@ def test_a_likely_cause_is_not_stated_as_certain():
     data = escalated(
         recorded("storage_failure"), "diagnosis.made", diagnosis_made=lambda was: was | {"verdict": "likely"}
     )
-    assert search("Is core-db ok?", data).text.startswith(f"The root cause is probably in core-db: {DISK_FULL}")
+    assert search_incident_facts("Is core-db ok?", data).text.startswith(
+        f"The root cause is probably in core-db: {DISK_FULL}"
+    )
 
 
 def test_a_database_whose_metrics_were_not_read_is_not_called_unaffected():
     data = inconclusive()
     partly = replace(data, snapshot=data.snapshot.updated({"measured": ("core-db",)}))
-    assert search("Is the database ok?", partly).text.startswith(
+    assert search_incident_facts("Is the database ok?", partly).text.startswith(
         "No effect was seen on core-db. The investigation found no abnormal metric there. "
         "The state of catalog-db is not known."
     )
-    blind = inconclusive(reason=NO_TELEMETRY, live=live_environment(DenyAll()))
+    blind = inconclusive(reason=NO_TELEMETRY, live=build_live_environment(DenyAll()))
     blind = replace(blind, snapshot=blind.snapshot.updated({"traces": ()}))
-    assert search("Is the database ok?", blind).text.startswith("The state of catalog-db and core-db is not known.")
+    assert search_incident_facts("Is the database ok?", blind).text.startswith(
+        "The state of catalog-db and core-db is not known."
+    )
 
 
 def test_a_service_counts_as_measured_only_with_samples_since_the_alert():
@@ -135,7 +143,7 @@ def test_a_models_suggestion_is_labelled_and_does_not_become_the_cause(question)
     )
     done = ModelInvestigation(started_at=last.occurred_at, suggestions=(cause,), ended="It is finished.")
     finished = last.updated({"kind": "model.finished", "payload": done.model_dump(mode="json")})
-    answer = search(
+    answer = search_incident_facts(
         question,
         replace(
             data,

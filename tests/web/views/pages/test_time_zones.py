@@ -7,10 +7,10 @@ from zoneinfo import ZoneInfo
 import pytest
 from pydantic import BaseModel
 
-from incident_commander.core.base import utc_now
-from incident_commander.core.texts.reader_zone import reading_in
-from incident_commander.web.views.local_times import VERBATIM, with_local_times
-from incident_commander.web.views.pages.address import PATHS, RECORDING, TABS, Address
+from incident_commander.core.base import get_utc_now
+from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.web.views.local_times import VERBATIM, localise_view_times
+from incident_commander.web.views.pages.address import PATHS, RECORDING, TABS, PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.recording.folder import RecordingsFolder
 from tests.core.access.team import team_in
@@ -57,8 +57,8 @@ async def in_another_zone(read):
     """Return the texts of a view that name UTC, or that show a reader in India the same time as a reader in UTC."""
     views = {}
     for zone in (UTC, KOLKATA):
-        with reading_in(zone):
-            views[zone] = list(texts(with_local_times(await read(), utc_now())))
+        with use_reader_zone(zone):
+            views[zone] = list(texts(localise_view_times(await read(), get_utc_now())))
     in_utc = {(field, time) for field, text in views[UTC] for time in CLOCK.findall(text)}
     return {
         field: text[:300]
@@ -70,8 +70,8 @@ async def in_another_zone(read):
 async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_zone(team):
     pages = Pages(team.commander.operations, RecordingsFolder(REPOSITORY / "assets" / "scenarios"))
     incidents = (await team.incident("checkout"), f"{RECORDING}ddos_attack-1")
-    addresses = [Address("incident", name, tab) for name in incidents for tab in TABS["incident"]]
-    addresses += [Address(page, tab=tab) for page in PATHS for tab in TABS.get(page, ("",))]
+    addresses = [PageAddress("incident", name, tab) for name in incidents for tab in TABS["incident"]]
+    addresses += [PageAddress(page, tab=tab) for page in PATHS for tab in TABS.get(page, ("",))]
     found = await in_another_zone(pages.dashboard)
     for address in addresses:
         found |= await in_another_zone(lambda address=address: pages.page(address))
@@ -83,9 +83,13 @@ async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_ever
     await team.incident("checkout")
     documents = []
     for zone in (UTC, KOLKATA):
-        with reading_in(zone):
-            postmortem = (await pages.page(Address("incident", f"{RECORDING}ddos_attack-1", "postmortem"))).postmortem
-            report = with_local_times(await pages.page(Address("automation", tab="report")), utc_now()).executive
+        with use_reader_zone(zone):
+            postmortem = (
+                await pages.page(PageAddress("incident", f"{RECORDING}ddos_attack-1", "postmortem"))
+            ).postmortem
+            report = localise_view_times(
+                await pages.page(PageAddress("automation", tab="report")), get_utc_now()
+            ).executive
         documents.append((postmortem.source, postmortem.markdown, report.markdown))
     assert documents[0] == documents[1]
     assert "Time (IST)" in postmortem.html_after

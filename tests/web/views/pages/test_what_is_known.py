@@ -8,11 +8,11 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot
-from incident_commander.core.texts.diagnosis_texts import quotation_lines
-from incident_commander.incidents.postmortem import postmortem
+from incident_commander.core.texts.diagnosis_texts import format_quotation_lines
+from incident_commander.incidents.postmortem import write_postmortem
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.pages.incident.now import answers_view
-from incident_commander.web.views.pages.incident.page import tab_view
+from incident_commander.web.views.pages.incident.now import build_answers_view
+from incident_commander.web.views.pages.incident.page import build_incident_tab
 from tests.diagnosis.observations.test_walk import FAILING, POOL_FULL, found
 from tests.web.ui import story
 from tests.web.views.test_known_place import LOCATED, record_of
@@ -24,7 +24,9 @@ NEVER_REPORTED = Gap(signal="changes", reason="no changes have been reported", r
 
 
 def tab(name, diagnosis, **stored):
-    return tab_view(IncidentData("inc", record_of(diagnosis), (), Snapshot(**stored), "needs_you"), name, story.RULE)
+    return build_incident_tab(
+        IncidentData("inc", record_of(diagnosis), (), Snapshot(**stored), "needs_you"), name, story.RULE
+    )
 
 
 def trace_of(service):
@@ -78,11 +80,11 @@ def test_now_and_the_postmortem_begin_with_the_first_sign_of_the_problem():
     since = alerted - timedelta(minutes=6)
     record = record_of(LOCATED.updated({"location": LOCATED.location.updated({"since": since})}))
     record = IncidentRecord(record.incident.updated({"practice_run": None, "clock": "wall"}), record.events)
-    assert answers_view(IncidentData("inc", record, (), Snapshot(), "needs_you")).began == (
+    assert build_answers_view(IncidentData("inc", record, (), Snapshot(), "needs_you")).began == (
         f"{since:%d %b %H:%M} UTC, when the problem first showed in the telemetry. "
         f"The first alert began to fire at {alerted:%H:%M} UTC."
     )
-    assert f"first showed in the telemetry at {since:%H:%M:%S}" in postmortem(record.incident, record.events)
+    assert f"first showed in the telemetry at {since:%H:%M:%S}" in write_postmortem(record.incident, record.events)
 
 
 @pytest.mark.parametrize(
@@ -97,4 +99,4 @@ def test_now_and_the_postmortem_begin_with_the_first_sign_of_the_problem():
 def test_a_quotation_does_not_repeat_the_title(introduction, shown):
     quotation = f'{introduction}: "Rate exceeded"'
     stated = {"title": "AWS answers the requests of web with Throttling", "quotations": (quotation,)}
-    assert quotation_lines(CONFIRMED.updated(stated)) == (shown or quotation,)
+    assert format_quotation_lines(CONFIRMED.updated(stated)) == (shown or quotation,)

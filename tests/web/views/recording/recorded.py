@@ -5,12 +5,12 @@ from incident_commander.core.diagnosis.findings import Anomaly, Evidence
 from incident_commander.core.event import AgentRun, Event, EventKind, NewEvent, Update
 from incident_commander.core.fixes.ballot import VOTERS, Ballot, Judgement, SignedBallot, Voter
 from incident_commander.core.fixes.plan import Plan
-from incident_commander.core.store.chain import GENESIS, chained
+from incident_commander.core.store.chain import GENESIS, chain_event
 from incident_commander.core.telemetry import Gap
 from incident_commander.demo.replay.recording import MetricTrace, Producer, Recording
 from incident_commander.fixes.consensus.poll import Poll, Submission
-from incident_commander.fixes.consensus.rule import rule
-from incident_commander.fixes.consensus.tally import tally
+from incident_commander.fixes.consensus.rule import load_quorum_rule
+from incident_commander.fixes.consensus.tally import tally_ballots
 from tests.fixes.consensus.ballot_box import KEYS
 from tests.web.ui import recorded, story
 
@@ -91,7 +91,7 @@ def told(for_it: int = 4) -> tuple[tuple[EventKind, str, JsonObject, float], ...
         expires_at=story.at(600),
     )
     cast = [Submission(ballot.ballot.voter, ballot, story.at(95)) for ballot in ballots]
-    outcome = tally(poll, cast, rule(), KEYS.public_keys, story.at(96))
+    outcome = tally_ballots(poll, cast, load_quorum_rule(), KEYS.public_keys, story.at(96))
     alert = story.alert()
     grouped: JsonObject = {
         "name": alert.name,
@@ -149,7 +149,7 @@ def recording(for_it: int = 4) -> Recording:
             occurred_at=story.at(seconds),
             payload=payload,
         )
-        events.append(chained(new, place, story.at(seconds), events[-1].hash if events else GENESIS)[0])
+        events.append(chain_event(new, place, story.at(seconds), events[-1].hash if events else GENESIS)[0])
     method = Producer(actor="detection", what="Compares each metric with its past.", provenance=story.SIMULATED)
     base = recorded.recording()
     ledger = base.report.ledger.model_copy(update={"events": len(events)})

@@ -10,14 +10,14 @@ import pytest
 
 from incident_commander.core.incident import STAGES
 from incident_commander.demo.replay.recording import Recording, write_recording
-from incident_commander.web.views.progress import Progress
-from incident_commander.web.views.recording.demo_runs import AT_ONCE, DemoRuns, RunFailed, TooManyRuns
+from incident_commander.web.views.progress import ProgressReport
+from incident_commander.web.views.recording.demo_runs import MAX_CONCURRENT_RUNS, DemoRuns, RunFailed, TooManyQueuedRuns
 from tests.real_run import SCENARIO, SEED, RealRun
 from tests.running import wait_until
 
 from .other_program import DIES, FORGETS, HANGS, IS_KILLED, TRUNCATES, WAITS, WELL
 
-Seen = list[Progress | Recording]
+Seen = list[ProgressReport | Recording]
 
 
 @pytest.fixture
@@ -136,14 +136,18 @@ async def test_two_viewers_have_a_run_each_and_the_third_comes_next(program: tup
     await until(lambda: all(seen), "two to be under way and one to wait")
     last = asyncio.create_task(watch(runs, WELL))
     await asyncio.sleep(0)
-    with pytest.raises(TooManyRuns, match="2 runs are already waiting; try again in a minute"):
+    with pytest.raises(TooManyQueuedRuns, match="2 runs are already waiting; try again in a minute"):
         await watch(runs, WELL)
-    assert len(list((folder / "runs").iterdir())) == AT_ONCE
-    assert [[each.queued_behind for each in ones if isinstance(each, Progress)] for ones in seen] == [[0], [0], [1]]
+    assert len(list((folder / "runs").iterdir())) == MAX_CONCURRENT_RUNS
+    assert [[each.queued_behind for each in ones if isinstance(each, ProgressReport)] for ones in seen] == [
+        [0],
+        [0],
+        [1],
+    ]
     (folder / "go").touch()
     async with asyncio.timeout(180):
         *_, (waited, *_) = [await each for each in (*viewers, last)]
-    assert isinstance(waited, Progress)
+    assert isinstance(waited, ProgressReport)
     assert waited.queued_behind == 2
     assert all(isinstance(ones[-1], Recording) for ones in seen)
 
@@ -160,7 +164,7 @@ async def test_a_viewer_who_goes_gives_up_a_place_in_the_line(program: tuple[str
     await asyncio.gather(first, second, return_exceptions=True)
     async with asyncio.timeout(180):
         await third
-    assert [each.queued_behind for each in seen if isinstance(each, Progress)][:1] == [2]
+    assert [each.queued_behind for each in seen if isinstance(each, ProgressReport)][:1] == [2]
     assert isinstance(seen[-1], Recording)
 
 

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from incident_commander.web.views.recording.evidence import NoSuchClaim, evidence_view
-from incident_commander.web.views.recording.reasoning import reasoning_view
+from incident_commander.web.views.recording.evidence import NoSuchClaim, build_evidence_view
+from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from tests.web.ui import story
 from tests.web.ui.recorded import recording as quiet_recording
 from tests.web.views.recording import recorded
@@ -16,15 +16,15 @@ RECORDING = recorded.recording()
 
 
 def test_every_claim_that_is_shown_can_be_opened() -> None:
-    claims = [claim for step in reasoning_view(RECORDING).steps for claim in (*step.claims, *step.more)]
+    claims = [claim for step in build_reasoning_view(RECORDING).steps for claim in (*step.claims, *step.more)]
     kinds = {claim.id.partition(".")[0] for claim in claims}
     assert kinds == {"alert", "anomaly", "hypothesis", "prediction", "plan", "ballot", "check"}
     for claim in claims:
-        assert evidence_view(RECORDING, claim.id).producer.what
+        assert build_evidence_view(RECORDING, claim.id).producer.what
 
 
 def test_a_cause_opens_to_what_speaks_for_and_against_it_with_weights_and_their_sum() -> None:
-    view = evidence_view(RECORDING, "hypothesis.1")
+    view = build_evidence_view(RECORDING, "hypothesis.1")
     assert [(row.what, row.weight_text) for row in view.pro] == [("pool rose to 100%", "+1.20")]
     assert [(row.what, row.weight_text) for row in view.contra] == [("CPU stayed at 38%", "-0.30")]
     assert view.balance == "+0.90 (+1.20 for, -0.30 against)"
@@ -33,7 +33,7 @@ def test_a_cause_opens_to_what_speaks_for_and_against_it_with_weights_and_their_
 
 
 def test_an_anomaly_opens_to_its_metric_with_its_usual_value_and_its_onset() -> None:
-    view = evidence_view(RECORDING, "anomaly.0")
+    view = build_evidence_view(RECORDING, "anomaly.0")
     assert view.trace is not None
     assert (view.trace.level, view.trace.level_name, view.trace.unit) == (40.0, "usual value", "percent")
     onset, alert = view.trace.marks
@@ -46,11 +46,11 @@ def test_an_anomaly_opens_to_its_metric_with_its_usual_value_and_its_onset() -> 
 
 
 def test_a_metric_that_was_not_kept_is_not_drawn() -> None:
-    assert evidence_view(RECORDING, "prediction.0").trace is None
+    assert build_evidence_view(RECORDING, "prediction.0").trace is None
 
 
 def test_a_ballot_opens_to_the_observations_that_it_names_and_says_which_have_no_words() -> None:
-    view = evidence_view(RECORDING, "ballot.detection")
+    view = build_evidence_view(RECORDING, "ballot.detection")
     assert [row.what for row in view.pro] == [recorded.SEEN.what]
     assert [row.what for row in view.contra] == [recorded.LOGGED.what]
     assert view.pro[0].reference == recorded.SEEN.reference()[:12]
@@ -59,12 +59,12 @@ def test_a_ballot_opens_to_the_observations_that_it_names_and_says_which_have_no
 
 
 def test_what_an_alert_says_is_passed_on_as_text() -> None:
-    facts = {fact.name: fact.text for fact in evidence_view(RECORDING, "alert.0").facts}
+    facts = {fact.name: fact.text for fact in build_evidence_view(RECORDING, "alert.0").facts}
     assert facts["Summary"] == story.HOSTILE
 
 
 def test_who_produced_it_is_said_to_be_unknown_where_the_recording_does_not_say() -> None:
-    assert "does not say" in evidence_view(RECORDING, "hypothesis.1").producer.what
+    assert "does not say" in build_evidence_view(RECORDING, "hypothesis.1").producer.what
 
 
 @pytest.mark.parametrize(
@@ -73,17 +73,17 @@ def test_who_produced_it_is_said_to_be_unknown_where_the_recording_does_not_say(
 )
 def test_a_claim_that_was_not_made_is_refused(claim: str) -> None:
     with pytest.raises(NoSuchClaim, match="no claim"):
-        evidence_view(RECORDING, claim)
+        build_evidence_view(RECORDING, claim)
 
 
 @given(st.text(max_size=60))
 def test_any_text_for_a_claim_is_shown_or_refused(claim: str) -> None:
     with contextlib.suppress(NoSuchClaim):
-        assert evidence_view(RECORDING, claim).producer.what
+        assert build_evidence_view(RECORDING, claim).producer.what
 
 
 def test_a_run_without_an_alert_makes_no_claims() -> None:
     quiet = quiet_recording(alarm=False)
-    assert reasoning_view(quiet).steps == ()
+    assert build_reasoning_view(quiet).steps == ()
     with pytest.raises(NoSuchClaim):
-        evidence_view(quiet, "alert.0")
+        build_evidence_view(quiet, "alert.0")

@@ -4,11 +4,11 @@ import pytest
 
 from incident_commander.core.fixes.plan import CheckOutcome
 from incident_commander.core.llm.requests import AiAnswers
-from incident_commander.web.views.recording.confidence import confidence_view
-from incident_commander.web.views.recording.contributions import contributions_view
+from incident_commander.web.views.recording.confidence import build_confidence_view
+from incident_commander.web.views.recording.contributions import build_contributions_view
 from incident_commander.web.views.recording.folder import RecordingsFolder
-from incident_commander.web.views.recording.picture.view import picture_view
-from incident_commander.web.views.recording.reasoning import reasoning_view
+from incident_commander.web.views.recording.picture.view import build_picture_view
+from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from tests.web.ui import story
 from tests.web.ui.recorded import FILES, kept, recording
 from tests.web.views.recording import recorded
@@ -27,12 +27,12 @@ def nodes_of(view):
 
 
 def parts_in(recording):
-    return {each.service: (each.origin_text, each.text) for each in contributions_view(recording).services}
+    return {each.service: (each.origin_text, each.text) for each in build_contributions_view(recording).services}
 
 
 async def test_the_first_recording_has_a_models_investigation_and_a_verified_fix():
     name = await RecordingsFolder(FILES[0].parent).default_name()
-    view = picture_view(shipped(name))
+    view = build_picture_view(shipped(name))
     assert name == LEAKING_DEPLOYMENT
     assert view.model.title == "“Accounts deploy leaks database connections, exhausting its pool”"
     assert "the same cause and fix as the agents" in view.model.notes[0]
@@ -43,7 +43,7 @@ async def test_the_first_recording_has_a_models_investigation_and_a_verified_fix
 
 @pytest.mark.parametrize("name", [file.stem for file in FILES])
 def test_every_node_is_connected_and_every_line_has_the_sign_of_its_recorded_weight(name):
-    view, diagnosis = picture_view(shipped(name)), shipped(name).record.diagnosis
+    view, diagnosis = build_picture_view(shipped(name)), shipped(name).record.diagnosis
     nodes = nodes_of(view)
     ends = {end for line in view.lines for end in (line.source, line.target)}
     assert ends | {"model"} == set(nodes) | {"model"}
@@ -57,25 +57,25 @@ def test_every_node_is_connected_and_every_line_has_the_sign_of_its_recorded_wei
 
 def test_a_cause_that_a_deployment_caused_does_not_compete_with_a_bad_deployment():
     run = shipped(LEAKING_DEPLOYMENT)
-    view, confidence = picture_view(run), confidence_view(run)
+    view, confidence = build_picture_view(run), build_confidence_view(run)
     deployment = run.record.chosen.action.arguments["reference"]
     assert " ".join((view.causes[0].title, *view.causes[0].notes)).count(deployment) == 1
     assert deployment in view.fix.title
     assert [each.title for each in view.causes[1:]] == ["A bug in gateway", "A bug in storefront"]
     assert confidence.hypotheses[1].text == "A different fault in accounts from the same change"
-    for shown in (view, confidence, reasoning_view(run)):
+    for shown in (view, confidence, build_reasoning_view(run)):
         assert "bad deployment" not in shown.model_dump_json().lower()
 
 
 def test_votes_show_agreement_without_percentages():
     run = shipped("memory_leak-6")
-    (vote,) = (step for step in reasoning_view(run).steps if step.name == "deliberate")
+    (vote,) = (step for step in build_reasoning_view(run).steps if step.name == "deliberate")
     assert [each.figure for each in vote.claims] == [""] * 5
-    assert [each.what for each in confidence_view(run).agents if "vot" in each.what] == []
+    assert [each.what for each in build_confidence_view(run).agents if "vot" in each.what] == []
 
 
 def test_an_inconclusive_run_without_a_quorum_has_no_root_cause_and_no_fix():
-    view = picture_view(shipped("ddos_attack-1"))
+    view = build_picture_view(shipped("ddos_attack-1"))
     assert view.inconclusive.title == "No cause was found"
     assert {(each.label, each.tone) for each in view.causes} == {("", "")}
     assert [line.source for line in view.lines if line.target == "vote"] == ["inconclusive"]
@@ -84,7 +84,7 @@ def test_an_inconclusive_run_without_a_quorum_has_no_root_cause_and_no_fix():
 
 
 def test_a_plan_that_was_chosen_but_did_not_run_says_why():
-    view = picture_view(shipped("ddos_attack-3"))
+    view = build_picture_view(shipped("ddos_attack-3"))
     assert view.fix.label == "Not applied"
     assert view.result.notes[0] == "No action was taken, because the root cause is uncertain."
 
@@ -98,14 +98,14 @@ def test_a_fix_that_failed_its_checks_is_shown_as_undone():
     )
     run = recorded.recording()
     escalated = run.incident.updated({"status": "escalated"})
-    view = picture_view(run.model_copy(update={"events": story.events(*told), "incident": escalated}))
+    view = build_picture_view(run.model_copy(update={"events": story.events(*told), "incident": escalated}))
     assert (view.fix.label, view.fix.tone) == ("Applied, then undone", "warn")
     assert (view.result.label, view.result.title) == ("Handed to a person", "0 of 2 checks passed")
 
 
 def test_a_run_without_an_alert_has_no_nodes_and_used_no_service():
     silent = recording(alarm=False)
-    assert nodes_of(picture_view(silent)) == {}
+    assert nodes_of(build_picture_view(silent)) == {}
     assert {origin for origin, _ in parts_in(silent).values()} == {"Not used"}
 
 
@@ -114,7 +114,7 @@ def test_a_stand_in_is_emulated_and_the_recorded_model_is_not_credited_to_claude
     assert parts.pop("Strands") == ("Local", "Ran the model's investigation")
     assert parts["Claude"] == ("Emulated", "Asked to draft updates")
     assert {origin for origin, _ in parts.values()} == {"Emulated"}
-    assert "not AWS, and contributed nothing" in contributions_view(shipped(LEAKING_DEPLOYMENT)).note
+    assert "not AWS, and contributed nothing" in build_contributions_view(shipped(LEAKING_DEPLOYMENT)).note
 
 
 def test_only_an_answer_from_aws_counts_as_recorded():
@@ -133,4 +133,4 @@ def test_only_an_answer_from_aws_counts_as_recorded():
 )
 def test_an_investigation_through_bedrock_is_shown_only_if_aws_answered(source, model, claude):
     run = investigated(answered(source, service="Strands", task="investigate", model="eu.anthropic.claude-sonnet"))
-    assert (picture_view(run).model.label, parts_in(run)["Claude"][0]) == (model, claude)
+    assert (build_picture_view(run).model.label, parts_in(run)["Claude"][0]) == (model, claude)

@@ -2,21 +2,21 @@
 
 import pytest
 
-from incident_commander.core.llm.investigation import Conclusion, ModelFix, ModelInvestigation, Step
+from incident_commander.core.llm.investigation import Conclusion, ConversationStep, ModelFix, ModelInvestigation
 from incident_commander.core.llm.requests import AiAnswers, Draft
 from incident_commander.core.provenance import Provenance
-from incident_commander.demo.replay.stand_ins import without_stand_ins
-from incident_commander.web.views.incident.insights import insights_view
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.demo.replay.stand_ins import remove_stand_in_data
+from incident_commander.web.views.incident.insights import build_insights_view
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.recording.analytics import analytics_view
-from incident_commander.web.views.recording.communication import communication_view
-from incident_commander.web.views.recording.confidence import confidence_view
-from incident_commander.web.views.recording.decisions import decisions_view
-from incident_commander.web.views.recording.picture.view import picture_view
-from incident_commander.web.views.recording.reasoning import reasoning_view
-from incident_commander.web.views.recording.services import services_view
-from incident_commander.web.views.recording.summary import head_view
+from incident_commander.web.views.recording.analytics import build_analytics_view
+from incident_commander.web.views.recording.communication import build_communication_view
+from incident_commander.web.views.recording.confidence import build_confidence_view
+from incident_commander.web.views.recording.decisions import build_decisions_view
+from incident_commander.web.views.recording.picture.view import build_picture_view
+from incident_commander.web.views.recording.reasoning import build_reasoning_view
+from incident_commander.web.views.recording.services import build_ai_services_view
+from incident_commander.web.views.recording.summary import build_recording_header
 from tests.web.api.used import called
 from tests.web.ui import story
 from tests.web.ui.recorded import FILES, kept, recording
@@ -35,7 +35,10 @@ def answered(source, **fields):
 def investigated(usage, **result):
     begun = ModelInvestigation(started_at=story.at(70))
     conclusion = Conclusion(outcome="nothing_wrong", confidence="high", explanation=SAID)
-    steps = (Step(kind="call", title="The model was called", usage=(usage,)), Step(kind="answer", title=SAID))
+    steps = (
+        ConversationStep(kind="call", title="The model was called", usage=(usage,)),
+        ConversationStep(kind="answer", title=SAID),
+    )
     finished = begun.updated({"conclusion": conclusion, "ended": "Done.", **result})
     return with_events(
         ("model.started", "diagnosis", story.json(begun), 400),
@@ -48,12 +51,19 @@ def investigated(usage, **result):
 def test_no_view_of_a_shipped_recording_has_a_stand_ins_words_or_identifiers(name):
     shipped = kept(name)
     record = IncidentData.of_recording(name, shipped).record
-    tabs = (analytics_view, communication_view, confidence_view, decisions_view, reasoning_view, services_view)
+    tabs = (
+        build_analytics_view,
+        build_communication_view,
+        build_confidence_view,
+        build_decisions_view,
+        build_reasoning_view,
+        build_ai_services_view,
+    )
     views = (
-        head_view(name, shipped),
-        picture_view(shipped),
-        insights_view(record, None),
-        *timeline_rows(record),
+        build_recording_header(name, shipped),
+        build_picture_view(shipped),
+        build_insights_view(record, None),
+        *build_timeline_rows(record),
         *record.events,
     )
     shown = "".join(each.model_dump_json() for each in (*views, *(tab(shipped) for tab in tabs)))
@@ -65,7 +75,7 @@ def test_no_view_of_a_shipped_recording_has_a_stand_ins_words_or_identifiers(nam
 
 def test_a_call_to_a_stand_in_shows_the_service_its_purpose_and_the_request():
     shipped = kept("storage_failure-1.json")
-    view = services_view(shipped)
+    view = build_ai_services_view(shipped)
     assert {each.service for each in view.requests} == {
         "Claude", "Nova", "Titan embeddings", "Knowledge Bases", "Guardrails", "Q Business", "Agent memory",
     }  # fmt: skip
@@ -74,20 +84,20 @@ def test_a_call_to_a_stand_in_shows_the_service_its_purpose_and_the_request():
     assert (view.answers, view.has_guardrail) == ((), False)
     assert {(each.stand_in, each.latency, each.tokens, each.cost) for each in view.calls} == {(True, "", "", "")}
     assert "$" not in view.totals
-    assert head_view("one", shipped).answered == "Requests for 7 AWS services, with no real answers"
+    assert build_recording_header("one", shipped).answered == "Requests for 7 AWS services, with no real answers"
 
 
 def test_a_fix_that_a_stand_in_chose_is_left_out():
     fix = ModelFix(plan=story.RAISE_POOL, reason=SAID)
     recorded = investigated(answered("loopback", service="Strands", task="investigate"), fix=fix)
-    (shown,) = without_stand_ins(recorded.record).model_investigations
+    (shown,) = remove_stand_in_data(recorded.record).model_investigations
     assert shown.fix is None
 
 
 def test_an_answer_from_aws_is_shown():
     usage = answered("AWS bedrock-runtime", service="Claude", task="draft", request_id="r-1")
     answers = AiAnswers(draft=Draft(text=SAID), usage=(usage,))
-    view = services_view(with_events(("counsel.given", "response", story.json(answers), 400)))
+    view = build_ai_services_view(with_events(("counsel.given", "response", story.json(answers), 400)))
     assert ([each.text for each in view.answers], view.calls[0].request, view.requests) == ([SAID], "r-1", ())
 
 
@@ -103,8 +113,10 @@ def test_an_investigation_by_a_stand_in_has_no_answer():
 )
 def test_an_investigation_through_an_endpoint_is_labelled_with_the_endpoints_kind(host, source, is_timed):
     recorded = investigated(answered(host, service="OpenAI-compatible", task="investigate"))
-    view = services_view(recorded)
+    view = build_ai_services_view(recorded)
     assert (view.traces[0].kind, view.traces[0].source, bool(view.calls[0].latency)) == ("recorded", source, is_timed)
     assert SAID in view.traces[0].model_dump_json()
     assert "through an OpenAI-compatible endpoint" in view.investigated_by
-    assert head_view("one", recorded).answered == "Investigation recorded from an OpenAI-compatible endpoint"
+    assert (
+        build_recording_header("one", recorded).answered == "Investigation recorded from an OpenAI-compatible endpoint"
+    )

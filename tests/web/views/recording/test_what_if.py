@@ -2,16 +2,16 @@
 
 import pytest
 
-from incident_commander.demo.replay.counterfactuals import Question, answer, subject_of
+from incident_commander.demo.replay.counterfactuals import WhatIfQuestion, answer, subject_of
 from incident_commander.demo.replay.what_if import WhatIf
-from incident_commander.fixes.consensus.rule import rule
+from incident_commander.fixes.consensus.rule import load_quorum_rule
 from incident_commander.web.views.recording.what_if import (
     WhatIfView,
-    as_recorded,
+    build_recorded_vote,
+    build_tried_variant_row,
+    build_what_if_view,
     supposed_rule,
     threshold_text,
-    tried_row,
-    what_if_view,
 )
 from tests.web.ui import recorded
 from tests.web.ui.recorded import kept
@@ -21,8 +21,8 @@ RECORDING = kept("memory_leak-3.json")
 
 def seen(suppose: WhatIf) -> WhatIfView:
     """What is shown of a supposition."""
-    question = Question(suppose=suppose)
-    return what_if_view(RECORDING, question, answer(subject_of(RECORDING), question))
+    question = WhatIfQuestion(suppose=suppose)
+    return build_what_if_view(RECORDING, question, answer(subject_of(RECORDING), question))
 
 
 def test_what_is_the_same_and_what_is_other_is_told_fact_by_fact() -> None:
@@ -80,16 +80,16 @@ def test_what_a_threshold_bears_is_said(required: int, bears: int, said: str) ->
 
 def test_the_installed_threshold_needs_no_words() -> None:
     assert seen(WhatIf(absent=("detection",))).threshold == ""
-    assert supposed_rule(rule().required) == rule()
+    assert supposed_rule(load_quorum_rule().required) == load_quorum_rule()
 
 
 def test_a_row_of_a_search_says_what_is_decided_then() -> None:
-    (found,) = answer(subject_of(RECORDING), Question(suppose=WhatIf(absent=("resolution",)))).supposed
-    row = tried_row(found)
+    (found,) = answer(subject_of(RECORDING), WhatIfQuestion(suppose=WhatIf(absent=("resolution",)))).supposed
+    row = build_tried_variant_row(found)
     assert (row.title, row.decision, row.flips) == ("without resolution", "Restart accounts", False)
 
 
 def test_the_recorded_vote_is_shown_as_recorded_and_a_missing_one_is_said_to_be_missing() -> None:
-    shown = as_recorded(RECORDING)
+    shown = build_recorded_vote(RECORDING)
     assert (shown.decision, shown.missing, len(shown.rounds)) == ("Restart accounts", "", 1)
-    assert as_recorded(recorded.recording(alarm=False)).missing.startswith("There was no alert in this run")
+    assert build_recorded_vote(recorded.recording(alarm=False)).missing.startswith("There was no alert in this run")

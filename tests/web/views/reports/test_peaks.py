@@ -7,12 +7,12 @@ import pytest
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.views.charts import ChartView
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.reports.figure import Figure, figure_of
-from incident_commander.web.views.reports.peaks import with_plotted_peak
-from incident_commander.web.views.reports.postmortems import postmortem_of
+from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
+from incident_commander.web.views.reports.peaks import apply_plotted_peak
+from incident_commander.web.views.reports.postmortems import load_postmortem
 from tests.web.ui.recorded import FILES
 
-FIGURE = Figure(title="A plot", metric="Error ratio of shop", chart=ChartView(lowest="0.1%", highest="33.3%"))
+FIGURE = PostmortemFigure(title="A plot", metric="Error ratio of shop", chart=ChartView(lowest="0.1%", highest="33.3%"))
 ROSE = "began to rise at 09:31:20 UTC, from 1% to"
 
 
@@ -31,7 +31,7 @@ ROSE = "began to rise at 09:31:20 UTC, from 1% to"
     ],
 )
 def test_only_the_plotted_metric_has_a_peak_and_it_is_that_of_the_plot(written, shown):
-    assert with_plotted_peak(written, FIGURE) == shown
+    assert apply_plotted_peak(written, FIGURE) == shown
 
 
 def test_every_peak_in_the_postmortem_of_a_recording_is_the_highest_plotted_value():
@@ -41,8 +41,8 @@ def test_every_peak_in_the_postmortem_of_a_recording_is_the_highest_plotted_valu
         if recording.record is None:
             continue
         data = IncidentData.of_recording(file.stem, recording)
-        figure = figure_of(data.record, data.snapshot)
-        markdown = postmortem_of(data.record, "internal", None, figure=figure).markdown
+        figure = build_postmortem_figure(data.record, data.snapshot)
+        markdown = load_postmortem(data.record, "internal", None, figure=figure).markdown
         for peak in re.findall(r"a peak of (.+?)[.,](?:\s|$)", markdown):
             assert f"highest {peak}," in figure.chart.summary
             assert f"peak of {peak}" in figure.title

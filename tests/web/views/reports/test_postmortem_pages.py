@@ -12,12 +12,12 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, Snapshot, Window
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.incidents.event_text import event_text
-from incident_commander.incidents.postmortem import postmortem
-from incident_commander.web.views.incident.timeline import timeline_rows
+from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.web.views.incident.timeline import build_timeline_rows
 from incident_commander.web.views.pages.incident.data import IncidentData
-from incident_commander.web.views.reports.figure import MOST_LANES, figure_of
-from incident_commander.web.views.reports.pdf import markdown_as_pdf
+from incident_commander.web.views.reports.figure import MAX_LANES, build_postmortem_figure
+from incident_commander.web.views.reports.pdf import convert_markdown_to_pdf
 from tests.fixes.agents.shop import NOW, SEARCH, causes, incident
 from tests.fixes.agents.test_reports import Ledger
 
@@ -60,7 +60,9 @@ def outage(alerts: int, rounds: int, notes: int, diagnosis: Diagnosis = UNKNOWN)
 
 
 def pages(record: IncidentRecord, snapshot: Snapshot) -> list[str]:
-    pdf = markdown_as_pdf(postmortem(record.incident, record.events), figure_of(record, snapshot))
+    pdf = convert_markdown_to_pdf(
+        write_postmortem(record.incident, record.events), build_postmortem_figure(record, snapshot)
+    )
     return [" ".join(page.split()) for page in text_of(pdf).split("\f")[:-1]]
 
 
@@ -74,9 +76,9 @@ def test_an_outage_of_200_alerts_without_telemetry_fits_on_two_pages() -> None:
         assert part in told
     for part in ("unknown", "unidentified", "6%", "$", "quorum", "ballot"):
         assert part not in told
-    figure = figure_of(record, Snapshot())
+    figure = build_postmortem_figure(record, Snapshot())
     assert figure is not None
-    assert (len(figure.lanes), figure.lanes[-1].name, figure.chart.curves) == (MOST_LANES, "Other alerts (158)", ())
+    assert (len(figure.lanes), figure.lanes[-1].name, figure.chart.curves) == (MAX_LANES, "Other alerts (158)", ())
 
 
 @pytest.mark.usefixtures("external_programs")
@@ -112,12 +114,12 @@ def test_a_real_incident_has_a_cost_only_with_measured_impact_and_configured_pri
     )
     ledger = Ledger()
     ledger.write("impact.assessed", assessed.model_dump(mode="json"))
-    assert ("$120" in postmortem(record.incident, (*record.events, *ledger.events))) == has_cost
+    assert ("$120" in write_postmortem(record.incident, (*record.events, *ledger.events))) == has_cost
 
 
 def test_the_timeline_shows_a_run_of_alerts_and_unchanged_rounds_as_one_row_each() -> None:
     record = outage(alerts=50, rounds=8, notes=1)
-    rows = timeline_rows(record)
+    rows = build_timeline_rows(record)
     assert [row.title for row in reversed(rows) if row.tone != "quiet"] == [
         "Incident opened",
         "50 alerts added, starting at 10:00:02",
@@ -133,7 +135,7 @@ def test_the_timeline_shows_a_run_of_alerts_and_unchanged_rounds_as_one_row_each
 
 
 def test_a_storm_does_not_push_the_first_events_off_the_timeline() -> None:
-    rows = timeline_rows(outage(alerts=2000, rounds=80, notes=0))
+    rows = build_timeline_rows(outage(alerts=2000, rounds=80, notes=0))
     assert (rows[-1].title, rows[-2].title) == ("Incident opened", "2,000 alerts added, starting at 10:00:02")
     assert len(rows) < 210
 
@@ -142,12 +144,12 @@ def test_a_round_with_another_result_is_not_collapsed() -> None:
     found = outage(1, 2, 0, causes((SEARCH, "overload", 0.9))).of_kind("diagnosis.made")[-1]
     record = outage(1, 2, 0)
     events = tuple(found if each.sequence == found.sequence else each for each in record.events)
-    shown = [row.title for row in timeline_rows(IncidentRecord(record.incident, events)) if row.tone != "quiet"]
+    shown = [row.title for row in build_timeline_rows(IncidentRecord(record.incident, events)) if row.tone != "quiet"]
     assert "Root cause likely: search is overloaded (90%)" in shown
 
 
 def test_events_of_released_versions_are_read_in_the_words_of_today() -> None:
-    lines = [event_text(event).line for event in outage(1, 1, 0).events]
+    lines = [describe_ledger_event(event).line for event in outage(1, 1, 0).events]
     assert lines[1].endswith("Same service 'search'. This alert started at the same time as TargetDown")
     assert "No agreement on a plan. No agent had data to vote" in lines
     assert "Escalated to a responder. No agent voted for a plan" in lines

@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 from typer.testing import CliRunner
 
 from incident_commander.core.settings import BadSettings
-from incident_commander.core.store.manual_changes import append
-from incident_commander.server.cli import command_line
+from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.server.cli import build_command_line
 from incident_commander.server.operating import retention
 from incident_commander.web.api.reports import status_page
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.reports import public_incident
 from incident_commander.web.views.reports.status.file import load_status_file
@@ -77,7 +77,7 @@ async def test_a_visitor_sees_the_state_but_nothing_internal(team):
     await do(team, incident, "notes", text="Secret note")
     async with team.commander.database.write() as unit:
         found = causes(("secret-db", "disk_full", 0.9)).model_dump(mode="json")
-        await append(unit, incident, "diagnosis.made", "Secret Person", found)
+        await record_manual_change(unit, incident, "diagnosis.made", "Secret Person", found)
     draft = (await postmortem(team, incident, audience="public", version=0)).text
     assert "The likely cause was one of our systems running out of storage." in draft
     await do(team, incident, "postmortem/public", markdown=draft)
@@ -152,7 +152,7 @@ async def test_the_time_of_archived_incidents_is_not_counted_as_free_of_incident
         "/api/alerts/alertmanager", json=webhook(labels | {"severity": "critical"}, status="resolved")
     )
     settings, database, before = team.commander.settings, team.commander.database, datetime.now(UTC)
-    assert await retention.archive(settings, database, before)
+    assert await retention.archive_incidents(settings, database, before)
     async with database.read() as unit:
         status = await read_status(unit, load_status_file(settings.status_file), before)
     assert (status.incidents, status.components[0].share_without_incident) == ((), None)
@@ -199,7 +199,7 @@ async def test_every_version_can_be_read_again_and_a_withdrawn_one_is_not_public
     assert (await postmortem(team, incident, audience="public", version=1)).text == "# One"
     assert (await postmortem(team, incident, audience="public", version=4)).status_code == 409
     assert (await postmortem(team, incident, version=1)).status_code == 409
-    address = Address.of(f"/ops/incidents/{incident}", {"tab": "postmortem", "audience": "public", "version": "2"})
+    address = PageAddress.of(f"/ops/incidents/{incident}", {"tab": "postmortem", "audience": "public", "version": "2"})
     tab = (await Pages(team.commander.operations, None).page(address)).postmortem
     assert (tab.source, tab.number, tab.revision) == ("# Two", 2, 3)
 
@@ -207,7 +207,9 @@ async def test_every_version_can_be_read_again_and_a_withdrawn_one_is_not_public
 @pytest.mark.usefixtures("processes")
 async def test_the_commands_write_what_the_server_serves(team, tmp_path, monkeypatch):
     async def report(*arguments):
-        return await asyncio.to_thread(CliRunner().invoke, command_line(["report"]), ["report", *map(str, arguments)])
+        return await asyncio.to_thread(
+            CliRunner().invoke, build_command_line(["report"]), ["report", *map(str, arguments)]
+        )
 
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path))
     monkeypatch.setenv("IC_STATUS_FILE", str(tmp_path / "status.toml"))

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from alembic import op
 from incident_commander.core.store.search.index import create_index, drop_index
-from incident_commander.core.store.search.words import alert_texts, folded, indexed
+from incident_commander.core.store.search.words import build_index_text, fold_case_and_accents, list_searchable_texts
 
 revision = "0017"
 down_revision = "0016"
@@ -38,7 +38,7 @@ def upgrade() -> None:
         connection.execute(texts.insert(), [_text(*row) for row in rows])
     op.create_index("ix_search_texts_source", "search_texts", ["incident_id", "source"])
     create_index(connection)
-    _rewrite_titles(folded)
+    _rewrite_titles(fold_case_and_accents)
 
 
 def downgrade() -> None:
@@ -73,8 +73,10 @@ def _text(incident_id: str, source: str, words: str) -> dict[str, str]:
 
 def _alert_words(row: sa.RowMapping) -> str:
     alert = json.loads(row["document"])
-    return indexed(alert_texts(row["name"], row["service"], alert.get("labels", {}), alert.get("annotations", {})))
+    return build_index_text(
+        list_searchable_texts(row["name"], row["service"], alert.get("labels", {}), alert.get("annotations", {}))
+    )
 
 
 def _note_words(payload: str) -> str:
-    return indexed([json.loads(payload).get("text", "")])
+    return build_index_text([json.loads(payload).get("text", "")])

@@ -6,7 +6,7 @@ from pydantic_core import from_json
 from alembic import op
 from incident_commander.core.store.search.index import create_index, drop_index
 from incident_commander.core.store.search.indexed_words import IndexedWords
-from incident_commander.core.store.search.words import label_words
+from incident_commander.core.store.search.words import list_label_words
 
 revision = "0019"
 down_revision = "0018"
@@ -29,7 +29,7 @@ def upgrade() -> None:
     rewrite, last = sa.update(_TEXTS).where(_TEXTS.c.id == sa.bindparam("row")), 0
     while batch := connection.execute(query.where(_TEXTS.c.id > last).limit(_ROWS_AT_ONCE)).all():
         rows = [
-            {"row": row, **indexed.columns(incident, words, label_words(from_json(document or "{}")))}
+            {"row": row, **indexed.columns(incident, words, list_label_words(from_json(document or "{}")))}
             for row, incident, words, document in batch
         ]
         connection.execute(rewrite, rows)

@@ -1,9 +1,9 @@
 """Imports an organisation from Grafana OnCall's HTTP API."""
 
-from ..source import Source
+from ..source import ImportSource
 from .fetching import TITLE, read
 
-SOURCE = Source(
+SOURCE = ImportSource(
     name="grafana-oncall",
     title=TITLE,
     regions={},

@@ -4,9 +4,9 @@ import ast
 import re
 from itertools import product
 
-from incident_commander.oncall.importing.model import Condition
+from incident_commander.oncall.importing.model import ImportedCondition
 
-from ..conditions import Alternative, escaped, matching, one_of
+from ..conditions import Alternative, build_one_of_condition, build_pattern_condition, escape_re2_literal
 
 MAX_ALTERNATIVES = 20
 MAX_TEMPLATE_CHARACTERS = 2000
@@ -30,7 +30,7 @@ _SIMPLE_PATTERN = re.compile(r"(?P<start>\^?)(?P<body>(?:[A-Za-z0-9_/ -]|\.[*+]?
 """A regular expression that means the same to Python and to RE2."""
 
 
-def of_regex(pattern: str, *, has_labels: bool) -> Alternative:
+def parse_routing_regex(pattern: str, *, has_labels: bool) -> Alternative:
     """Read a regular expression that Grafana OnCall searches for in the JSON of the whole payload.
 
     Args:
@@ -42,10 +42,10 @@ def of_regex(pattern: str, *, has_labels: bool) -> Alternative:
     if not has_labels or pair is None or pair["label"] in _NOT_LABELS:
         return Alternative(unknown=(pattern,))
     value = pair["value"] or pair["values"]
-    return Alternative((Condition(label=pair["label"], operator="=" if pair["value"] else "=~", value=value),))
+    return Alternative((ImportedCondition(label=pair["label"], operator="=" if pair["value"] else "=~", value=value),))
 
 
-def of_template(template: str) -> list[Alternative]:
+def parse_routing_template(template: str) -> list[Alternative]:
     """Read a Jinja template. It is parsed, but never evaluated."""
     not_understood = [Alternative(unknown=(template.strip(),))]
     found = _EXPRESSION.fullmatch(template) if len(template) <= MAX_TEMPLATE_CHARACTERS else None
@@ -73,11 +73,11 @@ def _alternatives(node: ast.expr) -> list[Alternative]:
     return first
 
 
-def _condition(node: ast.expr) -> Condition | None:
+def _condition(node: ast.expr) -> ImportedCondition | None:
     match node:
         case ast.Compare(left, [ast.Eq() | ast.NotEq() as operator], [ast.Constant(str(value))]) if value:
             label = _label(left)
-            return one_of(label, [value], negated=isinstance(operator, ast.NotEq)) if label else None
+            return build_one_of_condition(label, [value], negated=isinstance(operator, ast.NotEq)) if label else None
         case ast.Compare(left, [ast.In() | ast.NotIn() as operator], [right]):
             return _membership(left, right, is_member=isinstance(operator, ast.In))
         case ast.BinOp(left, ast.BitOr(), ast.Call(ast.Name(function), [ast.Constant(str(pattern))], [])):
@@ -85,20 +85,24 @@ def _condition(node: ast.expr) -> Condition | None:
     return None
 
 
-def _membership(left: ast.expr, right: ast.expr, *, is_member: bool) -> Condition | None:
+def _membership(left: ast.expr, right: ast.expr, *, is_member: bool) -> ImportedCondition | None:
     if isinstance(right, ast.List | ast.Tuple):
         label, texts = _label(left), [_text(each) for each in right.elts]
-        return one_of(label, texts, negated=not is_member) if label and texts and all(texts) else None
+        return build_one_of_condition(label, texts, negated=not is_member) if label and texts and all(texts) else None
     label, text = _label(right), _text(left)
-    return matching(label, f".*{escaped(text)}.*", negated=not is_member) if label and text else None
+    return (
+        build_pattern_condition(label, f".*{escape_re2_literal(text)}.*", negated=not is_member)
+        if label and text
+        else None
+    )
 
 
-def _search(label: str, function: str, pattern: str) -> Condition | None:
+def _search(label: str, function: str, pattern: str) -> ImportedCondition | None:
     parts = _SIMPLE_PATTERN.fullmatch(pattern)
     if not label or parts is None or function not in ("regex_match", "regex_search"):
         return None
     before = "" if parts["start"] or function == "regex_match" else ".*"
-    return matching(label, f"{before}{parts['body']}{'' if parts['end'] else '.*'}")
+    return build_pattern_condition(label, f"{before}{parts['body']}{'' if parts['end'] else '.*'}")
 
 
 def _label(node: ast.expr) -> str:

@@ -43,15 +43,19 @@ _UNKNOWN = ("names nobody or has an unknown type, and was left out", _CHECK_THE_
 _AFTER_REPEATS = ("runs only after the chain has been repeated. Here, it is part of every round", _CHECK_THE_ROUTE)
 
 
-def escalations_of(
-    chains: Sequence[shapes.Named], policies: Sequence[shapes.Policy], findings: list[model.Finding]
-) -> tuple[model.Escalation, ...]:
+def convert_escalation_chains(
+    chains: Sequence[shapes.GrafanaNamedItem],
+    policies: Sequence[shapes.GrafanaEscalationStep],
+    findings: list[model.ImportFinding],
+) -> tuple[model.ImportedEscalation, ...]:
     """Return the chains as escalations, and report each step that has no equivalent."""
     if len({bool(each.important) for each in policies if _targets(each)}) > 1:
         used = "important" if prefers_important_rules(policies) else "default"
         problem = f"Each person has one set of notification rules here. Their {used} rules were imported."
         advice = "Check on the People tab that these rules wake people up."
-        findings.append(model.Finding(kind="account", subject="Notification rules", problem=problem, advice=advice))
+        findings.append(
+            model.ImportFinding(kind="account", subject="Notification rules", problem=problem, advice=advice)
+        )
     in_order = sorted(policies, key=lambda each: each.position)
     return tuple(
         _escalation(chain, [each for each in in_order if each.escalation_chain_id == chain.id], findings)
@@ -59,7 +63,7 @@ def escalations_of(
     )
 
 
-def prefers_important_rules(policies: Sequence[shapes.Policy]) -> bool:
+def prefers_important_rules(policies: Sequence[shapes.GrafanaEscalationStep]) -> bool:
     """Return whether most steps page people by their important notification rules, not by their default ones."""
     paging = [bool(each.important) for each in policies if _targets(each)]
     return paging.count(True) > paging.count(False)
@@ -70,9 +74,11 @@ def wait_of(seconds: int | None) -> timedelta:
 
 
 def _escalation(
-    chain: shapes.Named, policies: Sequence[shapes.Policy], findings: list[model.Finding]
-) -> model.Escalation:
-    targets: dict[timedelta, list[model.Target]] = {}
+    chain: shapes.GrafanaNamedItem,
+    policies: Sequence[shapes.GrafanaEscalationStep],
+    findings: list[model.ImportFinding],
+) -> model.ImportedEscalation:
+    targets: dict[timedelta, list[model.ImportedTarget]] = {}
     problems: list[tuple[int, str, str]] = []
     elapsed = timedelta()
     last_wait: timedelta | None = None  # set once the chain repeats
@@ -88,20 +94,22 @@ def _escalation(
         if paged := _targets(policy):
             targets.setdefault(elapsed, []).extend(paged)
     findings += (
-        model.Finding(kind="escalation", subject=chain.title, problem=f"Step {number} {problem}.", advice=advice)
+        model.ImportFinding(kind="escalation", subject=chain.title, problem=f"Step {number} {problem}.", advice=advice)
         for number, problem, advice in problems
     )
-    return model.Escalation(
+    return model.ImportedEscalation(
         id=chain.id,
         name=chain.title,
-        steps=tuple(model.Step(after=after, targets=tuple(dict.fromkeys(each))) for after, each in targets.items()),
+        steps=tuple(
+            model.ImportedStep(after=after, targets=tuple(dict.fromkeys(each))) for after, each in targets.items()
+        ),
         repeats=0 if last_wait is None else _REPEATS,
         repeats_after=last_wait or None,
         is_complete=not problems,
     )
 
 
-def _problem(policy: shapes.Policy, *, follows_repeats: bool) -> tuple[str, str] | None:
+def _problem(policy: shapes.GrafanaEscalationStep, *, follows_repeats: bool) -> tuple[str, str] | None:
     if policy.type in _UNCONVERTED:
         return _UNCONVERTED[policy.type]
     if not _targets(policy):
@@ -109,10 +117,10 @@ def _problem(policy: shapes.Policy, *, follows_repeats: bool) -> tuple[str, str]
     return _AFTER_REPEATS if follows_repeats else None
 
 
-def _targets(policy: shapes.Policy) -> list[model.Target]:
+def _targets(policy: shapes.GrafanaEscalationStep) -> list[model.ImportedTarget]:
     if policy.notify_on_call_from_schedule:
-        return [model.Target(kind="schedule", id=policy.notify_on_call_from_schedule)]
+        return [model.ImportedTarget(kind="schedule", id=policy.notify_on_call_from_schedule)]
     if policy.team_to_notify:
-        return [model.Target(kind="team", id=policy.team_to_notify)]
+        return [model.ImportedTarget(kind="team", id=policy.team_to_notify)]
     people = (*policy.persons_to_notify, *policy.persons_to_notify_next_each_time)
-    return [model.Target(kind="person", id=each) for each in people]
+    return [model.ImportedTarget(kind="person", id=each) for each in people]

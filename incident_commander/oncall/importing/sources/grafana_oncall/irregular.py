@@ -13,7 +13,7 @@ MAX_EVENTS = 30
 LISTED_PERIOD = timedelta(days=366)
 
 
-def single_shifts(event: Recurrence) -> tuple[list[model.Rotation], date | None]:
+def list_single_shifts(event: Recurrence) -> tuple[list[model.ImportedRotation], date | None]:
     """Return a rotation for each coming event, and the last day that was examined, or None if no later event exists.
 
     Raises:
@@ -21,7 +21,7 @@ def single_shifts(event: Recurrence) -> tuple[list[model.Rotation], date | None]
     """
     if event.shift.frequency not in ("daily", "weekly", "monthly"):
         raise ValueError("only daily, weekly and monthly events are supported")
-    rotations: list[model.Rotation] = []
+    rotations: list[model.ImportedRotation] = []
     now = event.now
     past_days = (now - min(event.duration, LISTED_PERIOD) - event.moment(event.start)).days
     start = event.start + max(0, past_days - 1) * DAY

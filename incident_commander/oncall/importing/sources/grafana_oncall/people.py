@@ -16,12 +16,12 @@ _BY_PUSH = ("notify_by_mobile_app", "notify_by_mobile_app_critical")
 _BY_EMAIL = "notify_by_email"
 
 
-def pageable(
-    users: Sequence[shapes.User],
-    policies: Sequence[shapes.Policy],
-    final_shifts: Iterable[Sequence[model.Shift] | None],
-    findings: list[model.Finding],
-) -> list[shapes.User]:
+def select_pageable_users(
+    users: Sequence[shapes.GrafanaUser],
+    policies: Sequence[shapes.GrafanaEscalationStep],
+    final_shifts: Iterable[Sequence[model.ImportedShift] | None],
+    findings: list[model.ImportFinding],
+) -> list[shapes.GrafanaUser]:
     """Return the users whom Grafana OnCall can page.
 
     It skips viewers unless they have an additional role, which the API does not show. So a viewer is kept if they have
@@ -39,9 +39,11 @@ def pageable(
     return [each for each in users if each.id not in viewers]
 
 
-def people_of(
-    users: Sequence[shapes.User], rules: Sequence[shapes.NotificationRule], findings: list[model.Finding]
-) -> tuple[model.Person, ...]:
+def convert_grafana_users(
+    users: Sequence[shapes.GrafanaUser],
+    rules: Sequence[shapes.GrafanaNotificationRule],
+    findings: list[model.ImportFinding],
+) -> tuple[model.ImportedPerson, ...]:
     """Return the users as people, and report the notification rules that cannot be converted."""
     rules_by_user = defaultdict(list)
     for rule in sorted(rules, key=lambda each: each.position):
@@ -56,7 +58,7 @@ def people_of(
             _finding(names, problem, "Add a channel URL or a phone number for each person on the People tab.")
         )
     return tuple(
-        model.Person(
+        model.ImportedPerson(
             id=user.id,
             name=user.username,
             email=user.email or "",
@@ -67,30 +69,34 @@ def people_of(
     )
 
 
-def teams_of(teams: Sequence[shapes.Named], users: Sequence[shapes.User]) -> tuple[model.Team, ...]:
+def convert_grafana_teams(
+    teams: Sequence[shapes.GrafanaNamedItem], users: Sequence[shapes.GrafanaUser]
+) -> tuple[model.ImportedTeam, ...]:
     return tuple(
-        model.Team(id=team.id, name=team.title, members=tuple(user.id for user in users if team.id in user.teams))
+        model.ImportedTeam(
+            id=team.id, name=team.title, members=tuple(user.id for user in users if team.id in user.teams)
+        )
         for team in teams
     )
 
 
-def _contacts(email: str, rules: Sequence[shapes.NotificationRule]) -> tuple[model.Contact, ...]:
+def _contacts(email: str, rules: Sequence[shapes.GrafanaNotificationRule]) -> tuple[model.ImportedContact, ...]:
     """Return a user's contacts. An email takes the place of each notification that cannot be converted."""
-    contacts: list[model.Contact] = []
+    contacts: list[model.ImportedContact] = []
     after = timedelta()
     for rule in rules:
         if rule.type == "wait":
             after += wait_of(rule.duration)
         elif rule.type in _BY_PUSH:
-            contacts.append(model.Contact(method="push", after=after))
+            contacts.append(model.ImportedContact(method="push", after=after))
         elif email:
-            contacts.append(model.Contact(method="email", address=email, after=after))
+            contacts.append(model.ImportedContact(method="email", address=email, after=after))
     if email and not any(each.address for each in contacts):
-        contacts.insert(0, model.Contact(method="email", address=email))
+        contacts.insert(0, model.ImportedContact(method="email", address=email))
     return tuple(dict.fromkeys(contacts))
 
 
-def _finding(names: Sequence[str], problem: str, advice: str) -> model.Finding:
+def _finding(names: Sequence[str], problem: str, advice: str) -> model.ImportFinding:
     others = len(names) - _MAX_LISTED_NAMES
     subject = ", ".join(names[:_MAX_LISTED_NAMES]) + (f" and {others:,} more" if others > 0 else "")
-    return model.Finding(kind="person", subject=subject, problem=problem, advice=advice)
+    return model.ImportFinding(kind="person", subject=subject, problem=problem, advice=advice)

@@ -31,7 +31,7 @@ class Recurrence:
         delay: How long after the shift's own events this part of them begins.
     """
 
-    shift: shapes.Shift
+    shift: shapes.GrafanaShift
     zone: ZoneInfo
     is_web: bool
     groups: Groups
@@ -41,7 +41,7 @@ class Recurrence:
     delay: timedelta = timedelta()
 
     @classmethod
-    def of(cls, shift: shapes.Shift, schedule: shapes.Schedule, now: datetime) -> "Recurrence":
+    def of(cls, shift: shapes.GrafanaShift, schedule: shapes.GrafanaSchedule, now: datetime) -> "Recurrence":
         """Raises ValueError or ZoneInfoNotFoundError if the shift cannot be used."""
         if shift.duration <= 0 or (shift.interval or 1) > MAX_INTERVAL:
             raise ValueError("the duration or the interval is out of range")
@@ -90,7 +90,7 @@ class Recurrence:
         """Return the recurrence of a part of each event."""
         return replace(self, start=self.start + delay, duration=duration, delay=self.delay + delay)
 
-    def single(self, start: datetime, people: tuple[str, ...]) -> model.Rotation:
+    def single(self, start: datetime, people: tuple[str, ...]) -> model.ImportedRotation:
         """Return one event as a rotation."""
         begins, ends = self.moment(start), self.moment(start + self.duration)
         if self.is_web:
@@ -100,9 +100,9 @@ class Recurrence:
 
     def rotation(
         self, turns: Groups, turn_length: timedelta, first: datetime, events: Iterable[datetime] = ()
-    ) -> model.Rotation:
+    ) -> model.ImportedRotation:
         """Return a rotation. If there are `events`, it applies only during them, in every week."""
-        return model.Rotation(
+        return model.ImportedRotation(
             name=self.shift.title,
             level=self.shift.level or 0,
             turns=turns,
@@ -112,14 +112,14 @@ class Recurrence:
             windows=tuple(map(self._window, events)),
         )
 
-    def _window(self, start: datetime) -> model.Window:
+    def _window(self, start: datetime) -> model.WeeklyWindow:
         minute = (start.weekday() * 24 + start.hour) * 60 + start.minute
-        return model.Window(
+        return model.WeeklyWindow(
             start_minute=minute, end_minute=minute - (-self.duration // _MINUTE), time_zone=self.zone.key
         )
 
 
-def rotations_of(event: Recurrence) -> list[model.Rotation] | None:
+def convert_recurring_shift(event: Recurrence) -> list[model.ImportedRotation] | None:
     """Return rotations that together have exactly the shift's events, or None if there are no such rotations."""
     shift = event.shift
     if shift.frequency is None:
@@ -132,7 +132,7 @@ def rotations_of(event: Recurrence) -> list[model.Rotation] | None:
     if event.is_rolling and event.start.weekday() not in days:
         event = replace(event, start=_first_on(event, days))
     rotation = _weekly_on(event, days) if event.unit == WEEK else _within_a_week_on(event, days)
-    return [_limited(event, rotation, min(event.period, DAY))] if rotation else None
+    return [_apply_shift_period(event, rotation, min(event.period, DAY))] if rotation else None
 
 
 def _first_on(event: Recurrence, days: Sequence[int]) -> datetime:
@@ -146,7 +146,7 @@ def _first_on(event: Recurrence, days: Sequence[int]) -> datetime:
     return event.start + (days[0] - event.start.weekday()) % 7 * DAY
 
 
-def _on_any_day(event: Recurrence) -> list[model.Rotation]:
+def _on_any_day(event: Recurrence) -> list[model.ImportedRotation]:
     period, unit, duration = event.period, event.unit, event.duration
     if duration > period and len(event.groups) > 1:  # the next group begins before this one has finished
         delays = (number * period for number in range(min(len(event.groups), -(-duration // period))))
@@ -156,26 +156,26 @@ def _on_any_day(event: Recurrence) -> list[model.Rotation]:
     elif not WEEK % period:
         rotation = event.rotation(event.groups, period, event.start, _one_week(event.start, period))
     elif not duration % unit:
-        rotation = event.rotation(_padded(event, duration // unit), unit, event.start)
+        rotation = event.rotation(_pad_turns(event, duration // unit), unit, event.start)
     elif duration < unit:
-        rotation = event.rotation(_padded(event, 1), unit, event.start, _one_week(event.start, unit))
+        rotation = event.rotation(_pad_turns(event, 1), unit, event.start, _one_week(event.start, unit))
     else:
         whole = duration // unit * unit
         return [*_on_any_day(event.part(timedelta(), whole)), *_on_any_day(event.part(whole, duration - whole))]
-    return [_limited(event, rotation, period)]
+    return [_apply_shift_period(event, rotation, period)]
 
 
-def _weekly_on(event: Recurrence, days: Sequence[int]) -> model.Rotation | None:
+def _weekly_on(event: Recurrence, days: Sequence[int]) -> model.ImportedRotation | None:
     """Return a rotation in which a group has the chosen days of one week. `days` is in the order of the week."""
     week = event.start - (event.start.weekday() - event.week_start) % 7 * DAY
     events = [week + (day - event.week_start) % 7 * DAY for day in days]
-    turns = _padded(event, 1)
+    turns = _pad_turns(event, 1)
     if len(turns) > 1 and events[-1] + event.duration > events[0] + WEEK:
         return None
     return event.rotation(turns, WEEK, events[0], events)
 
 
-def _within_a_week_on(event: Recurrence, days: Sequence[int]) -> model.Rotation | None:
+def _within_a_week_on(event: Recurrence, days: Sequence[int]) -> model.ImportedRotation | None:
     """Return a rotation for an hourly or daily shift that is limited to some days of the week."""
     step = DAY if event.unit == DAY else event.period
     events = [each for each in _one_week(event.start, step) if each.weekday() in days]
@@ -185,11 +185,11 @@ def _within_a_week_on(event: Recurrence, days: Sequence[int]) -> model.Rotation 
     if event.unit != DAY:
         return event.rotation(event.groups, step, event.start, events)
     if not event.is_rolling:
-        return event.rotation(_padded(event, 1), DAY, event.start, events)
+        return event.rotation(_pad_turns(event, 1), DAY, event.start, events)
     return event.rotation(event.groups, event.period, event.start, events).updated({"skips_uncovered_days": True})
 
 
-def _limited(event: Recurrence, rotation: model.Rotation, step: timedelta) -> model.Rotation:
+def _apply_shift_period(event: Recurrence, rotation: model.ImportedRotation, step: timedelta) -> model.ImportedRotation:
     """Return a rotation with the shift's start and end. `step` is the time from one possible event to the next."""
     rotation_start = event.shift.rotation_start or event.start
     if event.is_web:
@@ -213,7 +213,7 @@ def _possible_ends(event: Recurrence, until: datetime, step: timedelta) -> list[
     return [min(until, completed) if is_first_of_group else completed]
 
 
-def _padded(event: Recurrence, units: int) -> Groups:
+def _pad_turns(event: Recurrence, units: int) -> Groups:
     """Return a turn for each unit of the interval. A group has the first `units` of them, and the rest are empty."""
     return tuple(group if unit < units else () for group in event.groups for unit in range(event.interval))
 

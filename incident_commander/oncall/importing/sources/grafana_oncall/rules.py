@@ -7,7 +7,7 @@ from incident_commander.oncall.importing import model
 
 from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative
 from . import shapes
-from .conditions import of_regex, of_template
+from .conditions import parse_routing_regex, parse_routing_template
 
 INTEGRATION_LABEL = "integration"
 """The label that tells integrations apart. All alerts arrive at the same URLs here, so their senders must add it."""
@@ -17,13 +17,15 @@ _BY_HAND = ("direct_paging", "manual", "maintenance")
 _WITH_LABELS = ("alertmanager", "grafana_alerting")
 
 
-def rules_of(
-    integrations: Sequence[shapes.Integration], routes: Sequence[shapes.Route], findings: list[model.Finding]
-) -> tuple[model.Rule, ...]:
+def convert_grafana_routes(
+    integrations: Sequence[shapes.GrafanaIntegration],
+    routes: Sequence[shapes.GrafanaRoute],
+    findings: list[model.ImportFinding],
+) -> tuple[model.ImportedRule, ...]:
     """Return the routes of all integrations as one list of rules."""
     senders = _senders(integrations)
     in_order = sorted(routes, key=lambda each: (each.is_the_last_route, each.position))
-    rules: list[model.Rule] = []
+    rules: list[model.ImportedRule] = []
     for integration in integrations:
         own = [each for each in in_order if each.integration_id == integration.id]
         if integration in senders:
@@ -35,30 +37,38 @@ def rules_of(
     return tuple(rules)
 
 
-def heartbeats_of(
-    integrations: Sequence[shapes.Integration], findings: list[model.Finding]
-) -> tuple[model.Heartbeat, ...]:
+def convert_grafana_heartbeats(
+    integrations: Sequence[shapes.GrafanaIntegration], findings: list[model.ImportFinding]
+) -> tuple[model.HeartbeatToImport, ...]:
     """Return the heartbeats of the integrations."""
     monitored = [each for each in integrations if each.heartbeat is not None]
     problem = "Grafana OnCall's API does not show the heartbeat's interval, so it was set to one hour."
     advice = "Set the interval, and give the sender the new ping URL, before you resume the heartbeat."
     findings += (
-        model.Finding(kind="heartbeat", subject=each.title, problem=problem, advice=advice) for each in monitored
+        model.ImportFinding(kind="heartbeat", subject=each.title, problem=problem, advice=advice) for each in monitored
     )
     return tuple(
-        model.Heartbeat(name=each.title, interval=ASSUMED_HEARTBEAT_INTERVAL, labels={INTEGRATION_LABEL: each.title})
+        model.HeartbeatToImport(
+            name=each.title, interval=ASSUMED_HEARTBEAT_INTERVAL, labels={INTEGRATION_LABEL: each.title}
+        )
         for each in monitored
     )
 
 
-def _senders(integrations: Sequence[shapes.Integration]) -> list[shapes.Integration]:
+def _senders(integrations: Sequence[shapes.GrafanaIntegration]) -> list[shapes.GrafanaIntegration]:
     return [each for each in integrations if each.type not in _BY_HAND]
 
 
 def _rules(
-    integration: shapes.Integration, routes: Sequence[shapes.Route], findings: list[model.Finding], *, is_alone: bool
-) -> Iterator[model.Rule]:
-    scope = () if is_alone else (model.Condition(label=INTEGRATION_LABEL, operator="=", value=integration.title),)
+    integration: shapes.GrafanaIntegration,
+    routes: Sequence[shapes.GrafanaRoute],
+    findings: list[model.ImportFinding],
+    *,
+    is_alone: bool,
+) -> Iterator[model.ImportedRule]:
+    scope = (
+        () if is_alone else (model.ImportedCondition(label=INTEGRATION_LABEL, operator="=", value=integration.title),)
+    )
     if scope:
         problem = (
             "Integrations have no URLs of their own here, so their routes match only alerts that name the integration. "
@@ -84,7 +94,7 @@ def _rules(
             findings.append(_finding(integration, problem, "Check who the last route pages on the On call page."))
             continue
         for each in _alternatives(integration, route):
-            yield model.Rule(
+            yield model.ImportedRule(
                 name=name,
                 scope=scope,
                 conditions=each.conditions,
@@ -93,7 +103,7 @@ def _rules(
             )
 
 
-def _alternatives(integration: shapes.Integration, route: shapes.Route) -> list[Alternative]:
+def _alternatives(integration: shapes.GrafanaIntegration, route: shapes.GrafanaRoute) -> list[Alternative]:
     if route.is_the_last_route:
         return [Alternative()]
     if route.unread:
@@ -101,9 +111,9 @@ def _alternatives(integration: shapes.Integration, route: shapes.Route) -> list[
     if not route.routing_regex or route.routing_type == "labels":
         return [Alternative(unknown=("labels of the integration, which Grafana OnCall's API does not show",))]
     if route.routing_type == "jinja2":
-        return of_template(route.routing_regex)
-    return [of_regex(route.routing_regex, has_labels=integration.type in _WITH_LABELS)]
+        return parse_routing_template(route.routing_regex)
+    return [parse_routing_regex(route.routing_regex, has_labels=integration.type in _WITH_LABELS)]
 
 
-def _finding(integration: shapes.Integration, problem: str, advice: str) -> model.Finding:
-    return model.Finding(kind="rule", subject=integration.title, problem=problem, advice=advice)
+def _finding(integration: shapes.GrafanaIntegration, problem: str, advice: str) -> model.ImportFinding:
+    return model.ImportFinding(kind="rule", subject=integration.title, problem=problem, advice=advice)

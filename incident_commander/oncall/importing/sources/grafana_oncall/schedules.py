@@ -5,33 +5,33 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from incident_commander.oncall.importing import model
-from incident_commander.oncall.schedules.turns import Cover, segments
+from incident_commander.oncall.schedules.turns import OnCallCover, split_at_period_bounds
 
 from . import shapes
-from .irregular import single_shifts
-from .rotations import Recurrence, rotations_of
+from .irregular import list_single_shifts
+from .rotations import Recurrence, convert_recurring_shift
 
 _INVALID = (ZoneInfoNotFoundError, ValueError, OSError, OverflowError)
 _ADVICE = "Check the schedule on the On call page, and add or change a layer for this shift."
 _UNEVEN = "is hourly and limited to some days. Grafana OnCall can leave gaps in those, so the turns here may differ"
 
 
-def schedule_of(
-    schedule: shapes.Schedule,
-    shifts: Sequence[shapes.Shift],
+def convert_grafana_schedule(
+    schedule: shapes.GrafanaSchedule,
+    shifts: Sequence[shapes.GrafanaShift],
     swaps: Sequence[shapes.Swap],
-    final_shifts: tuple[model.Shift, ...] | None,
+    final_shifts: tuple[model.ImportedShift, ...] | None,
     people: Collection[str],
     now: datetime,
-    findings: list[model.Finding],
-) -> model.Schedule:
+    findings: list[model.ImportFinding],
+) -> model.ImportedSchedule:
     """Convert a schedule, given the shifts and the swaps of all schedules, and the IDs of the pageable users."""
 
     def report(problem: str, advice: str) -> None:
-        findings.append(model.Finding(kind="schedule", subject=schedule.title, problem=problem, advice=advice))
+        findings.append(model.ImportFinding(kind="schedule", subject=schedule.title, problem=problem, advice=advice))
 
-    rotations: list[model.Rotation] = []
-    overrides: list[Cover] = []
+    rotations: list[model.ImportedRotation] = []
+    overrides: list[OnCallCover] = []
     for shift in _shifts_of(schedule, shifts):
         try:
             if shift.type == "override":
@@ -47,7 +47,7 @@ def schedule_of(
     if any(each.status == "open" for each in own_swaps):
         problem = "Swap requests that nobody has taken were not imported, so the people who asked stay on call."
         report(problem, "Ask them to select “I am away” on the On call page to request cover again.")
-    return model.Schedule(
+    return model.ImportedSchedule(
         id=schedule.id,
         name=schedule.title,
         time_zone=schedule.time_zone or "UTC",
@@ -59,7 +59,7 @@ def schedule_of(
     )
 
 
-def _shifts_of(schedule: shapes.Schedule, shifts: Sequence[shapes.Shift]) -> list[shapes.Shift]:
+def _shifts_of(schedule: shapes.GrafanaSchedule, shifts: Sequence[shapes.GrafanaShift]) -> list[shapes.GrafanaShift]:
     has_overrides = schedule.type == "web" or schedule.enable_web_overrides
     listed = set(schedule.shifts)
     own = [each for each in shifts if each.id in listed or each.schedule == schedule.id]
@@ -68,39 +68,41 @@ def _shifts_of(schedule: shapes.Schedule, shifts: Sequence[shapes.Shift]) -> lis
     )
 
 
-def _rotations(recurrence: Recurrence) -> tuple[list[model.Rotation], str]:
+def _rotations(recurrence: Recurrence) -> tuple[list[model.ImportedRotation], str]:
     """Return a shift's rotations, and the end of a sentence about what was not converted."""
     if not any(recurrence.groups) or recurrence.has_ended:
         return [], ""
-    if (rotations := rotations_of(recurrence)) is not None:
+    if (rotations := convert_recurring_shift(recurrence)) is not None:
         shift = recurrence.shift
         is_uneven = shift.frequency == "hourly" and shift.by_day and len(recurrence.groups) > 1
         return rotations, _UNEVEN if is_uneven else ""
-    rotations, last_day = single_shifts(recurrence)
+    rotations, last_day = list_single_shifts(recurrence)
     problem = f"repeats in a way that a layer cannot, such as monthly. Its turns were imported only up to {last_day}"
     return rotations, problem if last_day else ""
 
 
-def _override(shift: shapes.Shift, people: Collection[str]) -> Cover:
+def _override(shift: shapes.GrafanaShift, people: Collection[str]) -> OnCallCover:
     zone = ZoneInfo(shift.time_zone or "UTC")
     start, end = shift.start, shift.start + timedelta(seconds=shift.duration)
     users = tuple(each for each in shift.users if each in people)
-    return Cover(start.replace(tzinfo=zone), end.replace(tzinfo=zone), users)
+    return OnCallCover(start.replace(tzinfo=zone), end.replace(tzinfo=zone), users)
 
 
-def _together(overrides: Sequence[Cover], now: datetime) -> Iterator[model.Override]:
+def _together(overrides: Sequence[OnCallCover], now: datetime) -> Iterator[model.ImportedOverride]:
     """Yield overrides that do not overlap. In Grafana OnCall, the people of overlapping ones are all on call."""
     current = [each for each in overrides if each.people and each.end > max(now, each.start)]
     if not current:
         return
-    for start, end, active in segments(current, min(each.start for each in current), max(each.end for each in current)):
+    for start, end, active in split_at_period_bounds(
+        current, min(each.start for each in current), max(each.end for each in current)
+    ):
         if people := sorted({person for each in active for person in each.people}):
-            yield model.Override(people=tuple(people), starts_at=start, ends_at=end)
+            yield model.ImportedOverride(people=tuple(people), starts_at=start, ends_at=end)
 
 
-def _taken(swaps: Sequence[shapes.Swap]) -> Iterator[model.Override]:
+def _taken(swaps: Sequence[shapes.Swap]) -> Iterator[model.ImportedOverride]:
     for swap in sorted(swaps, key=lambda each: each.created_at):
         if swap.benefactor and swap.status == "taken":
-            yield model.Override(
+            yield model.ImportedOverride(
                 people=(swap.benefactor,), replaces=swap.beneficiary, starts_at=swap.swap_start, ends_at=swap.swap_end
             )

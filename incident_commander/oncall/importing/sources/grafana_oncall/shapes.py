@@ -11,7 +11,7 @@ Listed = Annotated[tuple[T, ...], BeforeValidator(lambda value: value or ())]
 """A list for which the API returns null when it is empty."""
 
 
-class Page(Shape):
+class GrafanaPage(Shape):
     count: int = 0
     next: str | None = None
     results: list[JsonValue]
@@ -21,7 +21,7 @@ class Item(Shape):
     id: str
 
 
-class Named(Item):
+class GrafanaNamedItem(Item):
     name: str | None = None
 
     @property
@@ -29,7 +29,7 @@ class Named(Item):
         return self.name or self.id
 
 
-class Slack(Shape):
+class GrafanaSlackSettings(Shape):
     user_id: str | None = None
     channel_id: str | None = None
 
@@ -39,22 +39,22 @@ def _first_if_listed(sent: object) -> object:
     return next(iter(sent), None) if isinstance(sent, list) else sent
 
 
-class User(Item):
+class GrafanaUser(Item):
     username: str
     email: str | None = None
     role: str | None = None
-    slack: Annotated[Slack | None, BeforeValidator(_first_if_listed)] = None
+    slack: Annotated[GrafanaSlackSettings | None, BeforeValidator(_first_if_listed)] = None
     teams: Listed[str] = ()
 
 
-class NotificationRule(Item):
+class GrafanaNotificationRule(Item):
     user_id: str
     position: int = 0
     type: str | None = None
     duration: int | None = None
 
 
-class Schedule(Named):
+class GrafanaSchedule(GrafanaNamedItem):
     type: str
     time_zone: str | None = None
     shifts: Listed[str] = ()
@@ -63,7 +63,7 @@ class Schedule(Named):
     enable_web_overrides: bool | None = None
 
 
-class Shift(Named):
+class GrafanaShift(GrafanaNamedItem):
     """A rotation, a single event or an override. `start` is a local time, and `duration` is in seconds."""
 
     type: str
@@ -102,7 +102,7 @@ class FinalShift(Shape):
     shift_end: AwareDatetime
 
 
-class Policy(Item):
+class GrafanaEscalationStep(Item):
     """A step of an escalation chain."""
 
     escalation_chain_id: str
@@ -116,20 +116,20 @@ class Policy(Item):
     team_to_notify: str | None = None
 
 
-class Route(Item):
+class GrafanaRoute(Item):
     integration_id: str
     escalation_chain_id: str | None = None
     position: int = 0
     routing_type: str | None = None
     routing_regex: str | None = None
     is_the_last_route: bool = False
-    slack: Slack | None = None
+    slack: GrafanaSlackSettings | None = None
 
 
-class Heartbeat(Shape):
+class GrafanaHeartbeat(Shape):
     """An integration's heartbeat. The API returns only its secret URL, which is not read."""
 
 
-class Integration(Named):
+class GrafanaIntegration(GrafanaNamedItem):
     type: str = ""
-    heartbeat: Heartbeat | None = None
+    heartbeat: GrafanaHeartbeat | None = None

@@ -3,38 +3,40 @@
 from datetime import datetime
 
 from incident_commander.oncall.importing.client import Client
-from incident_commander.oncall.importing.model import Finding, Organisation, Team
+from incident_commander.oncall.importing.model import ImportedTeam, ImportFinding, Organisation
 
-from ..source import COMPARED_PERIOD, Progress, ReportProgress, Source
-from .escalations import escalations_of
+from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
+from .escalations import convert_opsgenie_escalations
 from .fetching import fetch_account
-from .heartbeats import heartbeats_of
-from .people import people_of
-from .rules import rules_of
-from .schedules import schedules_of
-from .unconverted import unconverted
+from .heartbeats import convert_opsgenie_heartbeats
+from .people import convert_opsgenie_users
+from .rules import convert_opsgenie_rules
+from .schedules import convert_opsgenie_schedules
+from .unconverted import list_opsgenie_omissions
 
 
 async def _read(client: Client, now: datetime, report: ReportProgress) -> Organisation:
-    findings: list[Finding] = []
+    findings: list[ImportFinding] = []
     account = await fetch_account(client, now, report, findings)
     organisation = Organisation(
         tool=SOURCE.title,
         compared_from=now,
         compared_until=now + COMPARED_PERIOD,
-        people=people_of(account, findings),
-        teams=tuple(Team(id=each.id, name=each.name, members=each.member_ids) for each in account.teams.values()),
-        schedules=schedules_of(account, now, findings),
-        escalations=escalations_of(account, findings),
-        rules=rules_of(account, findings),
-        heartbeats=heartbeats_of(account, findings),
-        findings=tuple(dict.fromkeys((*findings, *unconverted(account)))),
+        people=convert_opsgenie_users(account, findings),
+        teams=tuple(
+            ImportedTeam(id=each.id, name=each.name, members=each.member_ids) for each in account.teams.values()
+        ),
+        schedules=convert_opsgenie_schedules(account, now, findings),
+        escalations=convert_opsgenie_escalations(account, findings),
+        rules=convert_opsgenie_rules(account, findings),
+        heartbeats=convert_opsgenie_heartbeats(account, findings),
+        findings=tuple(dict.fromkeys((*findings, *list_opsgenie_omissions(account)))),
     )
-    report(Progress("Finished reading", 1.0))
+    report(ImportProgress("Finished reading", 1.0))
     return organisation
 
 
-SOURCE = Source(
+SOURCE = ImportSource(
     name="opsgenie",
     title="Opsgenie",
     regions={"US": "https://api.opsgenie.com", "EU": "https://api.eu.opsgenie.com"},

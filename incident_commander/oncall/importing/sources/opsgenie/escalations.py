@@ -4,33 +4,35 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import timedelta
 
-from incident_commander.oncall.importing.model import Escalation, Finding, Step, Target
+from incident_commander.oncall.importing.model import ImportedEscalation, ImportedStep, ImportedTarget, ImportFinding
 
 from . import shapes
-from .fetching import Account
+from .fetching import OpsgenieAccount
 
 
-def escalations_of(account: Account, findings: list[Finding]) -> tuple[Escalation, ...]:
+def convert_opsgenie_escalations(
+    account: OpsgenieAccount, findings: list[ImportFinding]
+) -> tuple[ImportedEscalation, ...]:
     """Return the escalations, and one for each schedule that a routing rule notifies directly."""
     escalations = [_EscalationReader(each, account, findings).escalation() for each in account.escalations.values()]
     notified = (rule.notify for team in account.teams for rule in account.routing_rules[team])
     direct = {each.id: each for each in notified if each.type == "schedule"}
     for each in direct.values():
-        step = Step(after=timedelta(), targets=(Target(kind="schedule", id=each.id),))
-        escalations.append(Escalation(id=each.id, name=each.title, steps=(step,)))
+        step = ImportedStep(after=timedelta(), targets=(ImportedTarget(kind="schedule", id=each.id),))
+        escalations.append(ImportedEscalation(id=each.id, name=each.title, steps=(step,)))
     return tuple(escalations)
 
 
 @dataclass(slots=True)
 class _EscalationReader:
-    stored: shapes.Escalation
-    account: Account
-    findings: list[Finding]
+    stored: shapes.OpsgenieEscalation
+    account: OpsgenieAccount
+    findings: list[ImportFinding]
     is_complete: bool = True
     visited_teams: set[str] = field(default_factory=set)
 
-    def escalation(self) -> Escalation:
-        targets: dict[timedelta, list[Target]] = {}
+    def escalation(self) -> ImportedEscalation:
+        targets: dict[timedelta, list[ImportedTarget]] = {}
         for after, target in self._paged_by(self.stored, timedelta()):
             targets.setdefault(after, []).append(target)
         repeat = self.stored.repeat
@@ -40,19 +42,23 @@ class _EscalationReader:
                 "Here, an incident stays open, and an acknowledgement stops the repetitions.",
                 "Tell the team to close incidents themselves.",
             )
-        return Escalation(
+        return ImportedEscalation(
             id=self.stored.id,
             name=self.stored.name,
-            steps=tuple(Step(after=after, targets=tuple(dict.fromkeys(targets[after]))) for after in sorted(targets)),
+            steps=tuple(
+                ImportedStep(after=after, targets=tuple(dict.fromkeys(targets[after]))) for after in sorted(targets)
+            ),
             repeats=repeat.count,
             repeats_after=timedelta(minutes=repeat.wait_interval) if repeat.count else None,
             is_complete=self.is_complete and bool(targets),
         )
 
     def _note(self, problem: str, advice: str) -> None:
-        self.findings.append(Finding(kind="escalation", subject=self.stored.name, problem=problem, advice=advice))
+        self.findings.append(ImportFinding(kind="escalation", subject=self.stored.name, problem=problem, advice=advice))
 
-    def _paged_by(self, escalation: shapes.Escalation, start: timedelta) -> Iterator[tuple[timedelta, Target]]:
+    def _paged_by(
+        self, escalation: shapes.OpsgenieEscalation, start: timedelta
+    ) -> Iterator[tuple[timedelta, ImportedTarget]]:
         for rule in escalation.rules:
             after = start + rule.delay.length
             if rule.condition != "if-not-acked":
@@ -67,41 +73,41 @@ class _EscalationReader:
             else:
                 yield from ((after, each) for each in (self._in_team(team, rule) if team else self._targets(rule)))
 
-    def _routed_by(self, team: shapes.Team, after: timedelta) -> Iterator[tuple[timedelta, Target]]:
+    def _routed_by(self, team: shapes.OpsgenieTeam, after: timedelta) -> Iterator[tuple[timedelta, ImportedTarget]]:
         """Yield whom a team's default routing rule pages, because Opsgenie hands the alert to the team's rules."""
         if team.id in self.visited_teams:
             return
         self.visited_teams.add(team.id)
         rules = self.account.routing_rules[team.id]
-        notified = rules[-1].notify if rules else shapes.Reference()
+        notified = rules[-1].notify if rules else shapes.OpsgenieReference()
         self._note(
             f"A step hands the alert to the routing rules of the team {team.name}. It now pages the people that "
             "the team's default rule notifies, or the whole team if that rule notifies nobody.",
             "Check these steps in the route, and update them when that team's route changes.",
         )
         if notified.type == "schedule":
-            yield after, Target(kind="schedule", id=notified.id)
+            yield after, ImportedTarget(kind="schedule", id=notified.id)
         elif escalation := self.account.escalations.get(notified.id):
             yield from self._paged_by(escalation, after)
         else:
-            yield after, Target(kind="team", id=team.id)
+            yield after, ImportedTarget(kind="team", id=team.id)
 
-    def _in_team(self, team: shapes.Team, rule: shapes.EscalationRule) -> list[Target]:
+    def _in_team(self, team: shapes.OpsgenieTeam, rule: shapes.OpsgenieEscalationRule) -> list[ImportedTarget]:
         if rule.notify_type in ("admins", "users"):
             wants_admins = rule.notify_type == "admins"
             members = [each for each in team.members if (each.role == "admin") == wants_admins]
-            return [Target(kind="person", id=each.user.id) for each in members]
+            return [ImportedTarget(kind="person", id=each.user.id) for each in members]
         if rule.notify_type != "all":
             self._note(
                 f"A step notifies a {rule.notify_type} member of the team {team.name}. It now pages the whole team.",
                 "To page one person, replace the team with a schedule.",
             )
-        return [Target(kind="team", id=team.id)]
+        return [ImportedTarget(kind="team", id=team.id)]
 
-    def _targets(self, rule: shapes.EscalationRule) -> list[Target]:
+    def _targets(self, rule: shapes.OpsgenieEscalationRule) -> list[ImportedTarget]:
         recipient = rule.recipient
         if recipient.type == "user":
-            return [Target(kind="person", id=recipient.id)]
+            return [ImportedTarget(kind="person", id=recipient.id)]
         if recipient.type != "schedule":
             self.is_complete = False
             self._note(
@@ -115,4 +121,4 @@ class _EscalationReader:
                 "It now pages the person who is on call.",
                 "To reach somebody else, replace this step with a backup schedule.",
             )
-        return [Target(kind="next_on_call" if rule.notify_type == "next" else "schedule", id=recipient.id)]
+        return [ImportedTarget(kind="next_on_call" if rule.notify_type == "next" else "schedule", id=recipient.id)]

@@ -2,16 +2,18 @@
 
 from datetime import timedelta
 
-from incident_commander.oncall.importing.model import Finding, Heartbeat
+from incident_commander.oncall.importing.model import HeartbeatToImport, ImportFinding
 
-from .fetching import Account
+from .fetching import OpsgenieAccount
 from .rules import SEVERITIES
 
 
-def heartbeats_of(account: Account, findings: list[Finding]) -> tuple[Heartbeat, ...]:
+def convert_opsgenie_heartbeats(
+    account: OpsgenieAccount, findings: list[ImportFinding]
+) -> tuple[HeartbeatToImport, ...]:
     """Return the heartbeats, and add a finding for each one that is disabled."""
     findings.extend(
-        Finding(
+        ImportFinding(
             kind="heartbeat",
             subject=each.name,
             problem="This heartbeat is disabled in Opsgenie.",
@@ -22,7 +24,7 @@ def heartbeats_of(account: Account, findings: list[Finding]) -> tuple[Heartbeat,
         if not each.enabled
     )
     return tuple(
-        Heartbeat(
+        HeartbeatToImport(
             name=each.name,
             interval=timedelta(**{each.interval_unit: each.interval}),
             description=each.description,

@@ -4,18 +4,26 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift
+from incident_commander.oncall.importing.model import (
+    ImportedOverride,
+    ImportedRotation,
+    ImportedSchedule,
+    ImportedShift,
+    ImportFinding,
+)
 
 from ..source import COMPARED_PERIOD
-from ..times import within
+from ..times import clip_shifts
 from . import shapes
-from .fetching import Account
-from .restrictions import windows_of
+from .fetching import OpsgenieAccount
+from .restrictions import convert_time_restriction
 
 _TURN_UNITS = {"hourly": timedelta(hours=1), "daily": timedelta(days=1), "weekly": timedelta(weeks=1)}
 
 
-def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tuple[Schedule, ...]:
+def convert_opsgenie_schedules(
+    account: OpsgenieAccount, now: datetime, findings: list[ImportFinding]
+) -> tuple[ImportedSchedule, ...]:
     """Return the enabled schedules, and add findings about what was left out."""
     readers = [_ScheduleReader(each, account, now, findings) for each in account.schedules]
     for reader in readers:
@@ -30,24 +38,24 @@ def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tu
 
 @dataclass(frozen=True, slots=True)
 class _ScheduleReader:
-    stored: shapes.Schedule
-    account: Account
+    stored: shapes.OpsgenieSchedule
+    account: OpsgenieAccount
     now: datetime
-    findings: list[Finding]
+    findings: list[ImportFinding]
 
     def note(self, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         name = self.stored.name
         self.findings.append(
-            Finding(kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+            ImportFinding(kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
         )
 
-    def schedule(self) -> Schedule:
+    def schedule(self) -> ImportedSchedule:
         current = dict(self._current_rotations())
         rotations = [self._rotation(name, each) for name, each in current.items()]
         overrides = list(self._overrides(current))
         people = {person for each in rotations for turn in each.turns for person in turn}
         people.update(person for each in overrides for person in each.people)
-        return Schedule(
+        return ImportedSchedule(
             id=self.stored.id,
             name=self.stored.name,
             time_zone=self.stored.timezone,
@@ -56,7 +64,7 @@ class _ScheduleReader:
             final_shifts=self._final_shifts(),
         )
 
-    def _current_rotations(self) -> Iterator[tuple[str, shapes.Rotation]]:
+    def _current_rotations(self) -> Iterator[tuple[str, shapes.OpsgenieRotation]]:
         """Yield the rotations that have not ended, each under a unique name, by which overrides refer to it."""
         names = [each.name for each in self.stored.rotations]
         for number, each in enumerate(self.stored.rotations, 1):
@@ -71,18 +79,18 @@ class _ScheduleReader:
                     "Add a layer for it to the schedule.",
                 )
 
-    def _rotation(self, name: str, stored: shapes.Rotation) -> Rotation:
-        return Rotation(
+    def _rotation(self, name: str, stored: shapes.OpsgenieRotation) -> ImportedRotation:
+        return ImportedRotation(
             name=name,
             turns=tuple(map(self._people, stored.participants)),
             turn_length=_TURN_UNITS[stored.type] * (stored.length or 1),
             first_turn_at=stored.start_date,
             ends_at=stored.end_date,
             time_zone=self.stored.timezone,
-            windows=windows_of(stored.time_restriction, self.stored.timezone),
+            windows=convert_time_restriction(stored.time_restriction, self.stored.timezone),
         )
 
-    def _people(self, participant: shapes.Reference) -> tuple[str, ...]:
+    def _people(self, participant: shapes.OpsgenieReference) -> tuple[str, ...]:
         if participant.type == "none":
             return ()
         if participant.type in ("user", ""):
@@ -100,7 +108,7 @@ class _ScheduleReader:
         )
         return ()
 
-    def _overrides(self, rotations: dict[str, shapes.Rotation]) -> Iterator[Override]:
+    def _overrides(self, rotations: dict[str, shapes.OpsgenieRotation]) -> Iterator[ImportedOverride]:
         for each in self.account.overrides[self.stored.id]:
             ids = {rotation.id for rotation in each.rotations}
             names = tuple(name for name, rotation in rotations.items() if rotation.id in ids)
@@ -113,29 +121,29 @@ class _ScheduleReader:
                 )
                 continue
             people = self._people(each.user)
-            yield Override(people=people, starts_at=each.start_date, ends_at=each.end_date, rotations=names)
+            yield ImportedOverride(people=people, starts_at=each.start_date, ends_at=each.end_date, rotations=names)
 
-    def _forwardings(self, people: set[str]) -> Iterator[Override]:
+    def _forwardings(self, people: set[str]) -> Iterator[ImportedOverride]:
         for each in self.account.forwardings:
             end = each.end_date or self.now + COMPARED_PERIOD
             if each.from_user.id in people and end > max(self.now, each.start_date):
-                yield Override(
+                yield ImportedOverride(
                     people=(each.to_user.id,), starts_at=each.start_date, ends_at=end, replaces=each.from_user.id
                 )
 
-    def _final_shifts(self) -> tuple[Shift, ...] | None:
+    def _final_shifts(self) -> tuple[ImportedShift, ...] | None:
         timeline = self.account.timelines[self.stored.id]
         if timeline is None:
             return None
         shifts = (
-            Shift(person=person, name=name, starts_at=period.start_date, ends_at=period.end_date)
+            ImportedShift(person=person, name=name, starts_at=period.start_date, ends_at=period.end_date)
             for rotation in timeline.final_timeline.rotations
             for period in rotation.periods
             for person, name in self._on_call(period.recipient)
         )
-        return within(shifts, self.now, self.now + COMPARED_PERIOD)
+        return clip_shifts(shifts, self.now, self.now + COMPARED_PERIOD)
 
-    def _on_call(self, recipient: shapes.Reference) -> list[tuple[str, str]]:
+    def _on_call(self, recipient: shapes.OpsgenieReference) -> list[tuple[str, str]]:
         """Return the IDs and names in a shift. An escalation is listed as itself, so that the comparison shows it."""
         if recipient.type == "team" and (team := self.account.teams.get(recipient.id)):
             return [(member.user.id, member.user.title) for member in team.members]

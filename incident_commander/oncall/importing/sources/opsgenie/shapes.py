@@ -24,7 +24,7 @@ class Paging(_Shape):
     next: str = ""
 
 
-class Answer(_Shape, Generic[T]):
+class OpsgenieEnvelope(_Shape, Generic[T]):
     """The envelope of every response."""
 
     data: T
@@ -32,7 +32,7 @@ class Answer(_Shape, Generic[T]):
     total_count: int = 0
 
 
-class Reference(_Shape):
+class OpsgenieReference(_Shape):
     """A user, team, schedule or escalation that another object refers to. The type `none` means nobody."""
 
     type: str = ""
@@ -58,7 +58,7 @@ class Duration(_Shape):
         return timedelta(**{self.time_unit: self.time_amount})
 
 
-class Restriction(_Shape):
+class OpsgenieRestriction(_Shape):
     """A range of hours in every day, or in every week if it has days."""
 
     start_day: Day | None = None
@@ -73,11 +73,11 @@ class TimeRestriction(_Shape):
     """The times at which something applies. `type` says which of the other fields is in use."""
 
     type: Literal["", "time-of-day", "weekday-and-time-of-day"] = ""
-    restriction: Restriction | None = None
-    restrictions: list[Restriction] = []
+    restriction: OpsgenieRestriction | None = None
+    restrictions: list[OpsgenieRestriction] = []
 
 
-class Condition(_Shape):
+class OpsgenieCondition(_Shape):
     """A condition on a field of an alert. `key` is the name of an extra property."""
 
     field: str
@@ -91,15 +91,15 @@ class Criteria(_Shape):
     """The alerts to which a rule applies."""
 
     type: Literal["match-all", "match-any-condition", "match-all-conditions"] = "match-all"
-    conditions: list[Condition] = []
+    conditions: list[OpsgenieCondition] = []
 
     @property
-    def in_effect(self) -> list[Condition]:
+    def in_effect(self) -> list[OpsgenieCondition]:
         """The conditions, unless the rule matches all alerts."""
         return [] if self.type == "match-all" else self.conditions
 
 
-class User(_Shape):
+class OpsgenieUser(_Shape):
     """A user, whose `username` is an email address."""
 
     id: str
@@ -114,7 +114,7 @@ class ContactStatus(_Shape):
     enabled: bool = True
 
 
-class Contact(_Shape):
+class OpsgenieContact(_Shape):
     """An address of a user. A phone number is written as `1-4155550123`."""
 
     method: str
@@ -125,7 +125,7 @@ class Contact(_Shape):
 class NotificationStep(_Shape):
     """A step of a notification rule. Its delay counts from the first notification."""
 
-    contact: Contact
+    contact: OpsgenieContact
     send_after: Duration = Duration()
     enabled: bool = True
 
@@ -136,7 +136,7 @@ class NotificationRepeat(_Shape):
     enabled: bool = True
 
 
-class NotificationRule(_Shape):
+class OpsgenieNotificationRule(_Shape):
     """How a user is notified. In a list of rules, the criteria and the steps are missing."""
 
     id: str
@@ -149,19 +149,19 @@ class NotificationRule(_Shape):
     repeat: NotificationRepeat | None = None
 
 
-class Member(_Shape):
+class OpsgenieMember(_Shape):
     """A user in a team."""
 
-    user: Reference
+    user: OpsgenieReference
     role: str = "user"
 
 
-class Team(_Shape):
+class OpsgenieTeam(_Shape):
     """A team. In a list of teams, the members are missing."""
 
     id: str
     name: str
-    members: list[Member] = []
+    members: list[OpsgenieMember] = []
 
     @property
     def member_ids(self) -> tuple[str, ...]:
@@ -178,10 +178,10 @@ class RoutingRule(_Shape):
     criteria: Criteria = Criteria()
     timezone: ZoneName = "UTC"
     time_restriction: TimeRestriction = TimeRestriction()
-    notify: Reference = Reference()
+    notify: OpsgenieReference = OpsgenieReference()
 
 
-class Rotation(_Shape):
+class OpsgenieRotation(_Shape):
     """Participants who take turns of `length` hours, days or weeks."""
 
     id: str = ""
@@ -190,50 +190,50 @@ class Rotation(_Shape):
     length: int = Field(default=1, ge=0, le=_MAX_AMOUNT)
     start_date: AwareDatetime
     end_date: AwareDatetime | None = None
-    participants: list[Reference] = []
+    participants: list[OpsgenieReference] = []
     time_restriction: TimeRestriction = TimeRestriction()
 
 
-class Schedule(_Shape):
+class OpsgenieSchedule(_Shape):
     """A schedule, all of whose rotations are on call together."""
 
     id: str
     name: str
     timezone: ZoneName = "UTC"
     enabled: bool = True
-    rotations: list[Rotation] = []
+    rotations: list[OpsgenieRotation] = []
 
 
-class Override(_Shape):
+class OpsgenieOverride(_Shape):
     """An override of some rotations, or of the whole schedule if it lists none."""
 
-    user: Reference
+    user: OpsgenieReference
     start_date: AwareDatetime
     end_date: AwareDatetime
-    rotations: list[Reference] = []
+    rotations: list[OpsgenieReference] = []
 
 
-class Forwarding(_Shape):
+class OpsgenieForwarding(_Shape):
     """A period in which one user's notifications go to another user."""
 
-    from_user: Reference
-    to_user: Reference
+    from_user: OpsgenieReference
+    to_user: OpsgenieReference
     start_date: AwareDatetime
     end_date: AwareDatetime | None = None
 
 
-class Period(_Shape):
+class OpsgeniePeriod(_Shape):
     """A shift in a timeline."""
 
     start_date: AwareDatetime
     end_date: AwareDatetime
-    recipient: Reference = Reference(type="none")
+    recipient: OpsgenieReference = OpsgenieReference(type="none")
 
 
 class TimelineRotation(_Shape):
     """The shifts of one rotation."""
 
-    periods: list[Period] = []
+    periods: list[OpsgeniePeriod] = []
 
 
 class FinalTimeline(_Shape):
@@ -242,19 +242,19 @@ class FinalTimeline(_Shape):
     rotations: list[TimelineRotation] = []
 
 
-class Timeline(_Shape):
+class OpsgenieTimeline(_Shape):
     """A schedule as Opsgenie computes it."""
 
     final_timeline: FinalTimeline = FinalTimeline()
 
 
-class EscalationRule(_Shape):
+class OpsgenieEscalationRule(_Shape):
     """A step of an escalation. Its delay counts from the creation of the alert."""
 
     condition: str = "if-not-acked"
     notify_type: str = "default"
     delay: Duration = Duration()
-    recipient: Reference
+    recipient: OpsgenieReference
 
 
 class EscalationRepeat(_Shape):
@@ -266,16 +266,16 @@ class EscalationRepeat(_Shape):
     close_alert_after_all: bool = False
 
 
-class Escalation(_Shape):
+class OpsgenieEscalation(_Shape):
     """An escalation policy."""
 
     id: str
     name: str
-    rules: list[EscalationRule] = []
+    rules: list[OpsgenieEscalationRule] = []
     repeat: EscalationRepeat = EscalationRepeat()
 
 
-class Integration(_Shape):
+class OpsgenieIntegration(_Shape):
     """A sender or receiver of alerts."""
 
     name: str
@@ -284,7 +284,7 @@ class Integration(_Shape):
     team_id: str = ""
 
 
-class Heartbeat(_Shape):
+class OpsgenieHeartbeat(_Shape):
     """A heartbeat."""
 
     name: str
@@ -292,26 +292,26 @@ class Heartbeat(_Shape):
     interval: int = Field(ge=1, le=_MAX_AMOUNT)
     interval_unit: Unit = "minutes"
     enabled: bool = True
-    owner_team: Reference = Reference()
+    owner_team: OpsgenieReference = OpsgenieReference()
     alert_message: str = ""
     alert_tags: list[str] = []
     alert_priority: str = "P3"
 
 
-class Heartbeats(_Shape):
+class OpsgenieHeartbeats(_Shape):
     """The list of heartbeats, which has an envelope of its own."""
 
     heartbeats: list[JsonValue] = []
 
 
-class Policy(_Shape):
+class OpsgeniePolicy(_Shape):
     """An alert policy or a notification policy."""
 
     name: str
     enabled: bool = True
 
 
-class Maintenance(_Shape):
+class OpsgenieMaintenance(_Shape):
     """A period in which integrations or policies are switched."""
 
     id: str

@@ -2,17 +2,17 @@
 
 from collections.abc import Iterator
 
-from incident_commander.oncall.importing.model import Finding
+from incident_commander.oncall.importing.model import ImportFinding
 
 from . import shapes
-from .fetching import Account
+from .fetching import OpsgenieAccount
 
 
-def unconverted(account: Account) -> Iterator[Finding]:
+def list_opsgenie_omissions(account: OpsgenieAccount) -> Iterator[ImportFinding]:
     """Yield a finding for each integration, policy, maintenance period and forwarding rule that is in effect."""
     yield from (_integration(each, account) for each in account.integrations if each.enabled)
     for name in sorted(each.name for each in account.policies if each.enabled):
-        yield Finding(
+        yield ImportFinding(
             kind="rule",
             subject=name,
             problem="This policy was not imported, so it no longer changes, delays, suppresses or closes alerts.",
@@ -20,14 +20,14 @@ def unconverted(account: Account) -> Iterator[Finding]:
         )
     for period in account.maintenance:
         if period.status not in ("past", "cancelled"):
-            yield Finding(
+            yield ImportFinding(
                 kind="rule",
                 subject=period.description or f"Maintenance {period.id}",
                 problem="This maintenance period was not imported, so alerts page people during it.",
                 advice="Add a silence for the same period.",
             )
     if account.forwardings:
-        yield Finding(
+        yield ImportFinding(
             kind="account",
             subject="Forwarding rules",
             problem="Forwarding rules became overrides in schedules, which last 90 days if the rule has no end. "
@@ -36,9 +36,9 @@ def unconverted(account: Account) -> Iterator[Finding]:
         )
 
 
-def _integration(integration: shapes.Integration, account: Account) -> Finding:
+def _integration(integration: shapes.OpsgenieIntegration, account: OpsgenieAccount) -> ImportFinding:
     team = account.teams.get(integration.team_id)
-    return Finding(
+    return ImportFinding(
         kind="rule",
         subject=integration.name,
         problem=f"Alerts from this integration must identify {f'the team {team.name}' if team else 'their team'}.",

@@ -3,37 +3,37 @@
 from datetime import datetime
 
 from incident_commander.oncall.importing.client import Client
-from incident_commander.oncall.importing.model import Finding, Organisation
+from incident_commander.oncall.importing.model import ImportFinding, Organisation
 
-from ..source import COMPARED_PERIOD, Progress, ReportProgress, Source
-from .escalations import escalations_of
+from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
+from .escalations import convert_escalation_policies
 from .fetching import fetch_account
-from .people import people_of, teams_of
-from .rules import rules_of
-from .schedules import schedules_of
-from .unconverted import unconverted
+from .people import convert_pagerduty_teams, convert_pagerduty_users
+from .rules import convert_pagerduty_rules
+from .schedules import convert_pagerduty_schedules
+from .unconverted import list_pagerduty_omissions
 
 
 async def _read(client: Client, now: datetime, report: ReportProgress) -> Organisation:
-    findings: list[Finding] = []
+    findings: list[ImportFinding] = []
     account = await fetch_account(client, now, report, findings)
-    rules = rules_of(account, findings)
+    rules = convert_pagerduty_rules(account, findings)
     organisation = Organisation(
         tool=SOURCE.title,
         compared_from=now,
         compared_until=now + COMPARED_PERIOD,
-        people=people_of(account, findings),
-        teams=teams_of(account),
-        schedules=schedules_of(account, now, findings),
-        escalations=escalations_of(account, rules, findings),
+        people=convert_pagerduty_users(account, findings),
+        teams=convert_pagerduty_teams(account),
+        schedules=convert_pagerduty_schedules(account, now, findings),
+        escalations=convert_escalation_policies(account, rules, findings),
         rules=rules,
-        findings=tuple(dict.fromkeys((*findings, *unconverted(account)))),
+        findings=tuple(dict.fromkeys((*findings, *list_pagerduty_omissions(account)))),
     )
-    report(Progress("Finished reading", 1.0))
+    report(ImportProgress("Finished reading", 1.0))
     return organisation
 
 
-SOURCE = Source(
+SOURCE = ImportSource(
     name="pagerduty",
     title="PagerDuty",
     regions={"US": "https://api.pagerduty.com", "EU": "https://api.eu.pagerduty.com"},

@@ -6,13 +6,21 @@ from datetime import UTC, datetime, timedelta
 from pydantic import JsonValue
 
 from incident_commander.oncall.importing.client import Client, Parameters
-from incident_commander.oncall.importing.model import Finding
+from incident_commander.oncall.importing.model import ImportFinding
 
-from ..pagination import MAX_PAGES, Stage, endless, if_available, optional, segment, unavailable
-from ..parsing import ShapeT, all_parsed, id_of, parsed
+from ..pagination import (
+    MAX_PAGES,
+    ImportStage,
+    build_endless_list_error,
+    build_unavailable_finding,
+    quote_path_segment,
+    read_if_available,
+    read_optional_list,
+)
+from ..parsing import ShapeT, identify_entry, parse_response_entries, parse_response_object
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
-from .shapes import Answer, Page, Reference
+from .shapes import PagerDutyEnvelope, PagerDutyPage, PagerDutyReference
 
 ENTRIES_PER_PAGE = 100
 OVERRIDES_PERIOD = timedelta(days=365)
@@ -20,7 +28,7 @@ OVERRIDES_PERIOD = timedelta(days=365)
 
 
 @dataclass(slots=True)
-class Account:
+class PagerDutyAccount:
     """What was read from PagerDuty.
 
     Attributes:
@@ -30,20 +38,22 @@ class Account:
         event_rules: The rules that change events, by the ID of their orchestration or service, if they could be read.
     """
 
-    users: list[shapes.User] = field(default_factory=list)
-    teams: list[Reference] = field(default_factory=list)
-    schedules: list[shapes.Schedule] = field(default_factory=list)
-    overrides: dict[str, list[shapes.Entry]] = field(default_factory=dict)
+    users: list[shapes.PagerDutyUser] = field(default_factory=list)
+    teams: list[PagerDutyReference] = field(default_factory=list)
+    schedules: list[shapes.PagerDutySchedule] = field(default_factory=list)
+    overrides: dict[str, list[shapes.PagerDutyScheduleEntry]] = field(default_factory=dict)
     shift_based: list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]] = field(default_factory=list)
     policies: list[shapes.EscalationPolicy] = field(default_factory=list)
-    services: list[shapes.Service] = field(default_factory=list)
+    services: list[shapes.PagerDutyService] = field(default_factory=list)
     routers: list[tuple[shapes.Orchestration, shapes.Path]] = field(default_factory=list)
     rulesets: list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]] = field(default_factory=list)
     event_rules: dict[str, shapes.Path] = field(default_factory=dict)
     maintenance: list[shapes.MaintenanceWindow] = field(default_factory=list)
 
 
-async def fetch_account(client: Client, now: datetime, report: ReportProgress, findings: list[Finding]) -> Account:
+async def fetch_account(
+    client: Client, now: datetime, report: ReportProgress, findings: list[ImportFinding]
+) -> PagerDutyAccount:
     """Read an account, and add a finding for each optional resource that is not available. Raises ImportFailed."""
     return await _Fetcher(client, now, findings).fetch(report)
 
@@ -52,61 +62,63 @@ async def fetch_account(client: Client, now: datetime, report: ReportProgress, f
 class _Fetcher:
     client: Client
     now: datetime
-    findings: list[Finding]
-    account: Account = field(default_factory=Account)
+    findings: list[ImportFinding]
+    account: PagerDutyAccount = field(default_factory=PagerDutyAccount)
 
-    async def fetch(self, report: ReportProgress) -> Account:
+    async def fetch(self, report: ReportProgress) -> PagerDutyAccount:
         account, findings = self.account, self.findings
-        people = Stage(report, "Reading people", 0.0, 0.3)
+        people = ImportStage(report, "Reading people", 0.0, 0.3)
         people.reached(0, 1)
         included: Parameters = {"include[]": ["contact_methods", "notification_rules"], "total": "true"}
-        account.users = await self._list(shapes.User, "users", included, people)
-        account.teams = await optional(self._list(Reference, "teams"), "Teams", findings)
+        account.users = await self._list(shapes.PagerDutyUser, "users", included, people)
+        account.teams = await read_optional_list(self._list(PagerDutyReference, "teams"), "Teams", findings)
 
-        schedules = await self._list(Reference, "schedules")
-        layered = await Stage(report, "Reading schedules", 0.3, 0.5).read_each(schedules, self._schedule)
+        schedules = await self._list(PagerDutyReference, "schedules")
+        layered = await ImportStage(report, "Reading schedules", 0.3, 0.5).read_each(schedules, self._schedule)
         account.schedules = [each for each in layered if each]
-        shift_based = self._shift_based_schedules(Stage(report, "Reading schedules", 0.5, 0.6))
-        account.shift_based = await optional(shift_based, "Shift-based schedules", findings)
+        shift_based = self._shift_based_schedules(ImportStage(report, "Reading schedules", 0.5, 0.6))
+        account.shift_based = await read_optional_list(shift_based, "Shift-based schedules", findings)
 
-        services = Stage(report, "Reading services", 0.6, 0.9)
+        services = ImportStage(report, "Reading services", 0.6, 0.9)
         services.reached(0, 1)
         strategies = {"include[]": "escalation_rule_assignment_strategies"}
         # Plans without round robin refuse to include the strategies.
-        policies = await if_available(self._list(shapes.EscalationPolicy, "escalation_policies", strategies))
+        policies = await read_if_available(self._list(shapes.EscalationPolicy, "escalation_policies", strategies))
         account.policies = policies or await self._list(shapes.EscalationPolicy, "escalation_policies")
-        account.services = await self._list(shapes.Service, "services", {"include[]": "integrations"})
+        account.services = await self._list(shapes.PagerDutyService, "services", {"include[]": "integrations"})
         await services.read_each(account.services, self._service_rules)
-        await self._event_rules(Stage(report, "Reading event rules", 0.9, 1.0))
+        await self._event_rules(ImportStage(report, "Reading event rules", 0.9, 1.0))
         return account
 
-    async def _event_rules(self, stage: Stage) -> None:
+    async def _event_rules(self, stage: ImportStage) -> None:
         windows = self._list(shapes.MaintenanceWindow, "maintenance_windows", {"filter": "open"})
-        self.account.maintenance = await optional(windows, "Maintenance windows", self.findings)
-        self.account.rulesets = await optional(self._rulesets(), "Rulesets", self.findings)
-        self.account.routers = await optional(self._routers(stage), "Event orchestrations", self.findings)
+        self.account.maintenance = await read_optional_list(windows, "Maintenance windows", self.findings)
+        self.account.rulesets = await read_optional_list(self._rulesets(), "Rulesets", self.findings)
+        self.account.routers = await read_optional_list(self._routers(stage), "Event orchestrations", self.findings)
 
-    async def _schedule(self, listed: Reference) -> shapes.Schedule | None:
-        path = f"schedules/{segment(listed.id)}"
+    async def _schedule(self, listed: PagerDutyReference) -> shapes.PagerDutySchedule | None:
+        path = f"schedules/{quote_path_segment(listed.id)}"
         # Without the parameter `time_zone`, restrictions are in the schedule's own zone.
-        schedule = await self._one(shapes.Schedule, path, self._period(COMPARED_PERIOD))
+        schedule = await self._one(shapes.PagerDutySchedule, path, self._period(COMPARED_PERIOD))
         untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
-        overrides = await self.client.get(Page, f"{path}/overrides", untruncated)
-        self.account.overrides[listed.id] = all_parsed(
-            shapes.Entry, overrides.entries, f"{path}/overrides", self.findings
+        overrides = await self.client.get(PagerDutyPage, f"{path}/overrides", untruncated)
+        self.account.overrides[listed.id] = parse_response_entries(
+            shapes.PagerDutyScheduleEntry, overrides.entries, f"{path}/overrides", self.findings
         )
         return schedule
 
     async def _shift_based_schedules(
-        self, stage: Stage
+        self, stage: ImportStage
     ) -> list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]]:
-        listed = await self._list(Reference, "v3/schedules")
+        listed = await self._list(PagerDutyReference, "v3/schedules")
         layered = self.account.overrides.keys()
         schedules = await stage.read_each([each for each in listed if each.id not in layered], self._shift_based)
         return [each for each in schedules if each]
 
-    async def _shift_based(self, listed: Reference) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]] | None:
-        path = f"v3/schedules/{segment(listed.id)}"
+    async def _shift_based(
+        self, listed: PagerDutyReference
+    ) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]] | None:
+        path = f"v3/schedules/{quote_path_segment(listed.id)}"
         computed = {**self._period(COMPARED_PERIOD), "overflow": "true", "include[]": "final_schedule"}
         if (schedule := await self._one(shapes.ShiftSchedule, path, computed)) is None:
             return None
@@ -115,7 +127,7 @@ class _Fetcher:
 
     async def _rulesets(self) -> list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]]:
         return [
-            (each, await self._list(shapes.RulesetRule, f"rulesets/{segment(each.id)}/rules"))
+            (each, await self._list(shapes.RulesetRule, f"rulesets/{quote_path_segment(each.id)}/rules"))
             for each in await self._list(shapes.Ruleset, "rulesets")
         ]
 
@@ -124,45 +136,49 @@ class _Fetcher:
         end = start + length + timedelta(seconds=1 if self.now.microsecond else 0)
         return {"since": f"{start:%Y-%m-%dT%H:%M:%SZ}", "until": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
 
-    async def _service_rules(self, service: shapes.Service) -> None:
-        await self._read_rules(service, f"event_orchestrations/services/{segment(service.id)}", "Service event rules")
+    async def _service_rules(self, service: shapes.PagerDutyService) -> None:
+        await self._read_rules(
+            service, f"event_orchestrations/services/{quote_path_segment(service.id)}", "Service event rules"
+        )
 
-    async def _read_rules(self, owner: Reference, path: str, subject: str) -> None:
-        rules = await if_available(self._one(shapes.Path, path))
+    async def _read_rules(self, owner: PagerDutyReference, path: str, subject: str) -> None:
+        rules = await read_if_available(self._one(shapes.Path, path))
         if rules is None:
-            self.findings.append(unavailable(subject))
+            self.findings.append(build_unavailable_finding(subject))
         else:
             self.account.event_rules[owner.id] = rules
 
-    async def _routers(self, stage: Stage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
-        routers = await stage.read_each(await self._list(Reference, "event_orchestrations"), self._router)
+    async def _routers(self, stage: ImportStage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
+        routers = await stage.read_each(await self._list(PagerDutyReference, "event_orchestrations"), self._router)
         return [each for each in routers if each]
 
-    async def _router(self, listed: Reference) -> tuple[shapes.Orchestration, shapes.Path] | None:
-        path = f"event_orchestrations/{segment(listed.id)}"
+    async def _router(self, listed: PagerDutyReference) -> tuple[shapes.Orchestration, shapes.Path] | None:
+        path = f"event_orchestrations/{quote_path_segment(listed.id)}"
         orchestration = await self._one(shapes.Orchestration, path)
         await self._read_rules(listed, f"{path}/global", "Global event rules")
         router = await self._one(shapes.Path, f"{path}/router")
         return (orchestration, router) if orchestration and router else None
 
     async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
-        return parsed(shape, (await self.client.get(Answer, path, parameters)).entry, path, self.findings)
+        return parse_response_object(
+            shape, (await self.client.get(PagerDutyEnvelope, path, parameters)).entry, path, self.findings
+        )
 
     async def _list(
-        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: Stage | None = None
+        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: ImportStage | None = None
     ) -> list[ShapeT]:
         listed: dict[str, JsonValue] = {}
         offset = 0
         for _ in range(MAX_PAGES):
             position: Parameters = {"limit": ENTRIES_PER_PAGE, "offset": offset}
-            page = await self.client.get(Page, path, {**(parameters or {}), **position})
-            has_news = any(id_of(each) not in listed for each in page.entries)
-            listed.update((id_of(each), each) for each in page.entries)
+            page = await self.client.get(PagerDutyPage, path, {**(parameters or {}), **position})
+            has_news = any(identify_entry(each) not in listed for each in page.entries)
+            listed.update((identify_entry(each), each) for each in page.entries)
             offset += len(page.entries)
             if stage:
                 stage.reached(offset, page.total)
             if not page.more:
-                return all_parsed(shape, listed.values(), path, self.findings)
+                return parse_response_entries(shape, listed.values(), path, self.findings)
             if not has_news:
                 break
-        raise endless(path)
+        raise build_endless_list_error(path)

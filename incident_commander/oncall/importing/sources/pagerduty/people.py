@@ -2,28 +2,30 @@
 
 from datetime import timedelta
 
-from incident_commander.oncall.importing.model import Contact, Finding, Person, Team
+from incident_commander.oncall.importing.model import ImportedContact, ImportedPerson, ImportedTeam, ImportFinding
 
-from ..contacts import in_order, phone_number, unusable, without_rules
+from ..contacts import build_bad_contact_finding, build_no_rules_finding, normalise_imported_phone, sort_unique_contacts
 from . import shapes
-from .fetching import Account
+from .fetching import PagerDutyAccount
 
 
-def people_of(account: Account, findings: list[Finding]) -> tuple[Person, ...]:
+def convert_pagerduty_users(account: PagerDutyAccount, findings: list[ImportFinding]) -> tuple[ImportedPerson, ...]:
     """Return the users, and add findings about the contacts that were left out."""
     return tuple(_person(user, findings) for user in account.users)
 
 
-def teams_of(account: Account) -> tuple[Team, ...]:
+def convert_pagerduty_teams(account: PagerDutyAccount) -> tuple[ImportedTeam, ...]:
     """Return the teams with their members."""
     members: dict[str, list[str]] = {}
     for user in account.users:
         for team in user.teams:
             members.setdefault(team.id, []).append(user.id)
-    return tuple(Team(id=each.id, name=each.title, members=tuple(members.get(each.id, ()))) for each in account.teams)
+    return tuple(
+        ImportedTeam(id=each.id, name=each.title, members=tuple(members.get(each.id, ()))) for each in account.teams
+    )
 
 
-def _person(user: shapes.User, findings: list[Finding]) -> Person:
+def _person(user: shapes.PagerDutyUser, findings: list[ImportFinding]) -> ImportedPerson:
     methods = {each.id: each for each in user.contact_methods if each.address}
     steps = [
         (methods.get(rule.contact_method.id, rule.contact_method), timedelta(minutes=rule.start_delay_in_minutes))
@@ -31,26 +33,26 @@ def _person(user: shapes.User, findings: list[Finding]) -> Person:
         if rule.urgency != "low" and rule.contact_method
     ]
     if not steps:
-        findings.append(without_rules(user.title))
+        findings.append(build_no_rules_finding(user.title))
         steps = [(each, timedelta()) for each in user.contact_methods]
     contacts = []
     for stored, after in steps:
         if contact := _contact(stored, after):
             contacts.append(contact)
         else:
-            findings.append(unusable(user.title, stored.kind.removesuffix("_contact_method"), after))
+            findings.append(build_bad_contact_finding(user.title, stored.kind.removesuffix("_contact_method"), after))
     if not contacts and user.email:
-        contacts.append(Contact(method="email", address=user.email))
-    return Person(id=user.id, name=user.title, email=user.email, contacts=in_order(contacts))
+        contacts.append(ImportedContact(method="email", address=user.email))
+    return ImportedPerson(id=user.id, name=user.title, email=user.email, contacts=sort_unique_contacts(contacts))
 
 
-def _contact(stored: shapes.ContactMethod, after: timedelta) -> Contact | None:
+def _contact(stored: shapes.ContactMethod, after: timedelta) -> ImportedContact | None:
     method = stored.kind.removesuffix("_contact_method")
     if method == "push_notification":
-        return Contact(method="push", after=after)
+        return ImportedContact(method="push", after=after)
     if method == "email" and stored.address:
-        return Contact(method="email", address=stored.address, after=after)
-    number = phone_number(str(stored.country_code or 1), stored.address)  # 1 is PagerDuty's default
+        return ImportedContact(method="email", address=stored.address, after=after)
+    number = normalise_imported_phone(str(stored.country_code or 1), stored.address)  # 1 is PagerDuty's default
     if number and method in ("sms", "phone") and not stored.blacklisted:
-        return Contact(method="sms" if method == "sms" else "call", address=number, after=after)
+        return ImportedContact(method="sms" if method == "sms" else "call", address=number, after=after)
     return None

@@ -2,19 +2,28 @@
 
 from datetime import datetime, timedelta
 
-from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift, Window
+from incident_commander.oncall.importing.model import (
+    ImportedOverride,
+    ImportedRotation,
+    ImportedSchedule,
+    ImportedShift,
+    ImportFinding,
+    WeeklyWindow,
+)
 
 from ..source import COMPARED_PERIOD
-from ..times import EVERY_DAY, windows_on, within
+from ..times import EVERY_DAY, build_weekly_windows, clip_shifts
 from . import shapes
-from .fetching import OVERRIDES_PERIOD, Account
-from .shift_based import shift_based_schedule
+from .fetching import OVERRIDES_PERIOD, PagerDutyAccount
+from .shift_based import convert_shift_based_schedule
 
 
-def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tuple[Schedule, ...]:
+def convert_pagerduty_schedules(
+    account: PagerDutyAccount, now: datetime, findings: list[ImportFinding]
+) -> tuple[ImportedSchedule, ...]:
     """Return the schedules, without the layers and overrides that have ended."""
     layered = (
-        Schedule(
+        ImportedSchedule(
             id=each.id,
             name=each.title,
             time_zone=each.time_zone,
@@ -24,17 +33,19 @@ def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tu
         )
         for each in account.schedules
     )
-    shift_based = (shift_based_schedule(each, overrides, now, findings) for each, overrides in account.shift_based)
+    shift_based = (
+        convert_shift_based_schedule(each, overrides, now, findings) for each, overrides in account.shift_based
+    )
     return (*layered, *shift_based)
 
 
-def _rotations(schedule: shapes.Schedule, now: datetime) -> tuple[Rotation, ...]:
+def _rotations(schedule: shapes.PagerDutySchedule, now: datetime) -> tuple[ImportedRotation, ...]:
     current = [each for each in schedule.schedule_layers if each.users and (each.end is None or each.end > now)]
     return tuple(_rotation(layer, level, schedule.time_zone) for level, layer in enumerate(reversed(current)))
 
 
-def _rotation(layer: shapes.Layer, level: int, zone: str) -> Rotation:
-    return Rotation(
+def _rotation(layer: shapes.PagerDutyLayer, level: int, zone: str) -> ImportedRotation:
+    return ImportedRotation(
         name=layer.name or f"Layer {level + 1}",
         level=level,
         turns=tuple((each.user.id,) for each in layer.users),
@@ -47,24 +58,26 @@ def _rotation(layer: shapes.Layer, level: int, zone: str) -> Rotation:
     )
 
 
-def _windows(restriction: shapes.Restriction, zone: str) -> tuple[Window, ...]:
+def _windows(restriction: shapes.PagerDutyRestriction, zone: str) -> tuple[WeeklyWindow, ...]:
     days = [restriction.start_day_of_week - 1] if restriction.type == "weekly_restriction" else EVERY_DAY
     start = restriction.start_time_of_day
-    return windows_on(days, start.hour * 60 + start.minute, max(1, round(restriction.duration_seconds / 60)), zone)
+    return build_weekly_windows(
+        days, start.hour * 60 + start.minute, max(1, round(restriction.duration_seconds / 60)), zone
+    )
 
 
-def _overrides(entries: list[shapes.Entry], now: datetime) -> tuple[Override, ...]:
+def _overrides(entries: list[shapes.PagerDutyScheduleEntry], now: datetime) -> tuple[ImportedOverride, ...]:
     return tuple(
-        Override(people=(each.user.id,), starts_at=each.start, ends_at=each.end or now + OVERRIDES_PERIOD)
+        ImportedOverride(people=(each.user.id,), starts_at=each.start, ends_at=each.end or now + OVERRIDES_PERIOD)
         for each in entries
         if each.end is None or each.end > now
     )
 
 
-def _final_shifts(final: shapes.Rendered, now: datetime) -> tuple[Shift, ...]:
+def _final_shifts(final: shapes.Rendered, now: datetime) -> tuple[ImportedShift, ...]:
     until = now + COMPARED_PERIOD
     shifts = (
-        Shift(person=each.user.id, name=each.user.title, starts_at=each.start, ends_at=each.end or until)
+        ImportedShift(person=each.user.id, name=each.user.title, starts_at=each.start, ends_at=each.end or until)
         for each in final.rendered_schedule_entries
     )
-    return within(shifts, now, until)
+    return clip_shifts(shifts, now, until)

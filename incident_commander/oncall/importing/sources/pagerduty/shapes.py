@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import AfterValidator, AliasChoices, AliasPath, AwareDatetime, Field, JsonValue
 
-from incident_commander.alerts.sources.pagerduty import integration
+from incident_commander.alerts.sources.pagerduty import hash_routing_key
 from incident_commander.oncall.sent_fields import KEY_DIGITS
 
 from ..parsing import Shape, ZoneName
@@ -26,11 +26,11 @@ _LISTS = (
     "maintenance_windows",
 )
 
-KeyHash = Annotated[str, AfterValidator(lambda key: integration(key)[:KEY_DIGITS] if key else "")]
+KeyHash = Annotated[str, AfterValidator(lambda key: hash_routing_key(key)[:KEY_DIGITS] if key else "")]
 """The start of a routing key's SHA-256 hash, as it is stored with alerts. The key itself is discarded."""
 
 
-class Reference(Shape):
+class PagerDutyReference(Shape):
     """An object, or a reference to one. Its `type` has the suffix `_reference` if it is not included."""
 
     id: str
@@ -49,7 +49,7 @@ class Reference(Shape):
         return self.name or self.summary or self.id
 
 
-class Page(Shape):
+class PagerDutyPage(Shape):
     """A page of any list."""
 
     entries: list[JsonValue] = Field(validation_alias=AliasChoices(*_LISTS))
@@ -57,7 +57,7 @@ class Page(Shape):
     total: int = 0
 
 
-class Answer(Shape):
+class PagerDutyEnvelope(Shape):
     """The response for one object."""
 
     entry: dict[str, JsonValue] = Field(
@@ -65,7 +65,7 @@ class Answer(Shape):
     )
 
 
-class ContactMethod(Reference):
+class ContactMethod(PagerDutyReference):
     """An address of a user. A phone number is stored without its country code."""
 
     address: str = ""
@@ -73,7 +73,7 @@ class ContactMethod(Reference):
     blacklisted: bool = False
 
 
-class NotificationRule(Shape):
+class PagerDutyNotificationRule(Shape):
     """When a contact is notified, counted from the assignment of the incident."""
 
     start_delay_in_minutes: int = Field(default=0, ge=0, le=_MAX_MINUTES)
@@ -81,24 +81,24 @@ class NotificationRule(Shape):
     contact_method: ContactMethod | None = None
 
 
-class User(Reference):
+class PagerDutyUser(PagerDutyReference):
     """A user. Deleted users are not listed."""
 
     email: str = ""
     contact_methods: list[ContactMethod] = []
-    notification_rules: list[NotificationRule] = []
-    teams: list[Reference] = []
+    notification_rules: list[PagerDutyNotificationRule] = []
+    teams: list[PagerDutyReference] = []
 
 
-class Entry(Shape):
+class PagerDutyScheduleEntry(Shape):
     """A shift or an override."""
 
-    user: Reference
+    user: PagerDutyReference
     start: AwareDatetime
     end: AwareDatetime | None = None
 
 
-class Restriction(Shape):
+class PagerDutyRestriction(Shape):
     """Hours in every day, or in every week from the day `start_day_of_week`, where 1 is Monday."""
 
     type: Literal["daily_restriction", "weekly_restriction"]
@@ -110,16 +110,16 @@ class Restriction(Shape):
 class LayerUser(Shape):
     """A turn in a layer."""
 
-    user: Reference
+    user: PagerDutyReference
 
 
 class Rendered(Shape):
     """The shifts that PagerDuty has computed for the requested period."""
 
-    rendered_schedule_entries: list[Entry] = []
+    rendered_schedule_entries: list[PagerDutyScheduleEntry] = []
 
 
-class Layer(Shape):
+class PagerDutyLayer(Shape):
     """A layer, which takes effect at `start` and counts its turns from `rotation_virtual_start`."""
 
     name: str = ""
@@ -128,18 +128,18 @@ class Layer(Shape):
     rotation_virtual_start: AwareDatetime
     rotation_turn_length_seconds: int = Field(gt=0, le=_MAX_SECONDS)
     users: list[LayerUser] = []
-    restrictions: list[Restriction] = []
+    restrictions: list[PagerDutyRestriction] = []
 
 
-class Schedule(Reference):
+class PagerDutySchedule(PagerDutyReference):
     """A schedule. The layer with the highest priority comes first."""
 
     time_zone: ZoneName = "UTC"
-    schedule_layers: list[Layer] = []
+    schedule_layers: list[PagerDutyLayer] = []
     final_schedule: Rendered | None = None
 
 
-class Member(Shape):
+class PagerDutyMember(Shape):
     """A user in a shift-based schedule, or a place that is left empty."""
 
     user_id: str = ""
@@ -155,7 +155,7 @@ class Staffing(Shape):
 
     type: str = ""
     shifts_per_member: int = Field(default=1, ge=1, le=_MAX_SHIFTS_IN_TURN)
-    members: list[Member] = []
+    members: list[PagerDutyMember] = []
 
     @property
     def everybody(self) -> tuple[str, ...]:
@@ -177,7 +177,7 @@ class ZonedTime(Shape):
     time_zone: ZoneName
 
 
-class Event(Reference):
+class PagerDutyShiftEvent(PagerDutyReference):
     """A shift from `start_time` to `end_time` that recurs by the rules of RFC 5545."""
 
     start_time: ZonedTime
@@ -188,10 +188,10 @@ class Event(Reference):
     assignment_strategy: Staffing = Staffing()
 
 
-class ShiftRotation(Reference):
+class ShiftRotation(PagerDutyReference):
     """Events that do not overlap."""
 
-    events: list[Event] = []
+    events: list[PagerDutyShiftEvent] = []
 
 
 class AssignmentSource(Shape):
@@ -200,22 +200,22 @@ class AssignmentSource(Shape):
     type: str = ""
 
 
-class Assignment(Shape):
+class PagerDutyAssignment(Shape):
     """A computed shift of a shift-based schedule."""
 
     start_time: AwareDatetime
     end_time: AwareDatetime
-    member: Member = Member()
+    member: PagerDutyMember = PagerDutyMember()
     source: AssignmentSource = AssignmentSource()
 
 
 class Computed(Shape):
     """The shifts of a shift-based schedule in the requested period."""
 
-    computed_shift_assignments: list[Assignment] = []
+    computed_shift_assignments: list[PagerDutyAssignment] = []
 
 
-class ShiftSchedule(Reference):
+class ShiftSchedule(PagerDutyReference):
     """A shift-based schedule."""
 
     time_zone: ZoneName = "UTC"
@@ -223,28 +223,28 @@ class ShiftSchedule(Reference):
     final_schedule: Computed | None = None
 
 
-class ShiftOverride(Reference):
+class ShiftOverride(PagerDutyReference):
     """An override in a shift-based schedule. It has no rotation if it belongs to a custom shift."""
 
     rotation_id: str = ""
     start_time: AwareDatetime
     end_time: AwareDatetime
-    overridden_member: Member = Member()
-    overriding_member: Member = Member()
+    overridden_member: PagerDutyMember = PagerDutyMember()
+    overriding_member: PagerDutyMember = PagerDutyMember()
 
 
-class Strategy(Shape):
+class PagerDutyAssignmentStrategy(Shape):
     """How a level assigns an incident."""
 
     type: str = ""
 
 
-class EscalationRule(Shape):
+class PagerDutyEscalationRule(Shape):
     """A level of an escalation policy. Its delay is the wait before the next level."""
 
     escalation_delay_in_minutes: int = Field(ge=0, le=_MAX_MINUTES)
-    targets: list[Reference] = []
-    escalation_rule_assignment_strategy: Strategy | str = ""
+    targets: list[PagerDutyReference] = []
+    escalation_rule_assignment_strategy: PagerDutyAssignmentStrategy | str = ""
 
     @property
     def is_round_robin(self) -> bool:
@@ -253,10 +253,10 @@ class EscalationRule(Shape):
         return (strategy if isinstance(strategy, str) else strategy.type) == "round_robin"
 
 
-class EscalationPolicy(Reference):
+class EscalationPolicy(PagerDutyReference):
     """An escalation policy."""
 
-    escalation_rules: list[EscalationRule] = []
+    escalation_rules: list[PagerDutyEscalationRule] = []
     num_loops: int = Field(default=0, ge=0)
 
 
@@ -283,7 +283,7 @@ class SupportHours(Shape):
     end_time: time
 
 
-class Integration(Shape):
+class PagerDutyIntegration(Shape):
     """A sender of events to a service or an orchestration."""
 
     key_hash: KeyHash = Field(
@@ -291,12 +291,12 @@ class Integration(Shape):
     )
 
 
-class Service(Reference):
+class PagerDutyService(PagerDutyReference):
     """A service."""
 
     status: str = "active"
-    escalation_policy: Reference
-    integrations: list[Integration] = []
+    escalation_policy: PagerDutyReference
+    integrations: list[PagerDutyIntegration] = []
     incident_urgency_rule: UrgencyRule = UrgencyRule()
     support_hours: SupportHours | None = None
     scheduled_actions: list[JsonValue] = []
@@ -304,13 +304,13 @@ class Service(Reference):
     auto_resolve_timeout: int = 0
 
 
-class Orchestration(Reference):
+class Orchestration(PagerDutyReference):
     """An event orchestration. In a list of orchestrations, the integrations are missing."""
 
-    integrations: list[Integration] = []
+    integrations: list[PagerDutyIntegration] = []
 
 
-class Expression(Shape):
+class PagerDutyExpression(Shape):
     """A condition in the PagerDuty Condition Language."""
 
     expression: str
@@ -324,7 +324,7 @@ class DynamicRoute(Shape):
     lookup_by: str = ""
 
 
-class Changes(Shape):
+class PagerDutyEventActions(Shape):
     """The actions of an orchestration or a ruleset that change an event."""
 
     severity: JsonValue = None
@@ -337,7 +337,7 @@ class Changes(Shape):
         return bool(self.severity or self.event_action or self.extractions)
 
 
-class Actions(Changes):
+class Actions(PagerDutyEventActions):
     """What an orchestration's rule does. In a router, `route_to` is the ID of a service, or `unrouted`."""
 
     route_to: str = ""
@@ -345,29 +345,29 @@ class Actions(Changes):
     escalation_policy: str = ""
 
 
-class EventRule(Shape):
+class PagerDutyEventRule(Shape):
     """A rule of an orchestration, which applies if any of its conditions holds, or if it has none."""
 
     label: str = ""
     disabled: bool = False
-    conditions: list[Expression] = []
+    conditions: list[PagerDutyExpression] = []
     actions: Actions = Actions()
 
 
-class RuleSet(Shape):
+class PagerDutyRuleSet(Shape):
     """A list of rules."""
 
-    rules: list[EventRule] = []
+    rules: list[PagerDutyEventRule] = []
 
 
 class Path(Shape):
     """The router of an orchestration, or the rules that change events before or after it."""
 
-    sets: list[RuleSet] = []
-    catch_all: EventRule = EventRule()
+    sets: list[PagerDutyRuleSet] = []
+    catch_all: PagerDutyEventRule = PagerDutyEventRule()
 
     @property
-    def rules(self) -> list[EventRule]:
+    def rules(self) -> list[PagerDutyEventRule]:
         """The enabled rules, without the catch-all rule."""
         return [rule for each in self.sets for rule in each.rules if not rule.disabled]
 
@@ -377,7 +377,7 @@ class Path(Shape):
         return bool(self.unread) or any(each.actions.changes_event for each in (*self.rules, self.catch_all))
 
 
-class Ruleset(Reference):
+class Ruleset(PagerDutyReference):
     """A ruleset, which is the predecessor of an orchestration."""
 
     routing_keys: list[KeyHash] = []
@@ -427,7 +427,7 @@ class Suppression(Shape):
         return self.value and not self.threshold_value
 
 
-class RulesetActions(Changes):
+class RulesetActions(PagerDutyEventActions):
     """What a ruleset's rule does."""
 
     route: Destination = Destination()
@@ -445,8 +445,8 @@ class RulesetRule(Shape):
     actions: RulesetActions = RulesetActions()
 
 
-class MaintenanceWindow(Reference):
+class MaintenanceWindow(PagerDutyReference):
     """A period in which some services create no incidents."""
 
     description: str = ""
-    services: list[Reference] = []
+    services: list[PagerDutyReference] = []

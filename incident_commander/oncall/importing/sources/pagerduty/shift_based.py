@@ -5,10 +5,16 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from incident_commander.oncall.importing.model import Finding, Override, Rotation, Schedule, Shift
+from incident_commander.oncall.importing.model import (
+    ImportedOverride,
+    ImportedRotation,
+    ImportedSchedule,
+    ImportedShift,
+    ImportFinding,
+)
 
 from ..source import COMPARED_PERIOD
-from ..times import EVERY_DAY, WEEKDAYS, windows_on, within
+from ..times import EVERY_DAY, WEEKDAYS, build_weekly_windows, clip_shifts
 from . import shapes
 
 _MINUTE, _DAY, _WEEK = timedelta(minutes=1), timedelta(days=1), timedelta(weeks=1)
@@ -18,15 +24,18 @@ _RULE_PART = re.compile(rf"FREQ=(?:DAILY|WEEKLY)|INTERVAL=[1-9][0-9]?|WKST={_WEE
 """The parts of a recurrence rule that a rotation can express."""
 
 
-def shift_based_schedule(
-    stored: shapes.ShiftSchedule, overrides: Sequence[shapes.ShiftOverride], now: datetime, findings: list[Finding]
-) -> Schedule:
+def convert_shift_based_schedule(
+    stored: shapes.ShiftSchedule,
+    overrides: Sequence[shapes.ShiftOverride],
+    now: datetime,
+    findings: list[ImportFinding],
+) -> ImportedSchedule:
     """Convert a schedule, and add a finding for each event whose recurrence a rotation cannot express."""
 
     def note(problem: str, advice: str) -> None:
-        findings.append(Finding(kind="schedule", subject=stored.title, problem=problem, advice=advice))
+        findings.append(ImportFinding(kind="schedule", subject=stored.title, problem=problem, advice=advice))
 
-    rotations: list[Rotation] = []
+    rotations: list[ImportedRotation] = []
     names: dict[str, list[str]] = {}
     for owner, event in _current_events(stored, now):
         name = f"{event.title} ({len(rotations) + 1})"  # overrides refer to it, so it must be unique
@@ -42,18 +51,20 @@ def shift_based_schedule(
     staffed = [each for each in assignments if each.member.user_id]
     if custom := [_single(each) for each in staffed if each.source.type.startswith("custom_shift")]:
         note(f"Only the custom shifts of the next {COMPARED_PERIOD.days} days were imported.", "Add any later ones.")
-    shifts = (Shift(person=each.member.user_id, starts_at=each.start_time, ends_at=each.end_time) for each in staffed)
-    return Schedule(
+    shifts = (
+        ImportedShift(person=each.member.user_id, starts_at=each.start_time, ends_at=each.end_time) for each in staffed
+    )
+    return ImportedSchedule(
         id=stored.id,
         name=stored.title,
         time_zone=stored.time_zone,
         rotations=(*rotations, *custom),
         overrides=tuple(_override(each, names[each.rotation_id]) for each in overrides if each.rotation_id in names),
-        final_shifts=within(shifts, now, now + COMPARED_PERIOD) if stored.final_schedule else None,
+        final_shifts=clip_shifts(shifts, now, now + COMPARED_PERIOD) if stored.final_schedule else None,
     )
 
 
-def _current_events(stored: shapes.ShiftSchedule, now: datetime) -> Iterator[tuple[str, shapes.Event]]:
+def _current_events(stored: shapes.ShiftSchedule, now: datetime) -> Iterator[tuple[str, shapes.PagerDutyShiftEvent]]:
     """Yield each event that has people and has not ended, with the ID of its rotation."""
     for rotation in stored.rotations:
         for event in rotation.events:
@@ -61,7 +72,7 @@ def _current_events(stored: shapes.ShiftSchedule, now: datetime) -> Iterator[tup
                 yield rotation.id, event
 
 
-def _rotation(event: shapes.Event, name: str) -> Rotation | None:
+def _rotation(event: shapes.PagerDutyShiftEvent, name: str) -> ImportedRotation | None:
     """Return the rotation that has exactly the event's shifts, or None if there is none."""
     parts = ";".join(event.recurrence).removeprefix("RRULE:").split(";")
     rule = dict(each.split("=") for each in parts if _RULE_PART.fullmatch(each))
@@ -77,7 +88,7 @@ def _rotation(event: shapes.Event, name: str) -> Rotation | None:
         days = sorted(set(map(WEEKDAYS.index, rule["BYDAY"].split(","))))
     shifts_in_turn = event.assignment_strategy.shifts_per_member
     skips_days = False
-    windows = windows_on(days, start.hour * 60 + start.minute, duration // _MINUTE, zone.key)
+    windows = build_weekly_windows(days, start.hour * 60 + start.minute, duration // _MINUTE, zone.key)
     if duration == period and "BYDAY" not in rule:
         turn_length, windows = shifts_in_turn * period, ()
     elif period != unit or not timedelta() < duration <= (_DAY if len(days) > 1 else _WEEK):
@@ -110,9 +121,9 @@ def _first_shift(start: datetime, days: Sequence[int], earliest: datetime) -> da
     return shift
 
 
-def _everybody(event: shapes.Event, name: str) -> Rotation:
+def _everybody(event: shapes.PagerDutyShiftEvent, name: str) -> ImportedRotation:
     """Return a rotation in which all of an event's people are on call for as long as it is in effect."""
-    return Rotation(
+    return ImportedRotation(
         name=name,
         turns=(event.assignment_strategy.everybody,),
         turn_length=_WEEK,
@@ -123,8 +134,8 @@ def _everybody(event: shapes.Event, name: str) -> Rotation:
     )
 
 
-def _single(shift: shapes.Assignment) -> Rotation:
-    return Rotation(
+def _single(shift: shapes.PagerDutyAssignment) -> ImportedRotation:
+    return ImportedRotation(
         name="Custom shift",
         turns=(shift.member.people,),
         turn_length=_WEEK,
@@ -134,8 +145,8 @@ def _single(shift: shapes.Assignment) -> Rotation:
     )
 
 
-def _override(stored: shapes.ShiftOverride, rotations: Sequence[str]) -> Override:
-    return Override(
+def _override(stored: shapes.ShiftOverride, rotations: Sequence[str]) -> ImportedOverride:
+    return ImportedOverride(
         people=stored.overriding_member.people,
         replaces=stored.overridden_member.user_id or None,
         rotations=tuple(rotations),

@@ -2,16 +2,16 @@
 
 from collections.abc import Iterator
 
-from incident_commander.oncall.importing.model import Finding
+from incident_commander.oncall.importing.model import ImportFinding
 
 from . import shapes
-from .fetching import OVERRIDES_PERIOD, Account
+from .fetching import OVERRIDES_PERIOD, PagerDutyAccount
 
 
-def unconverted(account: Account) -> Iterator[Finding]:
+def list_pagerduty_omissions(account: PagerDutyAccount) -> Iterator[ImportFinding]:
     """Yield findings for event rules, maintenance windows and the settings of services."""
     if account.schedules or account.shift_based:
-        yield Finding(
+        yield ImportFinding(
             kind="account",
             subject="Overrides",
             problem=f"Overrides that start more than {OVERRIDES_PERIOD.days} days from now were not read.",
@@ -19,7 +19,7 @@ def unconverted(account: Account) -> Iterator[Finding]:
             affects_paging=False,
         )
     for owner in _owners_of_changing_rules(account):
-        yield Finding(
+        yield ImportFinding(
             kind="rule",
             subject=owner,
             problem="The event rules that change or suppress its events were not imported.",
@@ -27,7 +27,7 @@ def unconverted(account: Account) -> Iterator[Finding]:
         )
     for window in account.maintenance:
         services = ", ".join(each.title for each in window.services)
-        yield Finding(
+        yield ImportFinding(
             kind="rule",
             subject=window.description or window.title,
             problem=f"This maintenance window was not imported, so alerts of {services} page people during it.",
@@ -35,10 +35,10 @@ def unconverted(account: Account) -> Iterator[Finding]:
         )
     for service in account.services:
         for problem, advice in _differences(service):
-            yield Finding(kind="rule", subject=service.title, problem=problem, advice=advice)
+            yield ImportFinding(kind="rule", subject=service.title, problem=problem, advice=advice)
 
 
-def _owners_of_changing_rules(account: Account) -> Iterator[str]:
+def _owners_of_changing_rules(account: PagerDutyAccount) -> Iterator[str]:
     for owner in (*(orchestration for orchestration, _ in account.routers), *account.services):
         path = account.event_rules.get(owner.id, shapes.Path())
         if path.rules or path.changes_events:
@@ -48,7 +48,7 @@ def _owners_of_changing_rules(account: Account) -> Iterator[str]:
             yield ruleset.title
 
 
-def _differences(service: shapes.Service) -> Iterator[tuple[str, str]]:
+def _differences(service: shapes.PagerDutyService) -> Iterator[tuple[str, str]]:
     if service.status == "disabled":
         yield (
             "This service is disabled in PagerDuty, so events with its routing keys notify nobody here either.",

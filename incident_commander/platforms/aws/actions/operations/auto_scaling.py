@@ -12,17 +12,17 @@ from incident_commander.core.diagnosis.findings import Cure
 from incident_commander.core.fixes.plan import Action
 
 from ..operation import (
-    Call,
+    ActionResource,
+    AwsOperation,
     Impossible,
+    MutatingCall,
     Name,
-    Operation,
     Operations,
     Progress,
-    Resource,
     WholeService,
-    multiplied,
-    unknown,
-    within,
+    build_not_found_error,
+    multiply_by_factor,
+    require_within_limits,
 )
 
 
@@ -39,7 +39,7 @@ class AutoScalingGroup(WholeService):
         return {"restart": RefreshInstances, "scale_out": ScaleGroup}
 
 
-class Capacity(Value):
+class GroupCapacity(Value):
     """The desired, maximum and healthy capacity of an Auto Scaling group, in capacity units.
 
     Each instance provides between 1 and `weight` units.
@@ -51,46 +51,48 @@ class Capacity(Value):
     weight: int = 1
 
 
-class ScaleGroup(Operation[AutoScalingGroup, Capacity, Capacity]):
+class ScaleGroup(AwsOperation[AutoScalingGroup, GroupCapacity, GroupCapacity]):
     """Multiplies the desired capacity, and raises the group's maximum size if the new capacity exceeds it."""
 
     wait_seconds = 600.0
-    state_type = Capacity
-    goal_type = Capacity
+    state_type = GroupCapacity
+    goal_type = GroupCapacity
 
-    async def read(self, token: str, goal: Capacity | None) -> Capacity:
+    async def read(self, token: str, goal: GroupCapacity | None) -> GroupCapacity:
         asked = {"AutoScalingGroupNames": [self.resource.name]}
         answer = await self.aws.read(_Groups, "autoscaling", "DescribeAutoScalingGroups", asked)
         if not answer.groups:
-            raise unknown("autoscaling:DescribeAutoScalingGroups", self.resource)
+            raise build_not_found_error("autoscaling:DescribeAutoScalingGroups", self.resource)
         group = answer.groups[0]
         serving = [each for each in group.instances if each.lifecycle_state == "InService"]
         healthy = [each.weighted_capacity for each in serving if each.health_status.lower() == "healthy"]
-        return Capacity(
+        return GroupCapacity(
             desired=group.desired_capacity,
             maximum=group.max_size,
             in_service=sum(healthy),
             weight=max(healthy, default=1),
         )
 
-    def aim(self, start: Capacity, action: Action) -> Capacity:
-        wanted = multiplied(start.desired, action)
+    def aim(self, start: GroupCapacity, action: Action) -> GroupCapacity:
+        wanted = multiply_by_factor(start.desired, action)
         bounds = self.resource
-        wanted = within(f"the capacity of {bounds.id}", wanted, start.desired, bounds.min_count, bounds.max_count)
-        return Capacity(desired=wanted, maximum=max(wanted, start.maximum))
+        wanted = require_within_limits(
+            f"the capacity of {bounds.id}", wanted, start.desired, bounds.min_count, bounds.max_count
+        )
+        return GroupCapacity(desired=wanted, maximum=max(wanted, start.maximum))
 
-    def way_back(self, start: Capacity) -> Capacity:
+    def way_back(self, start: GroupCapacity) -> GroupCapacity:
         return start
 
-    def call(self, now: Capacity, goal: Capacity, token: str) -> Call:
+    def call(self, now: GroupCapacity, goal: GroupCapacity, token: str) -> MutatingCall:
         sizes = {"DesiredCapacity": goal.desired, "MaxSize": goal.maximum}
-        return Call(
+        return MutatingCall(
             service="autoscaling",
             operation="UpdateAutoScalingGroup",
             parameters={"AutoScalingGroupName": self.resource.name, **sizes},
         )
 
-    def judge(self, start: Capacity, goal: Capacity, now: Capacity) -> Progress:
+    def judge(self, start: GroupCapacity, goal: GroupCapacity, now: GroupCapacity) -> Progress:
         unit = "instances" if now.weight == 1 else "capacity units"
         seen = f"{now.in_service} healthy {unit}, {now.desired} desired, at most {now.maximum}"
         if (now.desired, now.maximum) == (goal.desired, goal.maximum):
@@ -114,7 +116,7 @@ class RefreshedAfter(Value):
     id: str
 
 
-class RefreshInstances(Operation[AutoScalingGroup, Refresh, RefreshedAfter]):
+class RefreshInstances(AwsOperation[AutoScalingGroup, Refresh, RefreshedAfter]):
     """Performs a rolling replacement of a group's instances. AWS rejects a refresh while another is running."""
 
     repeatable = False
@@ -135,8 +137,8 @@ class RefreshInstances(Operation[AutoScalingGroup, Refresh, RefreshedAfter]):
             raise Impossible(f"the instances of {self.resource.id} are already being refreshed by {start.id}")
         return RefreshedAfter(id=start.id)
 
-    def call(self, now: Refresh, goal: RefreshedAfter, token: str) -> Call:
-        return Call(
+    def call(self, now: Refresh, goal: RefreshedAfter, token: str) -> MutatingCall:
+        return MutatingCall(
             service="autoscaling",
             operation="StartInstanceRefresh",
             parameters={
@@ -156,7 +158,7 @@ class RefreshInstances(Operation[AutoScalingGroup, Refresh, RefreshedAfter]):
         return Progress(state="failed" if ended else "working", detail=seen)
 
 
-class ScalableTarget(Resource):
+class ScalableTarget(ActionResource):
     """An Application Auto Scaling target.
 
     The scale action multiplies the target's minimum and maximum capacity. The target's own scaling policies then choose
@@ -191,47 +193,49 @@ class ScalableTarget(Resource):
         return {"scale_out": RaiseLimits}
 
 
-class Span(Value):
+class ScalingRange(Value):
     """The lower and upper limit of a scalable target."""
 
     least: int
     most: int
 
 
-class RaiseLimits(Operation[ScalableTarget, Span, Span]):
+class RaiseLimits(AwsOperation[ScalableTarget, ScalingRange, ScalingRange]):
     """Multiplies both limits of a scalable target."""
 
     wait_seconds = 60.0
-    state_type = Span
-    goal_type = Span
+    state_type = ScalingRange
+    goal_type = ScalingRange
 
-    async def read(self, token: str, goal: Span | None) -> Span:
+    async def read(self, token: str, goal: ScalingRange | None) -> ScalingRange:
         asked = {**self._named(), "ResourceIds": [self.resource.resource_id]}
         del asked["ResourceId"]
         answer = await self.aws.read(_Targets, "application-autoscaling", "DescribeScalableTargets", asked)
         if not answer.scalable_targets:
-            raise unknown("application-autoscaling:DescribeScalableTargets", self.resource)
+            raise build_not_found_error("application-autoscaling:DescribeScalableTargets", self.resource)
         target = answer.scalable_targets[0]
-        return Span(least=target.min_capacity, most=target.max_capacity)
+        return ScalingRange(least=target.min_capacity, most=target.max_capacity)
 
-    def aim(self, start: Span, action: Action) -> Span:
+    def aim(self, start: ScalingRange, action: Action) -> ScalingRange:
         bounds = self.resource
-        most = multiplied(start.most, action)
-        most = within(f"the upper limit of {bounds.id}", most, start.most, bounds.min_count, bounds.max_count)
-        return Span(least=min(most, max(bounds.min_count, multiplied(start.least, action))), most=most)
+        most = multiply_by_factor(start.most, action)
+        most = require_within_limits(
+            f"the upper limit of {bounds.id}", most, start.most, bounds.min_count, bounds.max_count
+        )
+        return ScalingRange(least=min(most, max(bounds.min_count, multiply_by_factor(start.least, action))), most=most)
 
-    def way_back(self, start: Span) -> Span:
+    def way_back(self, start: ScalingRange) -> ScalingRange:
         return start
 
-    def call(self, now: Span, goal: Span, token: str) -> Call:
+    def call(self, now: ScalingRange, goal: ScalingRange, token: str) -> MutatingCall:
         limits = {"MinCapacity": goal.least, "MaxCapacity": goal.most}
-        return Call(
+        return MutatingCall(
             service="application-autoscaling",
             operation="RegisterScalableTarget",
             parameters={**self._named(), **limits},
         )
 
-    def judge(self, start: Span, goal: Span, now: Span) -> Progress:
+    def judge(self, start: ScalingRange, goal: ScalingRange, now: ScalingRange) -> Progress:
         return Progress.of(start, goal, now, f"the limits are {now.least} to {now.most}")
 
     def _named(self) -> dict[str, str]:

@@ -6,7 +6,16 @@ from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Name, Operation, Operations, Progress, WholeService, unknown
+from ..operation import (
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Name,
+    Operations,
+    Progress,
+    WholeService,
+    build_not_found_error,
+)
 
 
 class CacheGroup(WholeService):
@@ -39,7 +48,7 @@ class AnyOtherPrimary(Value):
     primary: str
 
 
-class FailOverShard(Operation[CacheGroup, ShardState, AnyOtherPrimary]):
+class FailOverShard(AwsOperation[CacheGroup, ShardState, AnyOtherPrimary]):
     """Replaces a shard's primary node by calling ElastiCache's TestFailover. AWS chooses the new primary."""
 
     repeatable = False
@@ -51,7 +60,7 @@ class FailOverShard(Operation[CacheGroup, ShardState, AnyOtherPrimary]):
         asked = {"ReplicationGroupId": self.resource.name}
         answer = await self.aws.read(_Groups, "elasticache", "DescribeReplicationGroups", asked)
         if not answer.replication_groups:
-            raise unknown("elasticache:DescribeReplicationGroups", self.resource)
+            raise build_not_found_error("elasticache:DescribeReplicationGroups", self.resource)
         group = answer.replication_groups[0]
         shard = next((each for each in group.node_groups if each.node_group_id == self.resource.node_group), None)
         if shard is None:
@@ -78,8 +87,8 @@ class FailOverShard(Operation[CacheGroup, ShardState, AnyOtherPrimary]):
             )
         return AnyOtherPrimary(primary=start.primary)
 
-    def call(self, now: ShardState, goal: AnyOtherPrimary, token: str) -> Call:
-        return Call(
+    def call(self, now: ShardState, goal: AnyOtherPrimary, token: str) -> MutatingCall:
+        return MutatingCall(
             service="elasticache",
             operation="TestFailover",
             parameters={"ReplicationGroupId": self.resource.name, "NodeGroupId": self.resource.node_group},

@@ -10,7 +10,15 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 from incident_commander.fixes.journal import Impossible, Progress
 
-from ..operation import Call, Operation, Operations, WholeService, multiplied, unknown, within
+from ..operation import (
+    AwsOperation,
+    MutatingCall,
+    Operations,
+    WholeService,
+    build_not_found_error,
+    multiply_by_factor,
+    require_within_limits,
+)
 
 _SERVING = ("available", "storage-optimization")
 
@@ -59,16 +67,16 @@ class Zone(Value):
     zone: str
 
 
-class Size(Value):
+class DesiredStorageSize(Value):
     """The desired storage size of the instance."""
 
     gib: int
 
 
-G = TypeVar("G", RestartedAfter, Zone, Size)
+G = TypeVar("G", RestartedAfter, Zone, DesiredStorageSize)
 
 
-class _OfInstance(Operation[RdsInstance, InstanceState, G], Generic[G]):
+class _OfInstance(AwsOperation[RdsInstance, InstanceState, G], Generic[G]):
     """The base class for operations on a database instance."""
 
     state_type = InstanceState
@@ -79,7 +87,7 @@ class _OfInstance(Operation[RdsInstance, InstanceState, G], Generic[G]):
             _Instances, "rds", "DescribeDBInstances", {"DBInstanceIdentifier": self.resource.name}
         )
         if not answer.instances:
-            raise unknown("rds:DescribeDBInstances", self.resource)
+            raise build_not_found_error("rds:DescribeDBInstances", self.resource)
         instance = answer.instances[0]
         return InstanceState(
             status=instance.status,
@@ -92,8 +100,8 @@ class _OfInstance(Operation[RdsInstance, InstanceState, G], Generic[G]):
             iops=instance.iops,
         )
 
-    def _reboot(self, *, failover: bool) -> Call:
-        return Call(
+    def _reboot(self, *, failover: bool) -> MutatingCall:
+        return MutatingCall(
             service="rds",
             operation="RebootDBInstance",
             parameters={"DBInstanceIdentifier": self.resource.name, "ForceFailover": failover},
@@ -121,7 +129,7 @@ class RebootInstance(_OfInstance[RestartedAfter]):
         _refuse_unless_serving(self.resource, start)
         return RestartedAfter(restarted=start.restarted)
 
-    def call(self, now: InstanceState, goal: RestartedAfter, token: str) -> Call:
+    def call(self, now: InstanceState, goal: RestartedAfter, token: str) -> MutatingCall:
         return self._reboot(failover=False)
 
     def judge(self, start: InstanceState, goal: RestartedAfter, now: InstanceState) -> Progress:
@@ -146,7 +154,7 @@ class FailOverInstance(_OfInstance[Zone]):
     def way_back(self, start: InstanceState) -> Zone:
         return Zone(zone=start.zone)
 
-    def call(self, now: InstanceState, goal: Zone, token: str) -> Call:
+    def call(self, now: InstanceState, goal: Zone, token: str) -> MutatingCall:
         return self._reboot(failover=True)
 
     def judge(self, start: InstanceState, goal: Zone, now: InstanceState) -> Progress:
@@ -158,23 +166,27 @@ class FailOverInstance(_OfInstance[Zone]):
         return Progress(state="untouched" if now.zone == start.zone else "drifted", detail=seen)
 
 
-class GrowInstance(_OfInstance[Size]):
+class GrowInstance(_OfInstance[DesiredStorageSize]):
     """Multiplies an instance's storage size. The size cannot be reduced afterwards."""
 
     wait_seconds = 1800.0
-    goal_type = Size
+    goal_type = DesiredStorageSize
 
-    def aim(self, start: InstanceState, action: Action) -> Size:
+    def aim(self, start: InstanceState, action: Action) -> DesiredStorageSize:
         if start.pending_gib is not None or start.status not in ("available", "storage-full"):
             raise Impossible(
                 f"{self.resource.id} is {start.status} with {start.pending_gib or 'no'} GiB pending; storage can grow "
                 "only while it is available or full, and once in six hours"
             )
-        wanted = multiplied(start.gib, action)
-        return Size(gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib))
+        wanted = multiply_by_factor(start.gib, action)
+        return DesiredStorageSize(
+            gib=require_within_limits(
+                f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib
+            )
+        )
 
-    def call(self, now: InstanceState, goal: Size, token: str) -> Call:
-        return Call(
+    def call(self, now: InstanceState, goal: DesiredStorageSize, token: str) -> MutatingCall:
+        return MutatingCall(
             service="rds",
             operation="ModifyDBInstance",
             parameters={
@@ -185,7 +197,7 @@ class GrowInstance(_OfInstance[Size]):
             },
         )
 
-    def judge(self, start: InstanceState, goal: Size, now: InstanceState) -> Progress:
+    def judge(self, start: InstanceState, goal: DesiredStorageSize, now: InstanceState) -> Progress:
         seen = f"it has {now.gib} GiB and is {now.status}"
         if now.gib == goal.gib:
             return Progress(state="done", detail=seen)
@@ -220,7 +232,7 @@ class AuroraCluster(WholeService):
         return {"failover": FailOverCluster}
 
 
-class ClusterState(Value):
+class DbClusterState(Value):
     """The state of a cluster: its writer, and the readers that can take over, in order of preference."""
 
     status: str
@@ -234,23 +246,23 @@ class Writer(Value):
     writer: str
 
 
-class FailOverCluster(Operation[AuroraCluster, ClusterState, Writer]):
+class FailOverCluster(AwsOperation[AuroraCluster, DbClusterState, Writer]):
     """Promotes the available reader with the best promotion tier to be the writer."""
 
     wait_seconds = 600.0
-    state_type = ClusterState
+    state_type = DbClusterState
     goal_type = Writer
 
-    async def read(self, token: str, goal: Writer | None) -> ClusterState:
+    async def read(self, token: str, goal: Writer | None) -> DbClusterState:
         answer = await self.aws.read(
             _Clusters, "rds", "DescribeDBClusters", {"DBClusterIdentifier": self.resource.name}
         )
         if not answer.clusters:
-            raise unknown("rds:DescribeDBClusters", self.resource)
+            raise build_not_found_error("rds:DescribeDBClusters", self.resource)
         cluster = answer.clusters[0]
         writer = next((each.name for each in cluster.members if each.is_cluster_writer), "")
         if goal is not None:
-            return ClusterState(status=cluster.status, writer=writer)
+            return DbClusterState(status=cluster.status, writer=writer)
         asked = {"Filters": [{"Name": "db-cluster-id", "Values": [self.resource.name]}]}
         instances = await self.aws.read_all(_Instances, "rds", "DescribeDBInstances", asked)
         serving = {each.name for each in instances.instances if each.status in _SERVING}
@@ -259,9 +271,9 @@ class FailOverCluster(Operation[AuroraCluster, ClusterState, Writer]):
             for each in cluster.members
             if not each.is_cluster_writer and each.name in serving
         )
-        return ClusterState(status=cluster.status, writer=writer, readers=tuple(name for _, name in readers))
+        return DbClusterState(status=cluster.status, writer=writer, readers=tuple(name for _, name in readers))
 
-    def aim(self, start: ClusterState, action: Action) -> Writer:
+    def aim(self, start: DbClusterState, action: Action) -> Writer:
         if start.status != "available" or not start.readers:
             raise Impossible(
                 f"{self.resource.id} is {start.status} with {len(start.readers)} available readers; a failover needs "
@@ -269,17 +281,17 @@ class FailOverCluster(Operation[AuroraCluster, ClusterState, Writer]):
             )
         return Writer(writer=start.readers[0])
 
-    def way_back(self, start: ClusterState) -> Writer:
+    def way_back(self, start: DbClusterState) -> Writer:
         return Writer(writer=start.writer)
 
-    def call(self, now: ClusterState, goal: Writer, token: str) -> Call:
-        return Call(
+    def call(self, now: DbClusterState, goal: Writer, token: str) -> MutatingCall:
+        return MutatingCall(
             service="rds",
             operation="FailoverDBCluster",
             parameters={"DBClusterIdentifier": self.resource.name, "TargetDBInstanceIdentifier": goal.writer},
         )
 
-    def judge(self, start: ClusterState, goal: Writer, now: ClusterState) -> Progress:
+    def judge(self, start: DbClusterState, goal: Writer, now: DbClusterState) -> Progress:
         seen = f"the writer is {now.writer or 'unknown'}, and the cluster is {now.status}"
         if now.writer == goal.writer:
             return Progress(state="done" if now.status == "available" else "working", detail=seen)

@@ -6,12 +6,21 @@ from incident_commander.core.aws.sdk import Camel
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource, refuse_forward
+from ..operation import (
+    ActionResource,
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Name,
+    Operations,
+    Progress,
+    refuse_forward,
+)
 
 _UNDER_WAY = ("Created", "Queued", "InProgress", "Baking", "Ready")
 
 
-class DeploymentGroup(Resource):
+class DeploymentGroup(ActionResource):
     """A CodeDeploy deployment group whose running deployment can be stopped and rolled back."""
 
     type: Literal["codedeploy_group"]
@@ -36,20 +45,20 @@ class DeploymentState(Value):
     back_status: str = ""
 
 
-class Stopped(Value):
+class StoppedDeployment(Value):
     """The deployment to stop and roll back."""
 
     id: str
 
 
-class StopDeployment(Operation[DeploymentGroup, DeploymentState, Stopped]):
+class StopDeployment(AwsOperation[DeploymentGroup, DeploymentState, StoppedDeployment]):
     """Stops the deployment in progress and has CodeDeploy redeploy the last good revision."""
 
     wait_seconds = 1800.0
     state_type = DeploymentState
-    goal_type = Stopped
+    goal_type = StoppedDeployment
 
-    async def read(self, token: str, goal: Stopped | None) -> DeploymentState:
+    async def read(self, token: str, goal: StoppedDeployment | None) -> DeploymentState:
         if goal is not None:
             return await self._deployment(goal.id)
         asked = {
@@ -70,17 +79,17 @@ class StopDeployment(Operation[DeploymentGroup, DeploymentState, Stopped]):
         asked = {"deploymentId": deployment}
         return (await self.aws.read(_Deployment, "codedeploy", "GetDeployment", asked)).deployment_info
 
-    def aim(self, start: DeploymentState, action: Action) -> Stopped:
+    def aim(self, start: DeploymentState, action: Action) -> StoppedDeployment:
         refuse_forward(action)
         if not start.id:
             raise Impossible(f"{self.resource.id} has no deployment in progress that could be stopped")
-        return Stopped(id=start.id)
+        return StoppedDeployment(id=start.id)
 
-    def call(self, now: DeploymentState, goal: Stopped, token: str) -> Call:
+    def call(self, now: DeploymentState, goal: StoppedDeployment, token: str) -> MutatingCall:
         parameters = {"deploymentId": goal.id, "autoRollbackEnabled": True}
-        return Call(service="codedeploy", operation="StopDeployment", parameters={**parameters})
+        return MutatingCall(service="codedeploy", operation="StopDeployment", parameters={**parameters})
 
-    def judge(self, start: DeploymentState, goal: Stopped, now: DeploymentState) -> Progress:
+    def judge(self, start: DeploymentState, goal: StoppedDeployment, now: DeploymentState) -> Progress:
         seen = f"deployment {now.id} is {now.status}"
         seen += f", and its rollback {now.back} is {now.back_status}" if now.back else ""
         if now.status == "Succeeded":

@@ -11,21 +11,21 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
 from ..operation import (
-    Call,
+    ActionResource,
+    AwsOperation,
     Impossible,
+    MutatingCall,
     Name,
-    Operation,
     Operations,
     Progress,
-    Resource,
-    multiplied,
+    build_not_found_error,
+    multiply_by_factor,
     refuse_forward,
-    unknown,
-    within,
+    require_within_limits,
 )
 
 
-class EcsService(Resource):
+class EcsService(ActionResource):
     """An ECS service with rolling deployments."""
 
     type: Literal["ecs_service"]
@@ -72,7 +72,7 @@ class EcsState(Value):
     failed: tuple[str, ...] | None = None
 
 
-class Count(Value):
+class DesiredTaskCount(Value):
     """The desired number of tasks for the service."""
 
     desired: int
@@ -84,16 +84,16 @@ class Replaced(Value):
     deployment: str
 
 
-class Definition(Value):
+class EcsTaskDefinition(Value):
     """A task definition, identified by its ARN."""
 
     arn: str
 
 
-G = TypeVar("G", Count, Replaced, Definition)
+G = TypeVar("G", DesiredTaskCount, Replaced, EcsTaskDefinition)
 
 
-class _OfService(Operation[EcsService, EcsState, G], Generic[G]):
+class _OfService(AwsOperation[EcsService, EcsState, G], Generic[G]):
     """The base class for operations on an ECS service."""
 
     state_type = EcsState
@@ -105,7 +105,7 @@ class _OfService(Operation[EcsService, EcsState, G], Generic[G]):
         asked = {"cluster": self.resource.cluster, "services": [self.resource.name]}
         answer = await self.aws.read(_Services, "ecs", "DescribeServices", asked)
         if not answer.services or answer.services[0].status == "INACTIVE":
-            raise unknown("ecs:DescribeServices", self.resource)
+            raise build_not_found_error("ecs:DescribeServices", self.resource)
         service = answer.services[0]
         if service.deployment_controller.type != "ECS":
             raise Impossible(
@@ -114,28 +114,30 @@ class _OfService(Operation[EcsService, EcsState, G], Generic[G]):
             )
         return service
 
-    def _update(self, **changed: str | int | bool) -> Call:
+    def _update(self, **changed: str | int | bool) -> MutatingCall:
         named = {"cluster": self.resource.cluster, "service": self.resource.name}
-        return Call(service="ecs", operation="UpdateService", parameters={**named, **changed})
+        return MutatingCall(service="ecs", operation="UpdateService", parameters={**named, **changed})
 
 
-class ScaleTasks(_OfService[Count]):
+class ScaleTasks(_OfService[DesiredTaskCount]):
     """Multiplies the desired number of tasks."""
 
-    goal_type = Count
+    goal_type = DesiredTaskCount
 
-    def aim(self, start: EcsState, action: Action) -> Count:
-        wanted = multiplied(start.desired, action)
+    def aim(self, start: EcsState, action: Action) -> DesiredTaskCount:
+        wanted = multiply_by_factor(start.desired, action)
         what = f"the number of tasks of {self.resource.id}"
-        return Count(desired=within(what, wanted, start.desired, self.resource.min_count, self.resource.max_count))
+        return DesiredTaskCount(
+            desired=require_within_limits(what, wanted, start.desired, self.resource.min_count, self.resource.max_count)
+        )
 
-    def way_back(self, start: EcsState) -> Count:
-        return Count(desired=start.desired)
+    def way_back(self, start: EcsState) -> DesiredTaskCount:
+        return DesiredTaskCount(desired=start.desired)
 
-    def call(self, now: EcsState, goal: Count, token: str) -> Call:
+    def call(self, now: EcsState, goal: DesiredTaskCount, token: str) -> MutatingCall:
         return self._update(desiredCount=goal.desired)
 
-    def judge(self, start: EcsState, goal: Count, now: EcsState) -> Progress:
+    def judge(self, start: EcsState, goal: DesiredTaskCount, now: EcsState) -> Progress:
         seen = f"{now.running} of {now.desired} tasks are running; there were {start.desired} before"
         if now.desired == goal.desired:
             return Progress(state="done" if now.running == now.desired else "working", detail=seen)
@@ -154,7 +156,7 @@ class ForceNewDeployment(_OfService[Replaced]):
             raise Impossible(f"{self.resource.id} is already being deployed; wait until {start.deployment} is done")
         return Replaced(deployment=start.deployment)
 
-    def call(self, now: EcsState, goal: Replaced, token: str) -> Call:
+    def call(self, now: EcsState, goal: Replaced, token: str) -> MutatingCall:
         return self._update(forceNewDeployment=True)
 
     def judge(self, start: EcsState, goal: Replaced, now: EcsState) -> Progress:
@@ -165,32 +167,32 @@ class ForceNewDeployment(_OfService[Replaced]):
         return _rolled_out(now)
 
 
-class PreviousDefinition(_OfService[Definition]):
+class PreviousDefinition(_OfService[EcsTaskDefinition]):
     """Restores the last stable task definition."""
 
     wait_seconds = 600.0
-    goal_type = Definition
+    goal_type = EcsTaskDefinition
 
-    async def read(self, token: str, goal: Definition | None) -> EcsState:
+    async def read(self, token: str, goal: EcsTaskDefinition | None) -> EcsState:
         service = await self._service()
         return service.state(await self._stable(service) if goal is None else "")
 
-    def aim(self, start: EcsState, action: Action) -> Definition:
+    def aim(self, start: EcsState, action: Action) -> EcsTaskDefinition:
         refuse_forward(action)
         if not start.stable:
             raise Impossible(
                 f"{self.resource.id} has no successful deployment of another task definition than "
                 f"{start.task_definition}, so it cannot be rolled back"
             )
-        return Definition(arn=start.stable)
+        return EcsTaskDefinition(arn=start.stable)
 
-    def way_back(self, start: EcsState) -> Definition:
-        return Definition(arn=start.task_definition)
+    def way_back(self, start: EcsState) -> EcsTaskDefinition:
+        return EcsTaskDefinition(arn=start.task_definition)
 
-    def call(self, now: EcsState, goal: Definition, token: str) -> Call:
+    def call(self, now: EcsState, goal: EcsTaskDefinition, token: str) -> MutatingCall:
         return self._update(taskDefinition=goal.arn)
 
-    def judge(self, start: EcsState, goal: Definition, now: EcsState) -> Progress:
+    def judge(self, start: EcsState, goal: EcsTaskDefinition, now: EcsState) -> Progress:
         if failure := _failure(start, now):
             return failure
         if now.task_definition == goal.arn:

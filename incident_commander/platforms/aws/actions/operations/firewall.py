@@ -9,7 +9,18 @@ from incident_commander.core.aws.sdk import Pascal, Rejected
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource, from_mode, number, within
+from ..operation import (
+    ActionResource,
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Name,
+    Operations,
+    Progress,
+    get_numeric_argument,
+    require_action_mode,
+    require_within_limits,
+)
 
 KEPT = (
     "DefaultAction", "VisibilityConfig", "Description", "CustomResponseBodies", "CaptchaConfig", "ChallengeConfig",
@@ -19,7 +30,7 @@ KEPT = (
 """The fields of a web ACL that an update must include, because WAF otherwise removes them."""
 
 
-class WafRule(Resource):
+class WafRule(ActionResource):
     """A rule of a web ACL.
 
     The `rate_limit` action requires a rate-based rule. The `block_sources` action requires a rule that has its own WAF
@@ -39,10 +50,10 @@ class WafRule(Resource):
 
     @classmethod
     def operations(cls) -> Operations:
-        return {"rate_limit": LowerLimit, "block_sources": Block}
+        return {"rate_limit": LowerLimit, "block_sources": BlockWafRule}
 
 
-class RuleState(Value):
+class WafRuleState(Value):
     """The state of a rule in a web ACL.
 
     Attributes:
@@ -54,7 +65,7 @@ class RuleState(Value):
     action: JsonObject | None
 
 
-class Limit(Value):
+class DesiredRateLimit(Value):
     """The desired rate limit of the rule."""
 
     limit: int
@@ -67,10 +78,10 @@ class RuleAction(Value):
 
 
 _OBJECT: TypeAdapter[dict[str, object]] = TypeAdapter(dict[str, object])
-G = TypeVar("G", Limit, RuleAction)
+G = TypeVar("G", DesiredRateLimit, RuleAction)
 
 
-class _OfRule(Operation[WafRule, RuleState, G], Generic[G]):
+class _OfRule(AwsOperation[WafRule, WafRuleState, G], Generic[G]):
     """The base class for operations on a WAF rule.
 
     Each operation reads the web ACL and writes all of it back, together with the lock token that the read returned. If
@@ -78,12 +89,12 @@ class _OfRule(Operation[WafRule, RuleState, G], Generic[G]):
     """
 
     wait_seconds = 120.0
-    state_type = RuleState
+    state_type = WafRuleState
 
-    async def read(self, token: str, goal: G | None) -> RuleState:
+    async def read(self, token: str, goal: G | None) -> WafRuleState:
         return self._state_in(await self._web_acl())
 
-    async def send(self, now: RuleState, goal: G, token: str) -> str:
+    async def send(self, now: WafRuleState, goal: G, token: str) -> str:
         found = await self._web_acl()
         if self._state_in(found) != now:
             call = "wafv2:UpdateWebACL"
@@ -100,10 +111,10 @@ class _OfRule(Operation[WafRule, RuleState, G], Generic[G]):
         """Return the rule with the goal applied to it."""
         raise NotImplementedError
 
-    def _shown(self, changed: JsonObject) -> Call:
+    def _shown(self, changed: JsonObject) -> MutatingCall:
         """Return a short form of the call for display. The real call sends the whole web ACL with this rule changed."""
         parameters: JsonObject = {**self._named(), "Rules": [{"Name": self.resource.rule, **changed}]}
-        return Call(service="wafv2", operation="UpdateWebACL", parameters=parameters)
+        return MutatingCall(service="wafv2", operation="UpdateWebACL", parameters=parameters)
 
     def _named(self) -> dict[str, str]:
         return {"Name": self.resource.web_acl, "Id": self.resource.web_acl_id, "Scope": self.resource.scope}
@@ -111,66 +122,68 @@ class _OfRule(Operation[WafRule, RuleState, G], Generic[G]):
     async def _web_acl(self) -> "_Found":
         return await self.aws.read(_Found, "wafv2", "GetWebACL", self._named())
 
-    def _state_in(self, found: "_Found") -> RuleState:
+    def _state_in(self, found: "_Found") -> WafRuleState:
         rules = [_Rule.model_validate(each) for each in found.web_acl.rules]
         rule = next((each for each in rules if each.name == self.resource.rule), None)
         if rule is None:
             names = ", ".join(each.name for each in rules) or "none"
             raise Impossible(f"the web ACL {self.resource.web_acl!r} has no rule {self.resource.rule!r}, only {names}")
         rate = rule.statement.rate_based_statement
-        return RuleState(limit=None if rate is None else rate.limit, action=rule.action)
+        return WafRuleState(limit=None if rate is None else rate.limit, action=rule.action)
 
 
-class LowerLimit(_OfRule[Limit]):
+class LowerLimit(_OfRule[DesiredRateLimit]):
     """Lowers the limit of a rate-based rule to a fraction of its current value."""
 
-    goal_type = Limit
+    goal_type = DesiredRateLimit
 
-    def aim(self, start: RuleState, action: Action) -> Limit:
+    def aim(self, start: WafRuleState, action: Action) -> DesiredRateLimit:
         if start.limit is None:
             raise Impossible(f"{self.resource.id} is not a rate-based rule, so it has no limit")
-        wanted = math.floor(start.limit * number(action, "admit") + 1e-9)
+        wanted = math.floor(start.limit * get_numeric_argument(action, "admit") + 1e-9)
         lowest = self.resource.lowest_limit
-        return Limit(limit=within(f"the limit of {self.resource.id}", wanted, start.limit, lowest, start.limit))
+        return DesiredRateLimit(
+            limit=require_within_limits(f"the limit of {self.resource.id}", wanted, start.limit, lowest, start.limit)
+        )
 
-    def way_back(self, start: RuleState) -> Limit:
+    def way_back(self, start: WafRuleState) -> DesiredRateLimit:
         if start.limit is None:
             raise Impossible(f"{self.resource.id} had no limit")
-        return Limit(limit=start.limit)
+        return DesiredRateLimit(limit=start.limit)
 
-    def call(self, now: RuleState, goal: Limit, token: str) -> Call:
+    def call(self, now: WafRuleState, goal: DesiredRateLimit, token: str) -> MutatingCall:
         return self._shown({"Statement": {"RateBasedStatement": {"Limit": goal.limit}}})
 
-    def judge(self, start: RuleState, goal: Limit, now: RuleState) -> Progress:
+    def judge(self, start: WafRuleState, goal: DesiredRateLimit, now: WafRuleState) -> Progress:
         return Progress.of(start.limit, goal.limit, now.limit, f"its limit is {now.limit}")
 
-    def _with(self, goal: Limit, rule: dict[str, object]) -> dict[str, object]:
+    def _with(self, goal: DesiredRateLimit, rule: dict[str, object]) -> dict[str, object]:
         statement = _OBJECT.validate_python(rule["Statement"])
         rate = _OBJECT.validate_python(statement["RateBasedStatement"])
         return {**rule, "Statement": {**statement, "RateBasedStatement": {**rate, "Limit": goal.limit}}}
 
 
-class Block(_OfRule[RuleAction]):
+class BlockWafRule(_OfRule[RuleAction]):
     """Switches a rule from count to block."""
 
     goal_type = RuleAction
 
-    def aim(self, start: RuleState, action: Action) -> RuleAction:
-        from_mode(action, "block")
+    def aim(self, start: WafRuleState, action: Action) -> RuleAction:
+        require_action_mode(action, "block")
         if start.action is None or "Count" not in start.action:
             does = "follows a rule group" if start.action is None else f"does {', '.join(start.action)}"
             raise Impossible(f"{self.resource.id} {does}; only a rule that counts can be switched to block")
         return RuleAction(action={"Block": {}})
 
-    def way_back(self, start: RuleState) -> RuleAction:
+    def way_back(self, start: WafRuleState) -> RuleAction:
         if start.action is None:
             raise Impossible(f"{self.resource.id} had no action of its own")
         return RuleAction(action=start.action)
 
-    def call(self, now: RuleState, goal: RuleAction, token: str) -> Call:
+    def call(self, now: WafRuleState, goal: RuleAction, token: str) -> MutatingCall:
         return self._shown({"Action": goal.action})
 
-    def judge(self, start: RuleState, goal: RuleAction, now: RuleState) -> Progress:
+    def judge(self, start: WafRuleState, goal: RuleAction, now: WafRuleState) -> Progress:
         seen = f"its action is {', '.join(now.action or {}) or 'none'}"
         return Progress.of(start.action, goal.action, now.action, seen)
 

@@ -10,22 +10,22 @@ from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
 from ..operation import (
-    Call,
+    ActionResource,
+    AwsOperation,
     Impossible,
+    MutatingCall,
     Name,
-    Operation,
     Operations,
     Progress,
-    Resource,
     WholeService,
-    multiplied,
-    number,
+    get_numeric_argument,
+    multiply_by_factor,
     refuse_forward,
-    within,
+    require_within_limits,
 )
 
 
-class LambdaAlias(Resource):
+class LambdaAlias(ActionResource):
     """An alias of a Lambda function."""
 
     type: Literal["lambda_alias"]
@@ -67,7 +67,7 @@ class AliasTarget(Value):
     weights: dict[str, float]
 
 
-class AliasBack(Operation[LambdaAlias, AliasState, AliasTarget]):
+class AliasBack(AwsOperation[LambdaAlias, AliasState, AliasTarget]):
     """Points an alias to the previous version. If a canary deployment is running, ends that deployment instead."""
 
     wait_seconds = 60.0
@@ -101,8 +101,8 @@ class AliasBack(Operation[LambdaAlias, AliasState, AliasTarget]):
     def way_back(self, start: AliasState) -> AliasTarget:
         return AliasTarget(version=start.version, weights=start.weights)
 
-    def call(self, now: AliasState, goal: AliasTarget, token: str) -> Call:
-        return Call(
+    def call(self, now: AliasState, goal: AliasTarget, token: str) -> MutatingCall:
+        return MutatingCall(
             service="lambda",
             operation="UpdateAlias",
             parameters={
@@ -143,7 +143,7 @@ class Reserved(Value):
     concurrency: int | None
 
 
-class _Concurrency(Operation[LambdaFunction, Reserved, Reserved]):
+class _Concurrency(AwsOperation[LambdaFunction, Reserved, Reserved]):
     wait_seconds = 60.0
     state_type = Reserved
     goal_type = Reserved
@@ -156,11 +156,11 @@ class _Concurrency(Operation[LambdaFunction, Reserved, Reserved]):
     def way_back(self, start: Reserved) -> Reserved:
         return start
 
-    def call(self, now: Reserved, goal: Reserved, token: str) -> Call:
+    def call(self, now: Reserved, goal: Reserved, token: str) -> MutatingCall:
         named = {"FunctionName": self.resource.name}
         if goal.concurrency is None:
-            return Call(service="lambda", operation="DeleteFunctionConcurrency", parameters={**named})
-        return Call(
+            return MutatingCall(service="lambda", operation="DeleteFunctionConcurrency", parameters={**named})
+        return MutatingCall(
             service="lambda",
             operation="PutFunctionConcurrency",
             parameters={**named, "ReservedConcurrentExecutions": goal.concurrency},
@@ -180,8 +180,10 @@ class LimitConcurrency(_Concurrency):
 
     def aim(self, start: Reserved, action: Action) -> Reserved:
         usual = self.resource.usual_concurrency if start.concurrency is None else start.concurrency
-        wanted = max(1, math.floor(usual * number(action, "admit") + 1e-9))
-        return Reserved(concurrency=within(f"the concurrency of {self.resource.id}", wanted, usual, 1, usual))
+        wanted = max(1, math.floor(usual * get_numeric_argument(action, "admit") + 1e-9))
+        return Reserved(
+            concurrency=require_within_limits(f"the concurrency of {self.resource.id}", wanted, usual, 1, usual)
+        )
 
 
 class RaiseConcurrency(_Concurrency):
@@ -191,9 +193,9 @@ class RaiseConcurrency(_Concurrency):
         now = start.concurrency
         if now is None:
             raise Impossible(f"{self.resource.id} has no reserved concurrency that could be raised")
-        wanted = multiplied(now, action)
+        wanted = multiply_by_factor(now, action)
         what = f"the concurrency of {self.resource.id}"
-        return Reserved(concurrency=within(what, wanted, now, 1, self.resource.max_concurrency))
+        return Reserved(concurrency=require_within_limits(what, wanted, now, 1, self.resource.max_concurrency))
 
 
 class _Routing(Pascal):

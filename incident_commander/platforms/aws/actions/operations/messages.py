@@ -8,10 +8,20 @@ from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource, from_mode, number
+from ..operation import (
+    ActionResource,
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Name,
+    Operations,
+    Progress,
+    get_numeric_argument,
+    require_action_mode,
+)
 
 
-class DeadLetterQueue(Resource):
+class DeadLetterQueue(ActionResource):
     """An SQS dead-letter queue, identified by its ARN. Its messages can be moved back to their source queues."""
 
     type: Literal["dead_letter_queue"]
@@ -48,7 +58,7 @@ class TaskStartedAfter(Value):
     per_second: int
 
 
-class Redrive(Operation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
+class Redrive(AwsOperation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
     """Moves the messages back to their source queues. SQS runs only one redrive task per queue at a time."""
 
     repeatable = False
@@ -78,10 +88,10 @@ class Redrive(Operation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
             raise Impossible(f"the messages of {self.resource.id} are already being moved; wait until that is done")
         if start.waiting == 0:
             raise Impossible(f"{self.resource.id} is empty; there is nothing to move")
-        return TaskStartedAfter(started=start.started, per_second=round(number(action, "per_second")))
+        return TaskStartedAfter(started=start.started, per_second=round(get_numeric_argument(action, "per_second")))
 
-    def call(self, now: DeadLetters, goal: TaskStartedAfter, token: str) -> Call:
-        return Call(
+    def call(self, now: DeadLetters, goal: TaskStartedAfter, token: str) -> MutatingCall:
+        return MutatingCall(
             service="sqs",
             operation="StartMessageMoveTask",
             parameters={"SourceArn": self.resource.arn, "MaxNumberOfMessagesPerSecond": goal.per_second},
@@ -99,7 +109,7 @@ class Redrive(Operation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
         return Progress(state="failed" if ended else "working", detail=f"{seen} {now.failure}".strip())
 
 
-class EventRule(Resource):
+class ListedEventRule(ActionResource):
     """An EventBridge rule that starts work."""
 
     type: Literal["event_rule"]
@@ -120,39 +130,39 @@ class EventRule(Resource):
         return {"pause": PauseRule}
 
 
-class RuleState(Value):
+class EventRuleState(Value):
     """The state of an EventBridge rule, such as ENABLED."""
 
     state: str
 
 
-class PauseRule(Operation[EventRule, RuleState, RuleState]):
+class PauseRule(AwsOperation[ListedEventRule, EventRuleState, EventRuleState]):
     """Disables a rule."""
 
     wait_seconds = 60.0
-    state_type = RuleState
-    goal_type = RuleState
+    state_type = EventRuleState
+    goal_type = EventRuleState
 
-    async def read(self, token: str, goal: RuleState | None) -> RuleState:
+    async def read(self, token: str, goal: EventRuleState | None) -> EventRuleState:
         rule = await self.aws.read(_Rule, "events", "DescribeRule", self._named())
         if rule.managed_by:
             raise Impossible(f"{self.resource.id} is managed by {rule.managed_by}; change it there")
-        return RuleState(state=rule.state)
+        return EventRuleState(state=rule.state)
 
-    def aim(self, start: RuleState, action: Action) -> RuleState:
-        from_mode(action, "pause")
+    def aim(self, start: EventRuleState, action: Action) -> EventRuleState:
+        require_action_mode(action, "pause")
         if start.state != "ENABLED":
             raise Impossible(f"{self.resource.id} is {start.state}; only an ENABLED rule can be paused")
-        return RuleState(state="DISABLED")
+        return EventRuleState(state="DISABLED")
 
-    def way_back(self, start: RuleState) -> RuleState:
+    def way_back(self, start: EventRuleState) -> EventRuleState:
         return start
 
-    def call(self, now: RuleState, goal: RuleState, token: str) -> Call:
+    def call(self, now: EventRuleState, goal: EventRuleState, token: str) -> MutatingCall:
         operation = "EnableRule" if goal.state == "ENABLED" else "DisableRule"
-        return Call(service="events", operation=operation, parameters={**self._named()})
+        return MutatingCall(service="events", operation=operation, parameters={**self._named()})
 
-    def judge(self, start: RuleState, goal: RuleState, now: RuleState) -> Progress:
+    def judge(self, start: EventRuleState, goal: EventRuleState, now: EventRuleState) -> Progress:
         return Progress.of(start, goal, now, f"the rule is {now.state}")
 
     def _named(self) -> dict[str, str]:

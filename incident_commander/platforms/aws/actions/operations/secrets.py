@@ -8,10 +8,10 @@ from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Name, Operation, Operations, Progress, Resource
+from ..operation import ActionResource, AwsOperation, Impossible, MutatingCall, Name, Operations, Progress
 
 
-class Secret(Resource):
+class ListedSecret(ActionResource):
     """A Secrets Manager secret that has rotation configured."""
 
     type: Literal["secret"]
@@ -44,7 +44,7 @@ class Rotated(Value):
     was: str
 
 
-class RotateSecret(Operation[Secret, SecretState, Rotated]):
+class RotateSecret(AwsOperation[ListedSecret, SecretState, Rotated]):
     """Starts the rotation that is configured for the secret. AWS accepts each token only once."""
 
     state_type = SecretState
@@ -65,9 +65,9 @@ class RotateSecret(Operation[Secret, SecretState, Rotated]):
             raise Impossible(f"{self.resource.id} has no rotation; set one up in Secrets Manager, or name a runbook")
         return Rotated(was=start.current)
 
-    def call(self, now: SecretState, goal: Rotated, token: str) -> Call:
+    def call(self, now: SecretState, goal: Rotated, token: str) -> MutatingCall:
         parameters = {"SecretId": self.resource.name, "ClientRequestToken": token}
-        return Call(service="secretsmanager", operation="RotateSecret", parameters={**parameters})
+        return MutatingCall(service="secretsmanager", operation="RotateSecret", parameters={**parameters})
 
     def judge(self, start: SecretState, goal: Rotated, now: SecretState) -> Progress:
         if "AWSCURRENT" in now.ours:

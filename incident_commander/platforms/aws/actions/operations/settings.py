@@ -10,25 +10,34 @@ from pydantic import Field, JsonValue, RootModel
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.texts.wording import setting_value
-from incident_commander.fixes.settings import setting_named
+from incident_commander.core.texts.wording import format_aws_setting_value
+from incident_commander.fixes.settings import find_restorable_setting
 
-from ..operation import Call, Impossible, Operation, Progress, Resource, WholeService, from_mode, unknown
+from ..operation import (
+    ActionResource,
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Progress,
+    WholeService,
+    build_not_found_error,
+    require_action_mode,
+)
 
 
-class LoadBalancer(WholeService):
+class ListedLoadBalancer(WholeService):
     """An Application Load Balancer."""
 
     type: Literal["load_balancer"]
 
 
-class Queue(WholeService):
+class ListedQueue(WholeService):
     """An SQS queue."""
 
     type: Literal["sqs_queue"]
 
 
-class Table(WholeService):
+class ListedTable(WholeService):
     """A DynamoDB table with provisioned capacity, including its indexes. `max_count` is in capacity units."""
 
     type: Literal["dynamodb_table"]
@@ -45,15 +54,15 @@ class SettingState(Value):
     capacity: int | None = Field(default=None, exclude_if=lambda capacity: capacity is None)
 
 
-class RestoreSetting(Operation[Resource, SettingState, SettingState]):
+class RestoreSetting(AwsOperation[ActionResource, SettingState, SettingState]):
     """Returns one setting of a listed resource, or of one of its parts, to its previous value."""
 
     state_type = SettingState
     goal_type = SettingState
 
-    def __init__(self, aws: Aws, resource: Resource, action: Action) -> None:
+    def __init__(self, aws: Aws, resource: ActionResource, action: Action) -> None:
         self._identifier, written = str(action.arguments["resource"]), str(action.arguments["setting"])
-        setting = setting_named(written)
+        setting = find_restorable_setting(written)
         if setting is None:
             raise Impossible(f"{written!r} is not one of the settings that can be restored")
         super().__init__(aws, resource, setting.group.means)
@@ -70,7 +79,7 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
             raise Impossible(f"{self._identifier} is not a part of {self.resource.id}, so it is not changed")
         value = self._evaluate(group.value, read=read)
         if value is None and not self._setting.accepts(""):
-            raise unknown(self.means.reads[0], self.resource)
+            raise build_not_found_error(self.means.reads[0], self.resource)
         capacity = self._evaluate(group.capacity.value, read=read) if group.capacity else None
         return SettingState(
             value=_as_text(value),
@@ -81,12 +90,12 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
         )
 
     def aim(self, start: SettingState, action: Action) -> SettingState:
-        from_mode(action, "restore")
+        require_action_mode(action, "restore")
         previous, current = str(action.arguments["previous"]), str(action.arguments["current"])
         what = f"{self._written} of {self._identifier}"
         if start.value != current:
             raise Impossible(
-                f"{what} is now {setting_value(start.value)}, but it was {setting_value(current)} when the cause was "
+                f"{what} is now {format_aws_setting_value(start.value)}, but it was {format_aws_setting_value(current)} when the cause was "
                 "found, so it was left as it is"
             )
         if previous == current or not (self._setting.accepts(previous) and self._setting.accepts(current)):
@@ -96,7 +105,7 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
         lowest, highest = (self.resource.names.get(key, "") for key in self._group.bounds)
         if previous and highest and not int(lowest or 0) <= int(previous) <= int(highest):
             raise Impossible(
-                f"{what} would go from {setting_value(current)} to {previous}, but its bounds in the resources file "
+                f"{what} would go from {format_aws_setting_value(current)} to {previous}, but its bounds in the resources file "
                 f"are {lowest or 0} to {highest}"
             )
         return SettingState(value=previous)
@@ -104,16 +113,16 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
     def way_back(self, start: SettingState) -> SettingState:
         return SettingState(value=start.value, capacity=start.capacity)
 
-    def call(self, now: SettingState, goal: SettingState, token: str) -> Call:
+    def call(self, now: SettingState, goal: SettingState, token: str) -> MutatingCall:
         call, expression = self._group.write_for.get(goal.value, self._group.write)
         service, _, operation = call.partition(":")
         parameters = self._evaluate(expression, value=goal.value, kept=now.kept)
         if self._group.capacity and isinstance(parameters, dict) and _was_moved_by_limit(now, goal):
             parameters[self._group.capacity.parameter] = goal.capacity
-        return Call.model_validate({"service": service, "operation": operation, "parameters": parameters})
+        return MutatingCall.model_validate({"service": service, "operation": operation, "parameters": parameters})
 
     def judge(self, start: SettingState, goal: SettingState, now: SettingState) -> Progress:
-        seen = f"{self._written} is {setting_value(now.value)}"
+        seen = f"{self._written} is {format_aws_setting_value(now.value)}"
         if now.busy:
             return Progress(state="working", detail=f"{seen}, and AWS is still applying a change")
         if now.failure and now.failure != start.failure:

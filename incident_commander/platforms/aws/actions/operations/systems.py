@@ -9,20 +9,20 @@ from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action, ActionName
 
 from ..operation import (
-    Call,
+    ActionResource,
+    AwsOperation,
     Impossible,
+    MutatingCall,
     Name,
-    Operation,
     Operations,
     Progress,
-    Resource,
-    multiplied,
+    multiply_by_factor,
     refuse_forward,
-    within,
+    require_within_limits,
 )
 
 
-class Parameter(Resource):
+class ListedParameter(ActionResource):
     """A plain Parameter Store parameter that the service reads, such as its pool size or configuration."""
 
     type: Literal["ssm_parameter"]
@@ -66,7 +66,7 @@ class Text(Value):
     value: str
 
 
-class _OfParameter(Operation[Parameter, ParameterState, Text]):
+class _OfParameter(AwsOperation[ListedParameter, ParameterState, Text]):
     """The base class for operations on a parameter. A change takes effect when the service next reads the parameter."""
 
     wait_seconds = 60.0
@@ -92,7 +92,7 @@ class _OfParameter(Operation[Parameter, ParameterState, Text]):
     def way_back(self, start: ParameterState) -> Text:
         return Text(value=start.value)
 
-    def call(self, now: ParameterState, goal: Text, token: str) -> Call:
+    def call(self, now: ParameterState, goal: Text, token: str) -> MutatingCall:
         parameters: JsonObject = {
             "Name": self.resource.name,
             "Value": goal.value,
@@ -101,7 +101,7 @@ class _OfParameter(Operation[Parameter, ParameterState, Text]):
             "Tier": now.tier,
             "DataType": now.data_type,
         }
-        return Call(service="ssm", operation="PutParameter", parameters=parameters)
+        return MutatingCall(service="ssm", operation="PutParameter", parameters=parameters)
 
     def judge(self, start: ParameterState, goal: Text, now: ParameterState) -> Progress:
         seen = f"version {now.version} is {now.value[:100]!r}"
@@ -120,8 +120,8 @@ class RaisePool(_OfParameter):
                 f"{what} is {start.value[:100]!r}, which is not a whole number, so it cannot be multiplied"
             )
         now = int(start.value)
-        wanted = multiplied(now, action)
-        return Text(value=str(within(what, wanted, now, self.resource.lowest, highest)))
+        wanted = multiply_by_factor(now, action)
+        return Text(value=str(require_within_limits(what, wanted, now, self.resource.lowest, highest)))
 
 
 class ParameterBack(_OfParameter):
@@ -134,7 +134,7 @@ class ParameterBack(_OfParameter):
         return Text(value=start.earlier)
 
 
-class Automation(Resource):
+class Automation(ActionResource):
     """An SSM Automation document with fixed parameters, for actions that no other type of resource supports."""
 
     type: Literal["ssm_automation"]
@@ -175,7 +175,7 @@ class Started(Value):
     parameters: dict[str, tuple[str, ...]]
 
 
-class RunDocument(Operation[Automation, Run, Started]):
+class RunDocument(AwsOperation[Automation, Run, Started]):
     """Runs an Automation document once. The run is tagged with the action's token, so it can be found later."""
 
     state_type = Run
@@ -193,7 +193,7 @@ class RunDocument(Operation[Automation, Run, Started]):
     def aim(self, start: Run, action: Action) -> Started:
         return Started(document=self.resource.document, parameters=self.resource.parameters)
 
-    def call(self, now: Run, goal: Started, token: str) -> Call:
+    def call(self, now: Run, goal: Started, token: str) -> MutatingCall:
         parameters: JsonObject = {
             "DocumentName": goal.document,
             "Parameters": {name: list(values) for name, values in goal.parameters.items()},
@@ -202,7 +202,7 @@ class RunDocument(Operation[Automation, Run, Started]):
         }
         if self.resource.version is not None:
             parameters["DocumentVersion"] = self.resource.version
-        return Call(service="ssm", operation="StartAutomationExecution", parameters=parameters)
+        return MutatingCall(service="ssm", operation="StartAutomationExecution", parameters=parameters)
 
     def judge(self, start: Run, goal: Started, now: Run) -> Progress:
         if not now.id:

@@ -8,10 +8,20 @@ from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
 
-from ..operation import Call, Impossible, Operation, Operations, Progress, Resource, multiplied, unknown, within
+from ..operation import (
+    ActionResource,
+    AwsOperation,
+    Impossible,
+    MutatingCall,
+    Operations,
+    Progress,
+    build_not_found_error,
+    multiply_by_factor,
+    require_within_limits,
+)
 
 
-class Volume(Resource):
+class ListedVolume(ActionResource):
     """An EBS volume. After a resize, the instance or a runbook must extend the file system."""
 
     type: Literal["ebs_volume"]
@@ -34,40 +44,44 @@ class VolumeState(Value):
     modification: str
 
 
-class Size(Value):
+class DesiredVolumeSize(Value):
     """The desired size of the volume."""
 
     gib: int
 
 
-class GrowVolume(Operation[Volume, VolumeState, Size]):
+class GrowVolume(AwsOperation[ListedVolume, VolumeState, DesiredVolumeSize]):
     """Multiplies a volume's size. The size cannot be reduced afterwards."""
 
     wait_seconds = 900.0
     state_type = VolumeState
-    goal_type = Size
+    goal_type = DesiredVolumeSize
 
-    async def read(self, token: str, goal: Size | None) -> VolumeState:
+    async def read(self, token: str, goal: DesiredVolumeSize | None) -> VolumeState:
         asked = {"VolumeIds": [self.resource.volume_id]}
         volumes = (await self.aws.read(_Volumes, "ec2", "DescribeVolumes", asked)).volumes
         if not volumes:
-            raise unknown("ec2:DescribeVolumes", self.resource)
+            raise build_not_found_error("ec2:DescribeVolumes", self.resource)
         by_volume = {"Filters": [{"Name": "volume-id", "Values": [self.resource.volume_id]}]}
         found = await self.aws.read(_Modifications, "ec2", "DescribeVolumesModifications", by_volume)
         newest = found.modifications[-1].modification_state if found.modifications else ""
         return VolumeState(gib=volumes[0].size, modification=newest)
 
-    def aim(self, start: VolumeState, action: Action) -> Size:
+    def aim(self, start: VolumeState, action: Action) -> DesiredVolumeSize:
         if start.modification in ("modifying", "optimizing"):
             raise Impossible(f"{self.resource.id} is already {start.modification}; wait until that is completed")
-        wanted = multiplied(start.gib, action)
-        return Size(gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib))
+        wanted = multiply_by_factor(start.gib, action)
+        return DesiredVolumeSize(
+            gib=require_within_limits(
+                f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib
+            )
+        )
 
-    def call(self, now: VolumeState, goal: Size, token: str) -> Call:
+    def call(self, now: VolumeState, goal: DesiredVolumeSize, token: str) -> MutatingCall:
         parameters = {"VolumeId": self.resource.volume_id, "Size": goal.gib}
-        return Call(service="ec2", operation="ModifyVolume", parameters={**parameters})
+        return MutatingCall(service="ec2", operation="ModifyVolume", parameters={**parameters})
 
-    def judge(self, start: VolumeState, goal: Size, now: VolumeState) -> Progress:
+    def judge(self, start: VolumeState, goal: DesiredVolumeSize, now: VolumeState) -> Progress:
         seen = f"it has {now.gib} GiB, and its last modification is {now.modification or 'none'}"
         if now.modification == "failed" and now.gib != goal.gib:
             return Progress(state="failed" if start.modification != "failed" else "untouched", detail=seen)

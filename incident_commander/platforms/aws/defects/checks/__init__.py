@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 
-from ..view import Account
+from ..view import InspectedAccount
 from .changes import changed_setting
 from .network import blocked_path
 from .permissions import denied_permission
@@ -15,7 +15,7 @@ from .problems import broken_resource
 from .refusals import refused_request
 from .states import bad_state, reached_limit, stated_failure
 
-CHECKS: tuple[Callable[[Account], Iterable[DetectedDefect]], ...] = (
+CHECKS: tuple[Callable[[InspectedAccount], Iterable[DetectedDefect]], ...] = (
     bad_state,
     blocked_path,
     denied_permission,

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from incident_commander.core.aws.account import Edit, Resource
-from incident_commander.core.aws.api_calls import edits_text, object_of
+from incident_commander.core.aws.api_calls import describe_call_edits, describe_call_object
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
@@ -17,20 +17,20 @@ from incident_commander.diagnosis.meaning.observation_kinds import (
     NO_ANSWER,
     UNRELATED_TO_SETTINGS,
     WITHOUT_REASON,
-    observation_kinds,
+    load_observation_kinds,
 )
 
-from ..blame import Blamed, first_similar_edit, release_of
-from ..change_content import CODE, ChangeContent, edits_of, growth_of, risky_content
-from ..change_mentions import Mention, mention_of_resource, mention_of_settings
-from ..explaining import defect_of
+from ..blame import Blamed, find_first_similar_edit, find_recent_release
+from ..change_content import CODE, ChangeContent, find_risky_content, list_change_edits, measure_edit_growth
+from ..change_mentions import ChangeMention, find_resource_mention, find_setting_mention
+from ..explaining import build_resource_defect
 from ..logged_errors import ANY_ERROR, ANY_TEXT, LoggedError
-from ..matching import blamed_service
+from ..matching import choose_blamed_service
 from ..removed_parts import removes_unused_part
-from ..service_errors import service_error_in
+from ..service_errors import parse_aws_service_error
 from ..signatures import Signature
 from ..timing import LAG_SECONDS, RECENT_SECONDS
-from ..view import Account
+from ..view import InspectedAccount
 
 _AT_ONCE_SECONDS = 100.0
 """A problem that begins this soon after a change makes the change a suspect, whatever its content."""
@@ -84,12 +84,12 @@ class _Suspect:
     def reducing_edit(self) -> Edit | None:
         """The first edit that lowers a number or switches something off."""
         for edit in self.content.changed_edits or self.content.edits:
-            if (growth_of(edit) or 0) < 0 or edit.after in ("false", "0", ""):
+            if (measure_edit_growth(edit) or 0) < 0 or edit.after in ("false", "0", ""):
                 return edit
         return None
 
 
-def changed_setting(account: Account) -> Iterator[DetectedDefect]:
+def changed_setting(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the recent changes that can explain the problem. A release counts only if it changed a setting."""
     latest = account.now if account.began is None else account.onset
     for change, resource in account.changes_to(account.state.resources, latest):
@@ -98,9 +98,9 @@ def changed_setting(account: Account) -> Iterator[DetectedDefect]:
             yield defect
 
 
-def _suspect(change: Change, resource: Resource, account: Account) -> _Suspect | None:
+def _suspect(change: Change, resource: Resource, account: InspectedAccount) -> _Suspect | None:
     """Return a change as a suspect, unless its content is harmless or it is a response to the problem."""
-    content = _replacement(change, resource, account) or risky_content(change)
+    content = _replacement(change, resource, account) or find_risky_content(change)
     if content is None or account.is_response(change, resource):
         return None
     if resource.kind not in _PROVABLE_KINDS and removes_unused_part(change, resource, account):
@@ -112,7 +112,7 @@ def _suspect(change: Change, resource: Resource, account: Account) -> _Suspect |
     return _Suspect(change, resource, replace(content, edits=first_edits), services)
 
 
-def _replacement(change: Change, resource: Resource, account: Account) -> ChangeContent | None:
+def _replacement(change: Change, resource: Resource, account: InspectedAccount) -> ChangeContent | None:
     """Return a call that created a resource as its replacement, if the same author deleted one of its type."""
     if change.call is None or not change.call.name.startswith("Create") or resource.kind in _PROVABLE_KINDS:
         return None
@@ -124,11 +124,11 @@ def _replacement(change: Change, resource: Resource, account: Account) -> Change
     return None
 
 
-def _continues_earlier_edit(change: Change, resource: Resource, edit: Edit, account: Account) -> bool:
-    return first_similar_edit(Blamed(change, resource, edit), account.onset, account).change is not change
+def _continues_earlier_edit(change: Change, resource: Resource, edit: Edit, account: InspectedAccount) -> bool:
+    return find_first_similar_edit(Blamed(change, resource, edit), account.onset, account).change is not change
 
 
-def _defect(suspect: _Suspect, account: Account) -> DetectedDefect | None:
+def _defect(suspect: _Suspect, account: InspectedAccount) -> DetectedDefect | None:
     mention = _mention_in_logs(suspect, account)
     since = mention.error.since if mention else _start_of_problem(suspect.services, account)
     delay_seconds = since - suspect.change.at.timestamp()
@@ -137,12 +137,12 @@ def _defect(suspect: _Suspect, account: Account) -> DetectedDefect | None:
         return None
     certainty = _certainty(suspect, mention, delay_seconds, account)
     error = mention.error if mention else account.logged_error(suspect.services, ANY_ERROR)
-    service = blamed_service(suspect.resource, error, account)
+    service = choose_blamed_service(suspect.resource, error, account)
     if not service or certainty is None:
         return None
 
     blamed = Blamed(suspect.change, suspect.resource, _blamed_edit(suspect, mention))
-    defect = defect_of(
+    defect = build_resource_defect(
         _signature(suspect),
         suspect.resource,
         service,
@@ -157,14 +157,14 @@ def _defect(suspect: _Suspect, account: Account) -> DetectedDefect | None:
     return defect if certainty >= PROBABLE else replace(defect, cures=())
 
 
-def _mention_in_logs(suspect: _Suspect, account: Account) -> Mention | None:
+def _mention_in_logs(suspect: _Suspect, account: InspectedAccount) -> ChangeMention | None:
     content, resource = suspect.content, suspect.resource
-    if not content.removal and (mention := mention_of_settings(content.edits, resource, suspect.services, account)):
+    if not content.removal and (mention := find_setting_mention(content.edits, resource, suspect.services, account)):
         return mention
-    return mention_of_resource(suspect.change, resource, suspect.services, account)
+    return find_resource_mention(suspect.change, resource, suspect.services, account)
 
 
-def _start_of_problem(services: Sequence[ServiceName], account: Account) -> float:
+def _start_of_problem(services: Sequence[ServiceName], account: InspectedAccount) -> float:
     """Return when some services began to fail.
 
     Log lines date a problem more exactly than metrics do, above all those of a queue, which fills slowly.
@@ -176,7 +176,9 @@ def _start_of_problem(services: Sequence[ServiceName], account: Account) -> floa
 # How certain it is that a change is the cause
 
 
-def _certainty(suspect: _Suspect, mention: Mention | None, delay_seconds: float, account: Account) -> float | None:
+def _certainty(
+    suspect: _Suspect, mention: ChangeMention | None, delay_seconds: float, account: InspectedAccount
+) -> float | None:
     """Return how certain it is that a change is the cause, or None if it is no suspect."""
     content = suspect.content
     if mention and (content.is_known_change or mention.edit):
@@ -191,7 +193,7 @@ def _certainty(suspect: _Suspect, mention: Mention | None, delay_seconds: float,
     return certainty if content.is_known_change else POSSIBLE
 
 
-def _certainty_by_timing(suspect: _Suspect, delay_seconds: float, account: Account) -> float | None:
+def _certainty_by_timing(suspect: _Suspect, delay_seconds: float, account: InspectedAccount) -> float | None:
     """Return the certainty of a change that no error names, or None if it is no suspect."""
     if not _is_near_problem(suspect, account) or _release_is_likelier(suspect, account):
         return None
@@ -208,7 +210,7 @@ def _certainty_by_timing(suspect: _Suspect, delay_seconds: float, account: Accou
     return POSSIBLE if delay_seconds <= _MAX_UNEXPLAINED_DELAY_SECONDS else None
 
 
-def _certainty_without_proof(suspect: _Suspect, delay_seconds: float, account: Account) -> float | None:
+def _certainty_without_proof(suspect: _Suspect, delay_seconds: float, account: InspectedAccount) -> float | None:
     """Return the certainty of a change whose harm another check would probably have found."""
     if delay_seconds > RECENT_SECONDS:
         return None
@@ -217,7 +219,7 @@ def _certainty_without_proof(suspect: _Suspect, delay_seconds: float, account: A
     return POSSIBLE if removes_targets or account.logged_error(suspect.services, _BLOCKED_OR_DENIED) else None
 
 
-def _fails_at_once(suspect: _Suspect, delay_seconds: float, account: Account) -> bool:
+def _fails_at_once(suspect: _Suspect, delay_seconds: float, account: InspectedAccount) -> bool:
     """Return whether a resource failed right after a call, and nothing else explains the call or the failure."""
     # A function's variables are hidden in CloudTrail, so such a call without edits may have changed anything.
     is_described = bool(suspect.content.edits or (suspect.call_name and suspect.resource.kind != "lambda_function"))
@@ -231,21 +233,21 @@ def _fails_at_once(suspect: _Suspect, delay_seconds: float, account: Account) ->
         return True
     # The failures of a bucket or a key show only in the errors with which AWS answers its callers.
     errors = filter(account.is_main_error, account.logged_errors(suspect.services, ANY_TEXT))
-    return any(service_error_in(error.text) for error in errors)
+    return any(parse_aws_service_error(error.text) for error in errors)
 
 
-def _has_other_reason(suspect: _Suspect, account: Account) -> bool:
+def _has_other_reason(suspect: _Suspect, account: InspectedAccount) -> bool:
     """Return whether the new errors around a changed resource give a reason that a setting would not cause.
 
     If it is not even known which setting was changed, any reason that they give counts.
     """
     content = suspect.content
     may_be_unchanged = content.is_whole_configuration and not content.is_known_change
-    reasons = observation_kinds().keys() - WITHOUT_REASON if may_be_unchanged else UNRELATED_TO_SETTINGS
+    reasons = load_observation_kinds().keys() - WITHOUT_REASON if may_be_unchanged else UNRELATED_TO_SETTINGS
     return account.logged_error(suspect.services, reasons) is not None
 
 
-def _is_near_problem(suspect: _Suspect, account: Account) -> bool:
+def _is_near_problem(suspect: _Suspect, account: InspectedAccount) -> bool:
     """Return whether an alerting service needs the changed resource, and the services around it show an impact."""
     if account.began is None or account.near.isdisjoint(account.state.users(suspect.resource)):
         return False
@@ -253,13 +255,13 @@ def _is_near_problem(suspect: _Suspect, account: Account) -> bool:
     return queue_is_alerting or not account.abnormal.isdisjoint(suspect.services)
 
 
-def _release_is_likelier(suspect: _Suspect, account: Account) -> bool:
+def _release_is_likelier(suspect: _Suspect, account: InspectedAccount) -> bool:
     """Return whether new code, in the change itself or in a clearly later release, is the better explanation."""
-    settings = (edit.setting for edit in edits_of(suspect.change))
+    settings = (edit.setting for edit in list_change_edits(suspect.change))
     has_new_code = any(CODE.search(setting) and "Version" not in setting for setting in settings)
     if suspect.change.kind == "deploy" and has_new_code:
         return True
-    release = release_of(account.resources_of(suspect.services), account.onset, account)
+    release = find_recent_release(account.resources_of(suspect.services), account.onset, account)
     return release is not None and (release.change.at - suspect.change.at).total_seconds() > _AT_ONCE_SECONDS
 
 
@@ -274,11 +276,11 @@ def _signature(suspect: _Suspect) -> Signature:
 def _placeholders(suspect: _Suspect) -> dict[str, str]:
     values = {"call": suspect.call_name}
     if suspect.content.removal and suspect.change.call:
-        values |= {"noun": object_of(suspect.change.call), "verb": suspect.content.removal}
+        values |= {"noun": describe_call_object(suspect.change.call), "verb": suspect.content.removal}
     return values
 
 
-def _blamed_edit(suspect: _Suspect, mention: Mention | None) -> Edit | None:
+def _blamed_edit(suspect: _Suspect, mention: ChangeMention | None) -> Edit | None:
     """Return the one setting that matters, or None if the change is blamed as a whole."""
     if suspect.content.removal:
         return None
@@ -302,7 +304,7 @@ def _reason(suspect: _Suspect, blamed: Blamed, error: LoggedError | None) -> str
     content = suspect.content
     reason = blamed.clause
     if content.edits and blamed.edit is None and suspect.change.kind != "deploy":
-        reason += f" ({edits_text(content.changed_edits or content.edits, suspect.call_name)})"
+        reason += f" ({describe_call_edits(content.changed_edits or content.edits, suspect.call_name)})"
     if error:
         reason += f", and {error.clue.what}"
     return reason

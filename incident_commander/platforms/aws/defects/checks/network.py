@@ -9,12 +9,12 @@ from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROVEN, DetectedDefect
 from incident_commander.diagnosis.meaning.observation_kinds import CONNECTING, NO_ANSWER
 
-from ..blame import Blamed, blamed_for
-from ..explaining import defect_of
+from ..blame import Blamed, find_causing_change
+from ..explaining import build_resource_defect
 from ..logged_errors import LoggedError
-from ..reachability import HOST_KINDS, Block, block_between, is_outside
+from ..reachability import HOST_KINDS, ConnectionBlocker, find_network_block, is_outside
 from ..signatures import Signature
-from ..view import Account
+from ..view import InspectedAccount
 
 _PORT = re.compile(r"(?:[\w\]]:|port[ =]+)(\d{2,5})\b(?![:.]\d)")
 _HEALTH_CHECK = re.compile(r"Target\.Timeout|Request timed out")
@@ -66,10 +66,10 @@ class _Path:
         return self.service
 
 
-def blocked_path(account: Account) -> Iterator[DetectedDefect]:
+def blocked_path(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report each connection that the network's configuration does not allow, and the outside hosts that fail."""
     for path in _paths(account):
-        block = block_between(path.caller, path.target, path.port, account.state)
+        block = find_network_block(path.caller, path.target, path.port, account.state)
         if block and (defect := _defect(path, block, account)):
             yield defect
     for host in account.state.of(*HOST_KINDS):
@@ -77,15 +77,17 @@ def blocked_path(account: Account) -> Iterator[DetectedDefect]:
             yield from _failing_host(host, account)
 
 
-def _failing_host(host: Resource, account: Account) -> Iterator[DetectedDefect]:
+def _failing_host(host: Resource, account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield a defect if new errors name a host outside the account. Any defect on the way to it explains those."""
     errors = account.logged_errors(account.state.users(host), CONNECTING | NO_ANSWER | {"failing"})
     if error := next((error for error in errors if host.name.lower() in error.text.lower()), None):
-        defect = defect_of(_FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue])
+        defect = build_resource_defect(
+            _FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue]
+        )
         yield replace(defect, certainty=CERTAIN, shared=host.id)
 
 
-def _paths(account: Account) -> Iterator[_Path]:
+def _paths(account: InspectedAccount) -> Iterator[_Path]:
     """Yield the connections that the resources in a VPC need, or may need."""
     state = account.state
     in_vpc = {each.id: each for each in state.resources if each.is_current and state.linked(each, "security_group")}
@@ -101,7 +103,7 @@ def _paths(account: Account) -> Iterator[_Path]:
 
 
 def _configured_paths(
-    caller: Resource, service: ServiceName, in_vpc: Mapping[str, Resource], account: Account
+    caller: Resource, service: ServiceName, in_vpc: Mapping[str, Resource], account: InspectedAccount
 ) -> Iterator[_Path]:
     """Yield the connections to the resources that a caller's settings refer to, and to those that contain them."""
     for link in caller.links:
@@ -115,7 +117,7 @@ def _configured_paths(
 
 
 def _assumed_paths(
-    caller: Resource, service: ServiceName, targets: list[Resource], account: Account
+    caller: Resource, service: ServiceName, targets: list[Resource], account: InspectedAccount
 ) -> Iterator[_Path]:
     """Yield a connection to each target if a service is affected. An address that is kept in a secret is unknown."""
     if caller.kind not in _RUNS_CODE:
@@ -131,11 +133,11 @@ def _is_public_host(resource: Resource) -> bool:
     return is_outside(resource) and not resource.name.endswith(private_domains)
 
 
-def _defect(path: _Path, block: Block, account: Account) -> DetectedDefect | None:
+def _defect(path: _Path, block: ConnectionBlocker, account: InspectedAccount) -> DetectedDefect | None:
     error, is_named = _timeouts(path, account)
     since = error.since if error else account.onset
     removal = _removal(path, block, since, account)
-    blamed = removal or blamed_for(_MOVED, [path.caller, path.target], since, account)
+    blamed = removal or find_causing_change(_MOVED, [path.caller, path.target], since, account)
     follows_change = blamed is not None and blamed.is_recent_at(since)
 
     is_dependency = path.target.service in account.dependencies.get(path.service, ())
@@ -145,7 +147,7 @@ def _defect(path: _Path, block: Block, account: Account) -> DetectedDefect | Non
 
     has_impact = follows_change and not account.abnormal.isdisjoint((path.service, path.affected))
     values = {"port": str(path.port), "caller": path.service, "target": path.target.service or path.target.name}
-    defect = defect_of(
+    defect = build_resource_defect(
         _BLOCKED.updated({"fix": block.fix, "command": block.command}),
         block.resources[0],
         path.affected,
@@ -169,7 +171,7 @@ def _certainty(error: LoggedError | None, blamed: Blamed | None, *, is_named: bo
     return POSSIBLE if error else LATENT
 
 
-def _removal(path: _Path, block: Block, since: float, account: Account) -> Blamed | None:
+def _removal(path: _Path, block: ConnectionBlocker, since: float, account: InspectedAccount) -> Blamed | None:
     """Return the change that blocked a connection. It may be a response to timeouts that have another cause."""
     for change, resource in (*account.changes_to(block.resources, since), *account.responses_to(block.resources)):
         if change.call and _may_block(change.call, path, account):
@@ -177,13 +179,13 @@ def _removal(path: _Path, block: Block, since: float, account: Account) -> Blame
     return None
 
 
-def _reason(block: Block, removal: Blamed | None, blamed: Blamed | None) -> str:
+def _reason(block: ConnectionBlocker, removal: Blamed | None, blamed: Blamed | None) -> str:
     if removal and removal.call_name.startswith("Revoke"):
         return f"{removal.who} removed that rule from the {removal.resource.label} {removal.when}"
     return f"{block.why}, since {blamed.clause}" if blamed else block.why
 
 
-def _may_block(call: ApiCall, path: _Path, account: Account) -> bool:
+def _may_block(call: ApiCall, path: _Path, account: InspectedAccount) -> bool:
     """Return whether a call may have blocked a connection. Revoking a rule for other ports or groups has not."""
     if not call.name.startswith("Revoke"):
         return _BLOCKING_CALLS.search(call.name) is not None
@@ -201,7 +203,7 @@ def _covers_port(call: ApiCall, port: int) -> bool:
     return not ranges or any(int(first) <= port <= int(last) or int(last) <= 0 for first, last in ranges)
 
 
-def _timeouts(path: _Path, account: Account) -> tuple[LoggedError | None, bool]:
+def _timeouts(path: _Path, account: InspectedAccount) -> tuple[LoggedError | None, bool]:
     """Return the caller's new timeouts that may be about a connection, and whether anything names that connection."""
     error_without_port = None
     for error in account.logged_errors([path.service], NO_ANSWER):
@@ -213,7 +215,7 @@ def _timeouts(path: _Path, account: Account) -> tuple[LoggedError | None, bool]:
     return error_without_port, _health_checks_time_out(path, account)
 
 
-def _health_checks_time_out(path: _Path, account: Account) -> bool:
+def _health_checks_time_out(path: _Path, account: InspectedAccount) -> bool:
     if path.caller.kind != "load_balancer":
         return False
     groups = account.state.linked(path.target, "target_group")

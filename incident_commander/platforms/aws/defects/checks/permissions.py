@@ -7,20 +7,20 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from incident_commander.core.aws.account import ApiCall, Grant, Resource
-from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.account_fields import normalise_aws_identifier
 from incident_commander.core.base import ServiceName
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.defects.detected import CERTAIN, PROVEN, DetectedDefect
 from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED
 
-from ..blame import Blamed, blamed_for
-from ..explaining import defect_of
+from ..blame import Blamed, find_causing_change
+from ..explaining import build_resource_defect
 from ..logged_errors import DETAIL
-from ..quoting import quotation
-from ..reports import about_the_present
+from ..quoting import quote_aws_report
+from ..reports import select_current_reports
 from ..signatures import Signature
 from ..timing import MAX_REPORT_AGE_SECONDS
-from ..view import Account
+from ..view import InspectedAccount
 
 _DENIED_REQUEST = re.compile(
     r"(?:(?:assumed-)?role/(?P<role>[\w+=,.@-]+)\S* )?is not authorized to perform:? (?P<action>[\w-]+:\w+)"
@@ -85,7 +85,7 @@ class _Denial:
         return self.match["resource"] or ""
 
 
-def denied_permission(account: Account) -> Iterator[DetectedDefect]:
+def denied_permission(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the actions that a service is no longer allowed to perform."""
     # A later denial of the same action replaces an earlier one, so the clearest sources come last.
     denials = (*_denials_in_cloudtrail(account), *_denials_in_reports(account), *_denials_in_logs(account))
@@ -98,7 +98,7 @@ def denied_permission(account: Account) -> Iterator[DetectedDefect]:
                 yield defect
 
 
-def _denials_in_cloudtrail(account: Account) -> Iterator[_Denial]:
+def _denials_in_cloudtrail(account: InspectedAccount) -> Iterator[_Denial]:
     for change in account.changes:
         at = change.at.timestamp()
         if change.call is None or at < account.onset - MAX_REPORT_AGE_SECONDS:
@@ -113,20 +113,20 @@ def _denials_in_cloudtrail(account: Account) -> Iterator[_Denial]:
                 yield _Denial(service, match, clue)
 
 
-def _denials_in_reports(account: Account) -> Iterator[_Denial]:
+def _denials_in_reports(account: InspectedAccount) -> Iterator[_Denial]:
     for resource in account.state.resources:
         if not resource.service:
             continue
         denials = [report for report in resource.reports if _DENIED_REQUEST.search(report.text)]
-        lasting = about_the_present(resource, denials, account)
+        lasting = select_current_reports(resource, denials, account)
         for report in sorted(lasting, key=lambda report: report.at or account.state.at, reverse=True):
             at = report.at.timestamp() if report.at else account.onset
             if match := _DENIED_REQUEST.search(report.text):
-                clue = Clue("account", f"AWS reports {quotation(report.text)}.", DETAIL, at)
+                clue = Clue("account", f"AWS reports {quote_aws_report(report.text)}.", DETAIL, at)
                 yield _Denial(resource.service, match, clue)
 
 
-def _denials_in_logs(account: Account) -> Iterator[_Denial]:
+def _denials_in_logs(account: InspectedAccount) -> Iterator[_Denial]:
     """Yield the denials in new log lines, the most frequent last."""
     services = {resource.service for resource in account.state.resources if resource.service}
     for error in reversed(account.logged_errors(services, ACCESS_DENIED)):
@@ -134,15 +134,15 @@ def _denials_in_logs(account: Account) -> Iterator[_Denial]:
             yield _Denial(error.service, match, error.clue)
 
 
-def _finding_for_role(denial: _Denial, account: Account) -> DetectedDefect:
+def _finding_for_role(denial: _Denial, account: InspectedAccount) -> DetectedDefect:
     service_resources = account.resources_of([denial.service])
     role = _denied_role(denial, service_resources, account)
-    target = account.state.find(canonical(denial.arn))
-    policy_holders = [target] if target else _linked(service_resources, _KINDS_WITH_POLICIES, account)
+    target = account.state.find(normalise_aws_identifier(denial.arn))
+    policy_holders = [target] if target else _list_linked_resources(service_resources, _KINDS_WITH_POLICIES, account)
     if role:
         policy_holders.insert(0, role)
     since = denial.clue.at or account.onset
-    blamed = blamed_for(_NOT_AUTHORIZED, [*policy_holders, *service_resources], since, account)
+    blamed = find_causing_change(_NOT_AUTHORIZED, [*policy_holders, *service_resources], since, account)
 
     why, other_fix = _explanation(denial, role)
     values = _placeholders_of_denial(denial, role, target)
@@ -152,7 +152,7 @@ def _finding_for_role(denial: _Denial, account: Account) -> DetectedDefect:
         {"fix": other_fix or _NOT_AUTHORIZED.fix, "command": values.pop("command", _SIMULATE)}
     )
     has_impact = blamed is not None or denial.service in account.abnormal or not account.alerting
-    return defect_of(
+    return build_resource_defect(
         signature,
         role or service_resources[0],
         denial.service,
@@ -166,16 +166,18 @@ def _finding_for_role(denial: _Denial, account: Account) -> DetectedDefect:
     )
 
 
-def _denied_role(denial: _Denial, service_resources: list[Resource], account: Account) -> Resource | None:
+def _denied_role(denial: _Denial, service_resources: list[Resource], account: InspectedAccount) -> Resource | None:
     """Return the role that a message names or, if it names none, the first role of the service."""
     name = denial.match["role"]
-    for role in _linked(service_resources, ("role",), account):
+    for role in _list_linked_resources(service_resources, ("role",), account):
         if name is None or role.name == name:
             return role
     return None
 
 
-def _linked(resources: list[Resource], kinds: tuple[str, ...], account: Account) -> list[Resource]:
+def _list_linked_resources(
+    resources: list[Resource], kinds: tuple[str, ...], account: InspectedAccount
+) -> list[Resource]:
     return [linked for resource in resources for linked in account.state.linked(resource, *kinds)]
 
 
@@ -216,8 +218,12 @@ def _granting(action: str, arn: str, call: ApiCall) -> dict[str, str]:
         return {"policy": policies[0], "command": _ATTACH}
     if action.lower().startswith(_PRIVILEGED) or not arn:
         return {}
-    is_object = ":s3:::" in arn and canonical(arn) != arn
-    statement = {"Effect": "Allow", "Action": action, "Resource": f"{canonical(arn)}/*" if is_object else arn}
+    is_object = ":s3:::" in arn and normalise_aws_identifier(arn) != arn
+    statement = {
+        "Effect": "Allow",
+        "Action": action,
+        "Resource": f"{normalise_aws_identifier(arn)}/*" if is_object else arn,
+    }
     document = json.dumps({"Version": "2012-10-17", "Statement": [statement]}, separators=(",", ":"))
     return {"policy": f"allow-{action.replace(':', '-')}", "document": document, "command": _PUT}
 
@@ -227,7 +233,9 @@ def _covers(grant: Grant, action: str, arn: str) -> bool:
     return is_action and (not arn or any(fnmatchcase(arn, each) for each in grant.resources))
 
 
-def _defect_for_resource_policy(invoker: Resource, target: Resource, account: Account) -> DetectedDefect | None:
+def _defect_for_resource_policy(
+    invoker: Resource, target: Resource, account: InspectedAccount
+) -> DetectedDefect | None:
     """Return a defect if an AWS service fails to invoke a function or to send to a queue whose policy omits it."""
     if not target.service or not _policy_omits(invoker, target):
         return None
@@ -240,11 +248,11 @@ def _defect_for_resource_policy(invoker: Resource, target: Resource, account: Ac
 
     signature = _NOT_INVOKED if is_function else _NOT_INVOKED.updated({"command": _QUEUE_POLICY})
     since = account.start_of(signs)
-    blamed = blamed_for(signature, [target], since, account)
+    blamed = find_causing_change(signature, [target], since, account)
     metrics_suffice = failures and idleness and not account.rise(target, "Throttles")
     if not blamed and not metrics_suffice:
         return None
-    return defect_of(
+    return build_resource_defect(
         signature,
         target,
         target.service,
@@ -271,14 +279,14 @@ def _policy_omits(invoker: Resource, target: Resource) -> bool:
     return not any(grant.allows and not principals.isdisjoint(grant.principals) for grant in target.grants)
 
 
-def _rising_failures(invoker: Resource, account: Account) -> Clue | None:
+def _rising_failures(invoker: Resource, account: InspectedAccount) -> Clue | None:
     for metric in _FAILURE_METRICS:
         if rise := account.rise(invoker, metric):
             return rise
     return None
 
 
-def _placeholders_of_invocation(invoker: Resource, target: Resource, account: Account) -> dict[str, str]:
+def _placeholders_of_invocation(invoker: Resource, target: Resource, account: InspectedAccount) -> dict[str, str]:
     aliases = [name.partition(".")[0] for name in target.settings if name.endswith(".FunctionVersion")]
     source_arn = invoker.id
     if api := invoker.value("apiId"):

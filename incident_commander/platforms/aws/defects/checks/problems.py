@@ -4,19 +4,19 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.aws.account import Problem, Resource
-from incident_commander.core.texts.title_limit import first_that_fits
+from incident_commander.core.aws.account import Resource, ResourceProblem
+from incident_commander.core.texts.title_limit import choose_fitting_title
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 
 from ..blame import Blamed
-from ..change_content import risky_content
-from ..explaining import as_response, defect_of
+from ..change_content import find_risky_content
+from ..explaining import build_resource_defect, mark_as_response
 from ..logged_errors import ANY_ERROR
-from ..matching import blamed_service
-from ..quoting import quotation
+from ..matching import choose_blamed_service
+from ..quoting import quote_aws_report
 from ..signatures import Signature
 from ..timing import LEAD_SECONDS
-from ..view import Account
+from ..view import InspectedAccount
 
 _BROKEN = Signature(
     fault="unknown",
@@ -26,7 +26,7 @@ _BROKEN = Signature(
 )
 
 
-def broken_resource(account: Account) -> Iterator[DetectedDefect]:
+def broken_resource(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the resources that AWS shows as stopped, impaired, incomplete or otherwise unable to work."""
     for resource in account.state.resources:
         if not resource.is_current or resource.is_missing:
@@ -36,9 +36,9 @@ def broken_resource(account: Account) -> Iterator[DetectedDefect]:
                 yield defect
 
 
-def _defect(resource: Resource, problem: Problem, account: Account) -> DetectedDefect | None:
+def _defect(resource: Resource, problem: ResourceProblem, account: InspectedAccount) -> DetectedDefect | None:
     error = account.logged_error([*account.state.users(resource), *account.callers(resource)], ANY_ERROR)
-    service = blamed_service(resource, error, account)
+    service = choose_blamed_service(resource, error, account)
     if not service:
         return None
     since = problem.at.timestamp() if problem.at else account.onset
@@ -48,10 +48,10 @@ def _defect(resource: Resource, problem: Problem, account: Account) -> DetectedD
     is_part_of_incident = has_impact and account.began is not None
     values = {
         "problem": problem.what,
-        "report": f" (AWS reports {quotation(problem.reason)})" if problem.reason else "",
+        "report": f" (AWS reports {quote_aws_report(problem.reason)})" if problem.reason else "",
         "advice": problem.fix,
     }
-    defect = defect_of(
+    defect = build_resource_defect(
         _BROKEN.updated({"fault": problem.fault}),
         resource,
         service,
@@ -62,16 +62,16 @@ def _defect(resource: Resource, problem: Problem, account: Account) -> DetectedD
         certainty=certainty,
         values=values,
     )
-    title = first_that_fits(f"the {resource.noun} of {service} {problem.what}", defect.title)
+    title = choose_fitting_title(f"the {resource.noun} of {service} {problem.what}", defect.title)
     defect = replace(defect, title=title)
     was_chosen_later = problem.may_be_intended and problem.at and account.first_symptoms.before(since, [service])
-    return as_response(defect, account) if was_chosen_later and has_impact else defect
+    return mark_as_response(defect, account) if was_chosen_later and has_impact else defect
 
 
-def _blamed_change(resource: Resource, since: float, account: Account) -> Blamed | None:
+def _blamed_change(resource: Resource, since: float, account: InspectedAccount) -> Blamed | None:
     """Return the latest change to a resource that can break something and was made shortly before a time."""
     for change, _ in account.changes_to([resource], since):
-        content = risky_content(change)
+        content = find_risky_content(change)
         if content is None or (content.has_harmless_purpose and not content.is_known_change):
             continue
         edit = content.changed_edits[0] if len(content.changed_edits) == 1 else None
@@ -81,7 +81,7 @@ def _blamed_change(resource: Resource, since: float, account: Account) -> Blamed
     return None
 
 
-def _certainty(resource: Resource, problem: Problem, blamed: Blamed | None, account: Account) -> float:
+def _certainty(resource: Resource, problem: ResourceProblem, blamed: Blamed | None, account: InspectedAccount) -> float:
     """Return how certain it is that a problem has an impact."""
     if account.began is None:
         is_watched = not account.alerting.isdisjoint(account.state.users(resource))
@@ -100,7 +100,7 @@ def _certainty(resource: Resource, problem: Problem, blamed: Blamed | None, acco
     return CERTAIN if _affects_most_of_its_kind(resource, account) else PROBABLE
 
 
-def _certainty_of_chosen_state(resource: Resource, account: Account, *, is_new: bool) -> float:
+def _certainty_of_chosen_state(resource: Resource, account: InspectedAccount, *, is_new: bool) -> float:
     """Return the same for a state that someone may have chosen. Services stop and replace single instances all day."""
     is_widespread = _affects_most_of_its_kind(resource, account)
     if is_new:
@@ -108,20 +108,20 @@ def _certainty_of_chosen_state(resource: Resource, account: Account, *, is_new: 
     return PROBABLE if is_widespread and resource.service in account.alerting else LATENT
 
 
-def _is_near_impact(resource: Resource, account: Account) -> bool:
+def _is_near_impact(resource: Resource, account: InspectedAccount) -> bool:
     """Return whether an alerting service needs a resource, and its users or their callers are affected."""
     users = account.state.users(resource)
     return not account.near.isdisjoint(users) and not account.abnormal.isdisjoint((*users, *account.callers(resource)))
 
 
-def _is_named_by_errors(resource: Resource, account: Account) -> bool:
+def _is_named_by_errors(resource: Resource, account: InspectedAccount) -> bool:
     if resource.service:  # the name of a service occurs in errors of any cause
         return False
     services = [*account.state.users(resource), *account.callers(resource)]
     return account.logged_error(services, re.compile(re.escape(resource.name))) is not None
 
 
-def _affects_most_of_its_kind(resource: Resource, account: Account) -> bool:
+def _affects_most_of_its_kind(resource: Resource, account: InspectedAccount) -> bool:
     """Return whether at least half of the resources of this type that its services use have a problem."""
     users = set(account.state.users(resource))
     peers = [each for each in account.current(resource.kind) if not users.isdisjoint(account.state.users(each))]

@@ -12,17 +12,17 @@ from incident_commander.core.telemetry import Change
 from incident_commander.diagnosis.clues import Clue
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 from incident_commander.diagnosis.meaning.errors import parse_error
-from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, observation_kind
-from incident_commander.diagnosis.words import quoted
+from incident_commander.diagnosis.meaning.observation_kinds import ACCESS_DENIED, get_observation_kind
+from incident_commander.diagnosis.words import quote_log_message
 
-from ..blame import Blamed, blamed_for
-from ..explaining import defect_of
+from ..blame import Blamed, find_causing_change
+from ..explaining import build_resource_defect
 from ..logged_errors import ANY_ERROR, DETAIL, LoggedError
-from ..matching import blamed_service, matches
-from ..reports import about_the_present
-from ..signatures import Signature, signatures
+from ..matching import choose_blamed_service, match_signatures
+from ..reports import select_current_reports
+from ..signatures import Signature, load_defect_signatures
 from ..timing import LAG_SECONDS
-from ..view import Account
+from ..view import InspectedAccount
 
 _MAX_OUTAGE_CHARACTERS = 240
 """How much of the description of an AWS Health event is quoted. The rest is usually a log of updates."""
@@ -72,15 +72,15 @@ _POISON = Signature(
 )
 
 
-def stated_failure(account: Account) -> Iterator[DetectedDefect]:
+def stated_failure(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the failures for which AWS gives a reason, including its own outages."""
     yield from _outages(account)
-    yield from matches(signatures().stated_failure, account)
+    yield from match_signatures(load_defect_signatures().stated_failure, account)
 
 
-def bad_state(account: Account) -> Iterator[DetectedDefect]:
+def bad_state(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the resources that are disabled, missing or out of date, or that cannot work in their present state."""
-    yield from matches(signatures().bad_state, account)
+    yield from match_signatures(load_defect_signatures().bad_state, account)
     for resource in account.state.resources:
         # The network check reports a missing gateway, together with the route that leads to it.
         if resource.is_missing and resource.kind != "nat_gateway":
@@ -89,14 +89,14 @@ def bad_state(account: Account) -> Iterator[DetectedDefect]:
         yield from _stale_secrets(secret, account)
 
 
-def reached_limit(account: Account) -> Iterator[DetectedDefect]:
+def reached_limit(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Report the resources that have reached a limit, including the number of attempts for a message."""
-    yield from matches(signatures().reached_limit, account)
+    yield from match_signatures(load_defect_signatures().reached_limit, account)
     for queue in account.current("queue"):
         yield from _dead_letters(queue, account)
 
 
-def _outages(account: Account) -> Iterator[DetectedDefect]:
+def _outages(account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield the open AWS Health issues that concern a failing resource."""
     updates = sorted((change for change in account.changes if change.author == HEALTH), key=lambda change: change.at)
     latest_updates = {update.reference: update for update in updates}
@@ -111,12 +111,12 @@ def _is_open_issue(call: ApiCall, region: str) -> bool:
     return fields.get("category") == "issue" and fields.get("status") == "open" and is_in_region
 
 
-def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iterator[DetectedDefect]:
+def _resources_in_outage(event: Change, call: ApiCall, account: InspectedAccount) -> Iterator[DetectedDefect]:
     api = call.mentions[0]
     values = {
         "api": api,
         "region": account.state.region,
-        "report": f"{call.name}, {quoted(event.detail, _MAX_OUTAGE_CHARACTERS)}",
+        "report": f"{call.name}, {quote_log_message(event.detail, _MAX_OUTAGE_CHARACTERS)}",
         "event": event.reference,
     }
     for resource in account.state.resources:
@@ -125,7 +125,7 @@ def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iter
         signs = _server_errors(resource, account)
         if not signs and resource.service not in account.abnormal:
             continue
-        defect = defect_of(
+        defect = build_resource_defect(
             _OUTAGE,
             resource,
             resource.service,
@@ -138,7 +138,7 @@ def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iter
         yield replace(defect, shared=event.reference)
 
 
-def _server_errors(resource: Resource, account: Account) -> list[Clue]:
+def _server_errors(resource: Resource, account: InspectedAccount) -> list[Clue]:
     """Return the log lines and metrics which show that AWS fails to serve the requests to a resource."""
     signs = []
     if error := account.logged_error([*account.state.users(resource), *account.callers(resource)], {"failing"}):
@@ -148,30 +148,30 @@ def _server_errors(resource: Resource, account: Account) -> list[Clue]:
     return signs
 
 
-def _references_to_missing(resource: Resource, account: Account) -> Iterator[DetectedDefect]:
+def _references_to_missing(resource: Resource, account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield a defect for each resource that still refers to one that does not exist."""
     for user in account.state.referring(resource, "calls", "uses", "consumes", "dead_letters", "delivers"):
         if not user.is_current or user.is_missing:
             continue
-        service = blamed_service(user, None, account)
+        service = choose_blamed_service(user, None, account)
         if service and (defect := _broken_reference(user, resource, service, account)):
             yield defect
 
 
 def _broken_reference(
-    user: Resource, missing: Resource, service: ServiceName, account: Account
+    user: Resource, missing: Resource, service: ServiceName, account: InspectedAccount
 ) -> DetectedDefect | None:
     setting = next(link.through for link in user.links if link.to == missing.id)
     error = account.logged_error([service], _NOT_FOUND)
     since = error.since if error else account.onset
     signature = _MISSING.updated({"settings": re.compile(re.escape(setting)) if setting else None})
-    blamed = blamed_for(signature, [missing, user], since, account)
+    blamed = find_causing_change(signature, [missing, user], since, account)
     reports = [report for report in user.reports if missing.name in report.text]
-    is_reported = bool(about_the_present(user, reports, account))
+    is_reported = bool(select_current_reports(user, reports, account))
     certainty = _certainty_of_reference(error, blamed, since, is_reported=is_reported)
     if certainty <= LATENT and missing.kind == "table" and not _is_in_dynamodb(missing, user, setting, account):
         return None  # the variable may hold the name of a table in an SQL database
-    defect = defect_of(
+    defect = build_resource_defect(
         _MISSING,
         missing,
         service,
@@ -188,7 +188,7 @@ def _broken_reference(
     return replace(defect, shared=missing.id)
 
 
-def _is_in_dynamodb(table: Resource, user: Resource, setting: str, account: Account) -> bool:
+def _is_in_dynamodb(table: Resource, user: Resource, setting: str, account: InspectedAccount) -> bool:
     """Return whether an earlier reading, the name of a variable or its user's role shows that a table is DynamoDB's."""
     grants = (grant for part in account.parts_of(user) for grant in part.grants if grant.allows)
     may_use_dynamodb = any(action.lower().startswith("dynamodb:") for grant in grants for action in grant.actions)
@@ -205,17 +205,17 @@ def _certainty_of_reference(
     return LATENT
 
 
-def _stale_secrets(secret: Resource, account: Account) -> Iterator[DetectedDefect]:
+def _stale_secrets(secret: Resource, account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield a defect for each service whose logins began to fail after a secret that it read at its start changed."""
     for user in account.state.using(secret):
         error = account.logged_error([user.service], {"bad_login"}) if user.service else None
         if error is None:
             continue
-        blamed = blamed_for(_STALE, [secret], error.since, account)
+        blamed = find_causing_change(_STALE, [secret], error.since, account)
         changed_at = _last_change(secret, blamed)
         if changed_at is None or not _uses_old_value(user, changed_at, error):
             continue
-        yield defect_of(
+        yield build_resource_defect(
             _STALE_IN_ECS if user.kind == "ecs_service" else _STALE_ELSEWHERE,
             secret,
             error.service,
@@ -256,7 +256,7 @@ def _placeholders_of_secret(secret: Resource, user: Resource, changed_at: dateti
     }
 
 
-def _dead_letters(queue: Resource, account: Account) -> Iterator[DetectedDefect]:
+def _dead_letters(queue: Resource, account: InspectedAccount) -> Iterator[DetectedDefect]:
     """Yield a defect if a dead-letter queue fills up while the consumer of its source repeats an error of its own."""
     sources = account.state.referring(queue, "dead_letters")
     depths = [value for _, value in account.points(queue, "ApproximateNumberOfMessagesVisible")]
@@ -269,19 +269,19 @@ def _dead_letters(queue: Resource, account: Account) -> Iterator[DetectedDefect]
     if error is None or _is_about_dependency(error):
         return
     depth = Clue("metrics", f"The dead-letter queue {queue.name} holds {depths[-1]:.0f} messages.", DETAIL)
-    yield defect_of(
+    yield build_resource_defect(
         _POISON,
         queue,
         error.service,
         account,
         since=error.since,
         signs=(error.clue, depth),
-        blamed=blamed_for(_POISON, account.resources_of([error.service]), error.since, account),
+        blamed=find_causing_change(_POISON, account.resources_of([error.service]), error.since, account),
         certainty=PROBABLE,
     )
 
 
-def _consumers(sources: list[Resource], account: Account) -> list[ServiceName]:
+def _consumers(sources: list[Resource], account: InspectedAccount) -> list[ServiceName]:
     """Return the services that process the messages of some queues. If none is configured, any caller may."""
     mappings = [mapping for source in sources for mapping in account.state.referring(source, "consumes")]
     services = [each.service for each in (*mappings, *sources) if each.service and each.service not in account.queues]
@@ -293,4 +293,4 @@ def _is_about_dependency(error: LoggedError) -> bool:
     reason = parse_error(error.text)
     if reason is None or reason.is_vague:
         return False
-    return reason.kind in ACCESS_DENIED or observation_kind(reason.kind).about in ("peer", "dns")
+    return reason.kind in ACCESS_DENIED or get_observation_kind(reason.kind).about in ("peer", "dns")

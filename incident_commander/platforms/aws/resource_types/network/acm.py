@@ -1,18 +1,18 @@
 """Describes the certificates of AWS Certificate Manager."""
 
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 
 from ..document import Document, Json
-from ..resource_type import Read, ResourceType, arn_pattern, last_part
+from ..resource_type import Read, ResourceType, compile_arn_pattern, get_last_arn_part
 
 
-class Certificate(ResourceType):
+class AcmCertificate(ResourceType):
     """A TLS certificate."""
 
     key = "certificate"
     noun = "certificate"
     api = "acm"
-    pattern = arn_pattern("acm", "certificate/.+", field="CertificateArn")
+    pattern = compile_arn_pattern("acm", "certificate/.+", field="CertificateArn")
 
     reads = (
         Read(
@@ -28,8 +28,8 @@ class Certificate(ResourceType):
         return certificate.required("CertificateArn")
 
     def name(self, certificate: Document) -> str:
-        return certificate.text("DomainName") or last_part(self.id(certificate))
+        return certificate.text("DomainName") or get_last_arn_part(self.id(certificate))
 
     def status(self, certificate: Document) -> Json:
         expiry = certificate.time("NotAfter")
-        return {**certificate.pick("Status", "NotAfter"), "isExpired": expiry is not None and expiry < utc_now()}
+        return {**certificate.pick("Status", "NotAfter"), "isExpired": expiry is not None and expiry < get_utc_now()}

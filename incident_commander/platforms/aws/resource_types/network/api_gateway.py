@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 
 from ..document import Document, Json
-from ..metric_sets import Set, latencies, rate
+from ..metric_sets import Set, define_latencies, define_rate
 from ..resource_type import Measures, Read, Relation, ResourceType
 
 MAX_MEASURED_STAGES = 3
@@ -20,10 +20,10 @@ def _integrations(answer: Document) -> Json:
 
 def _metric_set(dimension: str, server_errors: str, client_errors: str) -> Set:
     metrics = (
-        rate("Count", "request_rate"),
-        rate(server_errors, "_errors"),
-        rate(client_errors, "_client_errors"),
-        *latencies("Latency"),
+        define_rate("Count", "request_rate"),
+        define_rate(server_errors, "_errors"),
+        define_rate(client_errors, "_client_errors"),
+        *define_latencies("Latency"),
     )
     return Set(namespace="AWS/ApiGateway", dimensions=(dimension,), service=dimension, metrics=metrics)
 

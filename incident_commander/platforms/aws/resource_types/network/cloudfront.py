@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from datetime import datetime
 from fnmatch import fnmatchcase
 
-from incident_commander.core.aws.account import Grant, Problem, Resource
+from incident_commander.core.aws.account import Grant, Resource, ResourceProblem
 
 from ..document import Document, Json
-from ..metric_sets import Set, gauge, latencies, rate
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, last_part
-from ..storage.s3 import bucket_at
+from ..metric_sets import Set, define_gauge, define_latencies, define_rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, compute_short_digest, get_last_arn_part
+from ..storage.s3 import resolve_bucket_arn
 
 _BEHAVIOR_POLICIES = ("CachePolicyId", "OriginRequestPolicyId", "ResponseHeadersPolicyId")
 
@@ -18,7 +18,7 @@ def _where_offered(account: Document) -> list[Request]:
     return [] if account.where.partition == "aws-us-gov" else [{}]
 
 
-def _listed(answer: Document) -> Json:
+def _keep_identifying_fields(answer: Document) -> Json:
     """Keep what identifies each distribution. The rest of the summary includes the secret headers of its origins."""
     summaries = answer.children("DistributionList.Items")
     return [summary.pick("Id", "ARN", "DomainName", "Aliases") for summary in summaries]
@@ -45,7 +45,7 @@ def _origin(origin: Document) -> Json:
         **origin.pick("DomainName", "OriginPath", "OriginAccessControlId", "ConnectionTimeout"),
         **origin.child("S3OriginConfig").pick("OriginAccessIdentity"),
         **origin.child("CustomOriginConfig").pick("HTTPPort", "HTTPSPort", "OriginProtocolPolicy", "OriginReadTimeout"),
-        "HeaderValue": digest("".join(headers)),
+        "HeaderValue": compute_short_digest("".join(headers)),
     }
 
 
@@ -74,7 +74,15 @@ class Distribution(ResourceType):
     tag_class = "other"
     tagged_arn = "cloudfront:distribution/.*"
 
-    listing = (Read("cloudfront:ListDistributions", ask=_where_offered, keep=_listed, is_paged=True, is_global=True),)
+    listing = (
+        Read(
+            "cloudfront:ListDistributions",
+            ask=_where_offered,
+            keep=_keep_identifying_fields,
+            is_paged=True,
+            is_global=True,
+        ),
+    )
     reads = (
         Read(
             "cloudfront:GetDistribution",
@@ -93,11 +101,11 @@ class Distribution(ResourceType):
             dimensions=("DistributionId", "Region"),
             service="DistributionId",
             metrics=(
-                rate("Requests", "request_rate"),
-                gauge("5xxErrorRate", "Average", "error_ratio", "ratio", times=0.01),
-                gauge("4xxErrorRate", "Average", "client_error_ratio", "ratio", times=0.01),
-                gauge("CacheHitRate", "Average", "cache_hit_ratio", "ratio", times=0.01),
-                *latencies("OriginLatency"),
+                define_rate("Requests", "request_rate"),
+                define_gauge("5xxErrorRate", "Average", "error_ratio", "ratio", times=0.01),
+                define_gauge("4xxErrorRate", "Average", "client_error_ratio", "ratio", times=0.01),
+                define_gauge("CacheHitRate", "Average", "cache_hit_ratio", "ratio", times=0.01),
+                *define_latencies("OriginLatency"),
             ),
         ),
     )
@@ -115,7 +123,7 @@ class Distribution(ResourceType):
         for policy in _BEHAVIOR_POLICIES:
             yield from distribution.texts(f"config.Behaviors.{policy}")
         yield from distribution.texts("config.Origins.OriginAccessControlId")
-        yield from map(last_part, distribution.texts("config.Behaviors.FunctionARN"))
+        yield from map(get_last_arn_part, distribution.texts("config.Behaviors.FunctionARN"))
 
     def service(self, distribution: Document) -> str:
         where = distribution.where
@@ -132,14 +140,16 @@ class Distribution(ResourceType):
         config = distribution.child("config")
         for origin in config.children("Origins"):
             host = origin.text("DomainName").lower()
-            yield Relation("calls", [bucket_at(host, origin.where) or host], f"{origin.text('Name')}.DomainName")
+            yield Relation(
+                "calls", [resolve_bucket_arn(host, origin.where) or host], f"{origin.text('Name')}.DomainName"
+            )
         yield Relation("calls", config.texts("Behaviors.LambdaFunctionARN"), through="LambdaFunctionARN")
         yield Relation("uses", config.texts("ACMCertificateArn"), through="ACMCertificateArn")
         yield Relation("uses", config.texts("WebACLId"), through="WebACLId")
 
-    def problems(self, distribution: Document) -> Iterator[Problem]:
+    def problems(self, distribution: Document) -> Iterator[ResourceProblem]:
         if distribution.value("config.Enabled") is False:
-            yield Problem(
+            yield ResourceProblem(
                 fault="service_down",
                 what="is disabled",
                 fix="Enable the distribution.",
@@ -147,16 +157,16 @@ class Distribution(ResourceType):
                 may_be_intended=True,
             )
 
-    def problems_of_used(self, distribution: Document, used: Resource) -> Iterator[Problem]:
+    def problems_of_used(self, distribution: Document, used: Resource) -> Iterator[ResourceProblem]:
         needs_policy = used.value("wasPolicyRead") == "true" and _signs_requests_to(used, distribution)
         if needs_policy and not any(map(_lets_cloudfront_read, used.grants)):
-            yield Problem(
+            yield ResourceProblem(
                 fault="authentication_failure",
                 what="has no policy that lets CloudFront read it",
                 fix=f"Add a bucket policy that allows s3:GetObject to the distribution {self.name(distribution)}.",
             )
         if used.kind == "certificate" and used.value("isExpired") == "true":
-            yield Problem(
+            yield ResourceProblem(
                 fault="certificate_expiry",
                 what="has expired",
                 fix="Renew or import the certificate, and attach it to the distribution.",
@@ -173,7 +183,8 @@ def _signs_requests_to(bucket: Resource, distribution: Document) -> bool:
     """Return whether a behavior leads to a bucket through an origin access control, which needs a bucket policy."""
     targets = {f"origin {origin_id}" for origin_id in distribution.texts("config.Behaviors.TargetOriginId")}
     return any(
-        origin.text("OriginAccessControlId") and bucket_at(origin.text("DomainName"), origin.where) == bucket.id
+        origin.text("OriginAccessControlId")
+        and resolve_bucket_arn(origin.text("DomainName"), origin.where) == bucket.id
         for origin in distribution.children("config.Origins")
         if origin.text("Name") in targets
     )

@@ -3,11 +3,11 @@
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Report
+from incident_commander.core.aws.account import ResourceReport
 
 from ..document import Document, Json
-from ..metric_sets import Set, gauge, latencies, rate
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, joined
+from ..metric_sets import Set, define_gauge, define_latencies, define_rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, join_non_empty
 
 _MS_PER_SECOND = 1000
 _TRAFFIC_ATTRIBUTES = re.compile("timeout|routing|cross_zone")
@@ -62,13 +62,13 @@ class LoadBalancer(ResourceType):
             dimensions=("LoadBalancer",),
             service="LoadBalancer",
             metrics=(
-                rate("RequestCount", "request_rate"),
-                rate("HTTPCode_Target_5XX_Count", "_errors"),
-                rate("HTTPCode_ELB_503_Count", "_without_target"),
-                rate("HTTPCode_ELB_5XX_Count", "_errors_of_its_own"),
-                rate("HTTPCode_Target_4XX_Count", "_client_errors"),
-                *latencies("TargetResponseTime", times=_MS_PER_SECOND),
-                rate("RejectedConnectionCount", "rejected_connections_per_second"),
+                define_rate("RequestCount", "request_rate"),
+                define_rate("HTTPCode_Target_5XX_Count", "_errors"),
+                define_rate("HTTPCode_ELB_503_Count", "_without_target"),
+                define_rate("HTTPCode_ELB_5XX_Count", "_errors_of_its_own"),
+                define_rate("HTTPCode_Target_4XX_Count", "_client_errors"),
+                *define_latencies("TargetResponseTime", times=_MS_PER_SECOND),
+                define_rate("RejectedConnectionCount", "rejected_connections_per_second"),
             ),
         ),
     )
@@ -100,8 +100,8 @@ class LoadBalancer(ResourceType):
         yield Relation("uses", balancer.texts("listeners.Certificates.CertificateArn"), through="CertificateArn")
         yield Relation("uses", balancer.texts("firewall"))
 
-    def reports(self, balancer: Document) -> Iterator[Report]:
-        yield Report(text=balancer.text("State.Reason"))
+    def reports(self, balancer: Document) -> Iterator[ResourceReport]:
+        yield ResourceReport(text=balancer.text("State.Reason"))
 
     def measures(self, balancer: Document) -> Iterator[Measures]:
         statistics = {
@@ -148,11 +148,11 @@ class TargetGroup(ResourceType):
             dimensions=("LoadBalancer", "TargetGroup"),
             service="TargetGroup",
             metrics=(
-                rate("RequestCount", "request_rate"),
-                rate("HTTPCode_Target_5XX_Count", "_errors"),
-                rate("HTTPCode_Target_4XX_Count", "_client_errors"),
-                *latencies("TargetResponseTime", times=_MS_PER_SECOND),
-                gauge("HealthyHostCount", "Minimum", "instances", "count"),
+                define_rate("RequestCount", "request_rate"),
+                define_rate("HTTPCode_Target_5XX_Count", "_errors"),
+                define_rate("HTTPCode_Target_4XX_Count", "_client_errors"),
+                *define_latencies("TargetResponseTime", times=_MS_PER_SECOND),
+                define_gauge("HealthyHostCount", "Minimum", "instances", "count"),
             ),
         ),
     )
@@ -189,10 +189,10 @@ class TargetGroup(ResourceType):
         target_ids = (target.text("Target.Id") for target in targets)
         yield Relation("part", [target_id for target_id in target_ids if target_id.startswith("i-")])
 
-    def reports(self, group: Document) -> Iterator[Report]:
+    def reports(self, group: Document) -> Iterator[ResourceReport]:
         for health in group.children("targets.TargetHealth"):
             if health.text("State") == "unhealthy":
-                yield Report(text=joined(": ", health.text("Reason"), health.text("Description")))
+                yield ResourceReport(text=join_non_empty(": ", health.text("Reason"), health.text("Description")))
 
 
 def _listener_settings(listener: Document) -> Json:

@@ -5,10 +5,19 @@ from collections import defaultdict
 from collections.abc import Iterator
 from math import ceil
 
-from incident_commander.core.aws.account import Problem, Report
+from incident_commander.core.aws.account import ResourceProblem, ResourceReport
 
 from ..document import Document, Json
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined, last_part
+from ..resource_type import (
+    Measures,
+    Read,
+    Relation,
+    Request,
+    ResourceType,
+    compute_short_digest,
+    get_last_arn_part,
+    join_non_empty,
+)
 
 RECORDS_PER_PAGE = 300
 """The number of record sets that one call returns at most."""
@@ -31,7 +40,7 @@ _ZONES = Read("route53:ListHostedZones", keep="HostedZones", into="zones", is_pa
 
 
 def _zone_id(zone: Document) -> str:
-    return last_part(zone.required("Id"))
+    return get_last_arn_part(zone.required("Id"))
 
 
 def _if_public(zone: Document) -> Request:
@@ -84,13 +93,13 @@ class HostedZone(ResourceType):
     def relations(self, zone: Document) -> Iterator[Relation]:
         yield Relation("uses", zone.texts("dnssec.Keys"))
 
-    def problems(self, zone: Document) -> Iterator[Problem]:
+    def problems(self, zone: Document) -> Iterator[ResourceProblem]:
         dnssec = zone.first("dnssec")
         if dnssec.text("ServeSignature") in ("ACTION_NEEDED", "INTERNAL_FAILURE"):
-            yield Problem(
+            yield ResourceProblem(
                 fault="network_fault",
                 what="cannot sign its records for DNSSEC",
-                reason=joined(": ", dnssec.text("ServeSignature"), dnssec.text("StatusMessage")),
+                reason=join_non_empty(": ", dnssec.text("ServeSignature"), dnssec.text("StatusMessage")),
                 fix="Restore Route 53's access to the KMS key, and activate the key-signing key again.",
             )
 
@@ -135,7 +144,7 @@ def _records_by_name(answer: Document) -> list[dict[str, Json]]:
 def _record_settings(record_set: Document) -> Json:
     targets = record_set.texts("AliasTarget.DNSName") + record_set.texts("ResourceRecords.Value")
     return {
-        "Name": joined(" ", record_set.text("Type"), record_set.text("SetIdentifier")),
+        "Name": join_non_empty(" ", record_set.text("Type"), record_set.text("SetIdentifier")),
         "Target": sorted(_host_name(target).removeprefix("dualstack.") for target in targets),
         **record_set.pick("TTL", "Weight", "Failover", "Region", "HealthCheckId"),
         **record_set.child("AliasTarget").pick("EvaluateTargetHealth"),
@@ -202,7 +211,7 @@ def _checks_without_secrets(answer: Document) -> Json:
             **config.pick("Type", "FullyQualifiedDomainName", "IPAddress", "Port", "FailureThreshold"),
             **config.pick("Inverted", "Disabled", "HealthThreshold", "ChildHealthChecks", "EnableSNI"),
             "ResourcePath": config.text("ResourcePath").partition("?")[0] or None,
-            "SearchString": digest(config.text("SearchString")),
+            "SearchString": compute_short_digest(config.text("SearchString")),
         }
         checks.append({**check.pick("Id"), "Config": kept})
     return checks
@@ -262,22 +271,28 @@ class HealthCheck(ResourceType):
         children = [f"route53:{check_id}" for check_id in check.texts("Config.ChildHealthChecks")]
         yield Relation("part", children, through="ChildHealthChecks")
 
-    def reports(self, check: Document) -> Iterator[Report]:
-        yield Report(text=_usual_failure(check))
+    def reports(self, check: Document) -> Iterator[ResourceReport]:
+        yield ResourceReport(text=_usual_failure(check))
 
-    def problems(self, check: Document) -> Iterator[Problem]:
+    def problems(self, check: Document) -> Iterator[ResourceProblem]:
         unhealthy = check.metrics.at_most("HealthCheckStatus", 0)
         since = unhealthy[0].since if unhealthy else None
         failure = _usual_failure(check)
         if _WRONG_CHECK.search(failure):
             fix = "Check that the endpoint's name resolves, and that it gives Route 53's checkers the expected answer."
-            yield Problem(fault="probe_failure", what="fails", reason=failure, fix=fix, at=since, may_be_intended=True)
+            yield ResourceProblem(
+                fault="probe_failure", what="fails", reason=failure, fix=fix, at=since, may_be_intended=True
+            )
         if check.flag("Config.Inverted") and unhealthy and not failure:
             what = "is inverted, so it reports a working endpoint as unhealthy"
-            yield Problem(fault="bad_config", what=what, fix="Turn the inversion off.", at=since, may_be_intended=True)
+            yield ResourceProblem(
+                fault="bad_config", what=what, fix="Turn the inversion off.", at=since, may_be_intended=True
+            )
         if (check.number("Config.HealthThreshold") or 0) > len(check.texts("Config.ChildHealthChecks")):
             what = "needs more healthy checks than it has, so it always fails"
-            yield Problem(fault="bad_config", what=what, fix="Lower its threshold.", at=since, may_be_intended=True)
+            yield ResourceProblem(
+                fault="bad_config", what=what, fix="Lower its threshold.", at=since, may_be_intended=True
+            )
 
     def measures(self, check: Document) -> Iterator[Measures]:
         dimensions = {"HealthCheckId": self.name(check)}

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from typing import Literal
 
-from incident_commander.core.aws.account import Rule
+from incident_commander.core.aws.account import NetworkRule
 
 from ..document import Document, Json
 from ..resource_type import Measures, Read, Relation, ResourceType
@@ -36,11 +36,11 @@ class SecurityGroup(ResourceType):
     def name(self, group: Document) -> str:
         return f"{self.id(group)} ({group.text('GroupName')})"
 
-    def rules(self, group: Document) -> Iterator[Rule]:
+    def rules(self, group: Document) -> Iterator[NetworkRule]:
         for permission in group.children("IpPermissions"):
-            yield from _permitted(permission, "in")
+            yield from _convert_permission(permission, "in")
         for permission in group.children("IpPermissionsEgress"):
-            yield from _permitted(permission, "out")
+            yield from _convert_permission(permission, "out")
 
 
 class Subnet(ResourceType):
@@ -104,11 +104,13 @@ class RouteTable(ResourceType):
     def relations(self, table: Document) -> Iterator[Relation]:
         yield Relation("uses", table.texts("Routes.NatGatewayId"))
 
-    def rules(self, table: Document) -> Iterator[Rule]:
+    def rules(self, table: Document) -> Iterator[NetworkRule]:
         for route in table.children("Routes"):
             if destination := route.text("DestinationCidrBlock"):
                 gateway = next(filter(None, map(route.text, _GATEWAYS)), "")
-                yield Rule(direction="out", peer=destination, allows=route.text("State") != "blackhole", target=gateway)
+                yield NetworkRule(
+                    direction="out", peer=destination, allows=route.text("State") != "blackhole", target=gateway
+                )
 
 
 class NetworkAcl(ResourceType):
@@ -131,10 +133,10 @@ class NetworkAcl(ResourceType):
     def owners(self, acl: Document) -> list[str]:
         return acl.texts("Associations.SubnetId")
 
-    def rules(self, acl: Document) -> Iterator[Rule]:
+    def rules(self, acl: Document) -> Iterator[NetworkRule]:
         for entry in acl.children("Entries"):
             if entry.text("CidrBlock") and entry.text("Protocol") in _TCP:
-                yield Rule(
+                yield NetworkRule(
                     direction="out" if entry.flag("Egress") else "in",
                     peer=entry.text("CidrBlock"),
                     ports=_ports(entry.text("Protocol"), entry.number("PortRange.From"), entry.number("PortRange.To")),
@@ -170,14 +172,14 @@ class NatGateway(ResourceType):
         yield Measures("AWS/NATGateway", {"NatGatewayId": self.id(gateway)}, {"ErrorPortAllocation": "Sum"})
 
 
-def _permitted(permission: Document, direction: Literal["in", "out"]) -> Iterator[Rule]:
+def _convert_permission(permission: Document, direction: Literal["in", "out"]) -> Iterator[NetworkRule]:
     """Yield a rule for each peer of a security group's permission, if it applies to TCP."""
     protocol = permission.text("IpProtocol")
     if protocol not in _TCP:
         return
     ports = _ports(protocol, permission.number("FromPort"), permission.number("ToPort"))
     for path in _PEERS:
-        yield from (Rule(direction=direction, peer=peer, ports=ports) for peer in permission.texts(path))
+        yield from (NetworkRule(direction=direction, peer=peer, ports=ports) for peer in permission.texts(path))
 
 
 def _ports(protocol: str, first: float | None, last: float | None) -> tuple[int, int]:

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 
 from ..document import Document, Json
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, arn_pattern
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, compile_arn_pattern
 
 _RULE_SET = r"(?:regional|global)/(?:ipset|rulegroup|regexpatternset)/(?P<Name>[\w-]+)/(?P<Id>[\w-]+)"
 _RULE_SET_ARN = re.compile(rf"arn:[\w-]+:wafv2:[\w-]+:\d+:{_RULE_SET}")
@@ -26,7 +26,7 @@ class WebAcl(ResourceType):
     key = "web_acl"
     noun = "web ACL"
     api = "wafv2"
-    pattern = arn_pattern("wafv2", "(?P<Scope>regional|global)/webacl/(?P<Name>[^/]+)/(?P<Id>.+)")
+    pattern = compile_arn_pattern("wafv2", "(?P<Scope>regional|global)/webacl/(?P<Name>[^/]+)/(?P<Id>.+)")
 
     reads = (Read("wafv2:GetWebACL", ask=_by_name, keep=_rule_sets, into="rule_sets"),)
 
@@ -49,13 +49,13 @@ class WebAcl(ResourceType):
         yield Measures("AWS/WAFV2", dimensions, {"BlockedRequests": "Sum"})
 
 
-class RuleSet(ResourceType):
+class WafRuleSet(ResourceType):
     """An IP set, a set of patterns or a rule group. Only the changes to it matter, so its content is not read."""
 
     key = "rule_set"
     noun = "firewall rule set"
     api = "wafv2"
-    pattern = arn_pattern("wafv2", _RULE_SET)
+    pattern = compile_arn_pattern("wafv2", _RULE_SET)
 
     def id(self, rule_set: Document) -> str:
         return rule_set.required("Arn")

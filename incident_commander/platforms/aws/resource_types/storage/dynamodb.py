@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 from incident_commander.core.aws.permission import Where
 
-from ..document import Document, Json, arn_in
-from ..metric_sets import Set, gauge, rate
-from ..resource_type import Measures, Read, Relation, ResourceType, arn_pattern
+from ..document import Document, Json, build_arn
+from ..metric_sets import Set, define_gauge, define_rate
+from ..resource_type import Measures, Read, Relation, ResourceType, compile_arn_pattern
 
 MAX_MEASURED_INDEXES = 6
 """The number of a table's indexes whose metrics are read. CloudWatch charges for each metric."""
@@ -28,14 +28,14 @@ _CAPACITY_SETTINGS = {
 }
 
 
-class Table(ResourceType):
+class DynamoDbTable(ResourceType):
     """A DynamoDB table."""
 
     key = "table"
     noun = "table"
     api = "dynamodb"
     role = "database"
-    pattern = arn_pattern("dynamodb", "table/(?P<TableName>.+)")
+    pattern = compile_arn_pattern("dynamodb", "table/(?P<TableName>.+)")
     name_pattern = re.compile(r"^arn:[^:]*:dynamodb:[^:]*:[^:]*:(?:table/)?([^/]*)")
     variable = re.compile("TABLE")
     dimension = "TableName"
@@ -66,10 +66,10 @@ class Table(ResourceType):
             dimensions=("TableName", "Operation"),
             service="TableName",
             metrics=(
-                rate("SuccessfulRequestLatency", "request_rate", stat="SampleCount"),
-                gauge("SuccessfulRequestLatency", "Average", "latency_average_ms", "ms"),
-                rate("ThrottledRequests", "throttled_requests_per_second"),
-                rate("SystemErrors", "_uncounted_errors"),
+                define_rate("SuccessfulRequestLatency", "request_rate", stat="SampleCount"),
+                define_gauge("SuccessfulRequestLatency", "Average", "latency_average_ms", "ms"),
+                define_rate("ThrottledRequests", "throttled_requests_per_second"),
+                define_rate("SystemErrors", "_uncounted_errors"),
             ),
         ),
     )
@@ -85,7 +85,7 @@ class Table(ResourceType):
 
     def identifier_in_variable(self, variable: str, value: str, where: Where) -> str:
         names_table = _TABLE_VARIABLE.search(variable) and _TABLE_NAME.fullmatch(value)
-        return arn_in(where, "dynamodb", f"table/{value}") if names_table else ""
+        return build_arn(where, "dynamodb", f"table/{value}") if names_table else ""
 
     def is_called_by_name(self, *, is_listed: bool) -> bool:
         # A name that AWS does not list may be that of a table in an SQL database.

@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Problem, Report
+from incident_commander.core.aws.account import ResourceProblem, ResourceReport
 
 from ..document import Document, Json
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, Revision, joined
+from ..resource_type import Measures, Read, Relation, Request, ResourceRevision, ResourceType, join_non_empty
 
 EMPTY_BALANCE_PERCENT = 1.0
 """The burst balance at which the credits count as used up. A few are earned in every period."""
@@ -33,7 +33,7 @@ def _suspect_volumes(answer: Document) -> Json:
     return [status.pick(Id="VolumeId") for status in statuses if status.text("VolumeStatus.Status") in _BAD_STATUSES]
 
 
-class Volume(ResourceType):
+class EbsVolume(ResourceType):
     """An EBS volume. It belongs to the service of its instance or its tag."""
 
     key = "volume"
@@ -83,22 +83,22 @@ class Volume(ResourceType):
     def revised_settings(self, volume: Document) -> Json:
         return self.settings(volume)
 
-    def revisions(self, volume: Document) -> Iterator[Revision]:
+    def revisions(self, volume: Document) -> Iterator[ResourceRevision]:
         for modification in volume.children("modifications")[:1]:
             original = {name: modification.value(f"Original{name}") for name in ("VolumeType", "Size", "Iops")}
             original["Throughput"] = modification.value("OriginalThroughput") or None
-            yield Revision(original, modification.time("StartTime"))
+            yield ResourceRevision(original, modification.time("StartTime"))
 
     def relations(self, volume: Document) -> Iterator[Relation]:
         yield Relation("uses", volume.texts("KmsKeyId"), through="KmsKeyId")
 
-    def reports(self, volume: Document) -> Iterator[Report]:
+    def reports(self, volume: Document) -> Iterator[ResourceReport]:
         for modification in volume.children("modifications"):
             if modification.text("ModificationState") == "failed":
-                text = joined(": ", "The modification failed", modification.text("StatusMessage"))
-                yield Report(text=text, at=modification.time("StartTime"))
+                text = join_non_empty(": ", "The modification failed", modification.text("StatusMessage"))
+                yield ResourceReport(text=text, at=modification.time("StartTime"))
 
-    def problems(self, volume: Document) -> Iterator[Problem]:
+    def problems(self, volume: Document) -> Iterator[ResourceProblem]:
         yield from _failure(volume)
         yield from _reached_limits(volume)
 
@@ -109,7 +109,7 @@ class Volume(ResourceType):
         yield Measures("AWS/EBS", attachment, dict.fromkeys(("VolumeStalledIOCheck", *_EXCEEDED_LIMITS), "Maximum"))
 
 
-def _failure(volume: Document) -> Iterator[Problem]:
+def _failure(volume: Document) -> Iterator[ResourceProblem]:
     checks = volume.first("checks")
     details = {detail.text("Name"): detail.text("Status") for detail in checks.children("VolumeStatus.Details")}
     event = checks.first("Events")
@@ -117,31 +117,33 @@ def _failure(volume: Document) -> Iterator[Problem]:
     replace_it = "Stop and start its instance. If that does not help, restore the volume from a snapshot."
     if volume.text("State") == "error":
         fix = "Restore the volume from a snapshot, because its hardware has failed."
-        yield Problem(fault="volume_failure", what="is in the error state", fix=fix)
+        yield ResourceProblem(fault="volume_failure", what="is in the error state", fix=fix)
     elif details.get("io-enabled") == "failed":
         fix = "Enable I/O with `aws ec2 enable-volume-io`, and check the file system."
-        yield Problem(
+        yield ResourceProblem(
             fault="volume_failure", what="has its I/O disabled", reason=reason, fix=fix, at=event.time("NotBefore")
         )
     elif checks.text("VolumeStatus.Status") in _BAD_STATUSES:
         what = "is impaired" if checks.text("VolumeStatus.Status") == "impaired" else "is slower than it should be"
-        yield Problem(fault="volume_failure", what=what, reason=reason, fix=replace_it, at=event.time("NotBefore"))
+        yield ResourceProblem(
+            fault="volume_failure", what=what, reason=reason, fix=replace_it, at=event.time("NotBefore")
+        )
     else:
         for breach in volume.metrics.at_least("VolumeStalledIOCheck", 1):
-            yield Problem(
+            yield ResourceProblem(
                 fault="volume_failure", what="has stalled", reason=breach.text, fix=replace_it, at=breach.since
             )
 
 
-def _reached_limits(volume: Document) -> Iterator[Problem]:
+def _reached_limits(volume: Document) -> Iterator[ResourceProblem]:
     if needs_credits(volume.text("VolumeType"), volume.number("Size")):
         for breach in volume.metrics.at_most("BurstBalance", EMPTY_BALANCE_PERCENT):
             fix = "Change the volume to gp3, with enough IOPS and throughput."
             what = "has used up its burst credits"
-            yield Problem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
+            yield ResourceProblem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
     for metric, limit in _EXCEEDED_LIMITS.items():
         for breach in volume.metrics.at_least(metric, 1):
-            yield Problem(
+            yield ResourceProblem(
                 fault="quota_exhaustion",
                 what=f"is at its {limit} limit",
                 reason=breach.text,

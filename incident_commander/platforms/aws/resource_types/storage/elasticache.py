@@ -3,12 +3,12 @@
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Report
+from incident_commander.core.aws.account import ResourceReport
 
 from ..document import Document, Json
-from ..metric_sets import Set, gauge, rate
-from ..resource_type import Limit, Measures, Read, Relation, Request, ResourceType
-from .rds import event_reports, events_request
+from ..metric_sets import Set, define_gauge, define_rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceLimit, ResourceType
+from .rds import build_events_request, list_event_reports
 
 _NODE = re.compile(r"^(.+?)(?:-\d{4})?-\d{3}$")
 _ENDPOINT = re.compile(r"(?:master\.|replica\.|clustercfg\.)?([a-z0-9-]+?)(?:-ro)?\..*\.cache\.amazonaws\.com")
@@ -16,7 +16,7 @@ _MEMCACHED_PORT = 11211
 _REDIS_PORT = 6379
 
 
-def cache_group(cluster_id: str) -> str:
+def derive_replication_group(cluster_id: str) -> str:
     """Return the replication group of a cache node, such as `shop` for `shop-0001-002` or `shop-002`."""
     node = _NODE.match(cluster_id)
     return node[1] if node else cluster_id
@@ -24,8 +24,8 @@ def cache_group(cluster_id: str) -> str:
 
 def _events_of_node_and_group(cache: Document) -> list[Request]:
     return [
-        events_request("cache-cluster", cache.text("CacheClusterId")),
-        events_request("replication-group", cache.text("ReplicationGroupId")),
+        build_events_request("cache-cluster", cache.text("CacheClusterId")),
+        build_events_request("replication-group", cache.text("ReplicationGroupId")),
     ]
 
 
@@ -54,12 +54,12 @@ class Cache(ResourceType):
             dimensions=("CacheClusterId", "CacheNodeId"),
             service="CacheClusterId",
             metrics=(
-                gauge("EngineCPUUtilization", "Maximum", "cpu_utilization", "percent"),
-                gauge("DatabaseMemoryUsagePercentage", "Maximum", "memory_utilization", "percent"),
-                gauge("CurrConnections", "Maximum", "connections_in_use", "count"),
-                rate("CacheHits", "_hits"),
-                rate("CacheMisses", "_misses"),
-                rate("Evictions", "evictions_per_second"),
+                define_gauge("EngineCPUUtilization", "Maximum", "cpu_utilization", "percent"),
+                define_gauge("DatabaseMemoryUsagePercentage", "Maximum", "memory_utilization", "percent"),
+                define_gauge("CurrConnections", "Maximum", "connections_in_use", "count"),
+                define_rate("CacheHits", "_hits"),
+                define_rate("CacheMisses", "_misses"),
+                define_rate("Evictions", "evictions_per_second"),
             ),
         ),
     )
@@ -71,7 +71,7 @@ class Cache(ResourceType):
         return cache.required("CacheClusterId")
 
     def aliases(self, cache: Document) -> Iterator[str]:
-        yield cache.text("ReplicationGroupId") or cache_group(self.name(cache))
+        yield cache.text("ReplicationGroupId") or derive_replication_group(self.name(cache))
         yield cache.text("ConfigurationEndpoint.Address")
 
     def aliases_at(self, host: str) -> list[str]:
@@ -98,16 +98,18 @@ class Cache(ResourceType):
         yield Relation("uses", cache.texts("SecurityGroups.SecurityGroupId"), through="SecurityGroupIds")
         yield Relation("uses", groups, through="CacheParameterGroupName")
 
-    def reports(self, cache: Document) -> Iterator[Report]:
-        return event_reports(cache)
+    def reports(self, cache: Document) -> Iterator[ResourceReport]:
+        return list_event_reports(cache)
 
     def measures(self, cache: Document) -> Iterator[Measures]:
         statistics = {"DatabaseMemoryUsagePercentage": "Maximum", "Evictions": "Sum"}
         yield Measures("AWS/ElastiCache", _first_node(cache), statistics)
 
-    def limits(self, cache: Document) -> Iterator[Limit]:
+    def limits(self, cache: Document) -> Iterator[ResourceLimit]:
         if cache.text("CacheNodeType").startswith("cache.t"):
-            yield Limit("credits", "AWS/ElastiCache", _first_node(cache), {"CPUCreditBalance": "cpu_credit_balance"})
+            yield ResourceLimit(
+                "credits", "AWS/ElastiCache", _first_node(cache), {"CPUCreditBalance": "cpu_credit_balance"}
+            )
 
 
 def _first_node(cache: Document) -> dict[str, str]:

@@ -3,12 +3,12 @@
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Problem, Report
+from incident_commander.core.aws.account import ResourceProblem, ResourceReport
 
 from ..document import Document, Json
-from ..kms import customer_key
-from ..metric_sets import Set, gauge, rate
-from ..resource_type import Measures, Read, Relation, Request, ResourceType, digest, joined
+from ..kms import resolve_customer_key
+from ..metric_sets import Set, define_gauge, define_rate
+from ..resource_type import Measures, Read, Relation, Request, ResourceType, compute_short_digest, join_non_empty
 from .ebs import EMPTY_BALANCE_PERCENT, needs_credits
 
 MAX_DOMAINS_PER_CALL = 5
@@ -78,14 +78,14 @@ class Domain(ResourceType):
             dimensions=("ClientId", "DomainName"),
             service="DomainName",
             metrics=(
-                rate("OpenSearchRequests", "request_rate"),
-                rate("ElasticsearchRequests", "request_rate"),
-                rate("5xx", "_errors"),
-                rate("4xx", "_client_errors"),
-                gauge("SearchLatency", "Average", "latency_average_ms", "ms"),
-                gauge("CPUUtilization", "Maximum", "cpu_utilization", "percent"),
-                gauge("JVMMemoryPressure", "Maximum", "memory_utilization", "percent"),
-                gauge("Nodes", "Minimum", "instances", "count"),
+                define_rate("OpenSearchRequests", "request_rate"),
+                define_rate("ElasticsearchRequests", "request_rate"),
+                define_rate("5xx", "_errors"),
+                define_rate("4xx", "_client_errors"),
+                define_gauge("SearchLatency", "Average", "latency_average_ms", "ms"),
+                define_gauge("CPUUtilization", "Maximum", "cpu_utilization", "percent"),
+                define_gauge("JVMMemoryPressure", "Maximum", "memory_utilization", "percent"),
+                define_gauge("Nodes", "Minimum", "instances", "count"),
             ),
         ),
     )
@@ -112,7 +112,7 @@ class Domain(ResourceType):
             **domain.child("EBSOptions").pick("VolumeType", "VolumeSize", "Iops", "Throughput"),
             **domain.child("DomainEndpointOptions").pick("EnforceHTTPS", "TLSSecurityPolicy"),
             "SecurityGroupIds": sorted(domain.texts("VPCOptions.SecurityGroupIds")),
-            "AccessPolicies": digest(domain.text("AccessPolicies")),
+            "AccessPolicies": compute_short_digest(domain.text("AccessPolicies")),
         }
 
     def status(self, domain: Document) -> Json:
@@ -122,19 +122,21 @@ class Domain(ResourceType):
     def relations(self, domain: Document) -> Iterator[Relation]:
         yield Relation("uses", domain.texts("VPCOptions.SecurityGroupIds"), through="SecurityGroupIds")
         yield Relation("uses", domain.texts("VPCOptions.SubnetIds"))
-        yield Relation("uses", [customer_key(domain.text("EncryptionAtRestOptions.KmsKeyId"), domain.where)])
+        yield Relation("uses", [resolve_customer_key(domain.text("EncryptionAtRestOptions.KmsKeyId"), domain.where)])
         yield Relation("uses", domain.texts("DomainEndpointOptions.CustomEndpointCertificateArn"))
 
     def policies(self, domain: Document) -> Iterator[tuple[str, Document]]:
         yield "access policy", domain.parsed("AccessPolicies")
 
-    def reports(self, domain: Document) -> Iterator[Report]:
+    def reports(self, domain: Document) -> Iterator[ResourceReport]:
         change = domain.child("ChangeProgressDetails")
         if change.text("ConfigChangeStatus") not in ("", "Completed", "Cancelled"):
-            text = joined(": ", f"Configuration change {change.text('ConfigChangeStatus')}", change.text("Message"))
-            yield Report(text=text, at=change.time("LastUpdatedTime"))
+            text = join_non_empty(
+                ": ", f"Configuration change {change.text('ConfigChangeStatus')}", change.text("Message")
+            )
+            yield ResourceReport(text=text, at=change.time("LastUpdatedTime"))
 
-    def problems(self, domain: Document) -> Iterator[Problem]:
+    def problems(self, domain: Document) -> Iterator[ResourceProblem]:
         # Only the first is reported, because the others usually follow from it.
         problems = (*_unusable(domain), *_blocked_writes(domain), *_broken_cluster(domain), *_slow_storage(domain))
         yield from problems[:1]
@@ -146,18 +148,22 @@ class Domain(ResourceType):
         yield Measures("AWS/ES", {"DomainName": self.name(domain), "ClientId": domain.where.account}, statistics)
 
 
-def _unusable(domain: Document) -> Iterator[Problem]:
+def _unusable(domain: Document) -> Iterator[ResourceProblem]:
     state = domain.text("DomainProcessingStatus")
     if state == "Deleting" or domain.flag("Deleted"):
-        yield Problem(fault="service_down", what="is being deleted", fix="Restore a snapshot into a new domain.")
+        yield ResourceProblem(
+            fault="service_down", what="is being deleted", fix="Restore a snapshot into a new domain."
+        )
     if state == "Isolated":
-        yield Problem(fault="service_down", what="is isolated", fix="Look up the reason in the AWS Health Dashboard.")
+        yield ResourceProblem(
+            fault="service_down", what="is isolated", fix="Look up the reason in the AWS Health Dashboard."
+        )
     for metric, (what, fix) in _KEY_FAILURES.items():
         for breach in domain.metrics.at_least(metric, 1):
-            yield Problem(fault="bad_config", what=what, reason=breach.text, fix=fix, at=breach.since)
+            yield ResourceProblem(fault="bad_config", what=what, reason=breach.text, fix=fix, at=breach.since)
 
 
-def _blocked_writes(domain: Document) -> Iterator[Problem]:
+def _blocked_writes(domain: Document) -> Iterator[ResourceProblem]:
     metrics = domain.metrics
     add_storage = "Delete old indexes, or raise the size of the domain's volumes."
     size_mib = (domain.number("EBSOptions.VolumeSize") or 0) * _MIB_PER_GIB
@@ -165,26 +171,30 @@ def _blocked_writes(domain: Document) -> Iterator[Problem]:
     for block in metrics.at_least("ClusterIndexWritesBlocked", 1):
         for storage in metrics.at_most("FreeStorageSpace", low_mib):
             what, reason = "blocks writes for lack of storage", f"{block.text}, {storage.text} MiB"
-            yield Problem(fault="disk_full", what=what, reason=reason, fix=add_storage, at=block.since)
+            yield ResourceProblem(fault="disk_full", what=what, reason=reason, fix=add_storage, at=block.since)
         for heap in metrics.at_least("JVMMemoryPressure", BLOCKING_JVM_PERCENT):
             what, reason = "blocks writes for lack of JVM memory", f"{block.text}, {heap.text}"
             fix = "Reduce the number of shards or expensive queries, or move to larger instances."
-            yield Problem(fault="out_of_memory", what=what, reason=reason, fix=fix, at=block.since)
+            yield ResourceProblem(fault="out_of_memory", what=what, reason=reason, fix=fix, at=block.since)
         fix = "Check the cluster's health. After a loss of quorum, set cluster.blocks.read_only to false."
-        yield Problem(fault="dependency_failure", what="blocks writes", reason=block.text, fix=fix, at=block.since)
+        yield ResourceProblem(
+            fault="dependency_failure", what="blocks writes", reason=block.text, fix=fix, at=block.since
+        )
     for storage in metrics.at_most("FreeStorageSpace", NO_STORAGE_MIB):
         what = "has a node without free storage"
-        yield Problem(fault="disk_full", what=what, reason=f"{storage.text} MiB", fix=add_storage, at=storage.since)
+        yield ResourceProblem(
+            fault="disk_full", what=what, reason=f"{storage.text} MiB", fix=add_storage, at=storage.since
+        )
 
 
-def _broken_cluster(domain: Document) -> Iterator[Problem]:
+def _broken_cluster(domain: Document) -> Iterator[ResourceProblem]:
     health = domain.first("health")
     replace_nodes = "AWS replaces failed nodes. Reduce the load, and contact AWS Support if they do not return."
     if health.text("MasterNode") == "UnAvailable":
-        yield Problem(fault="node_failure", what="has no master node", fix=replace_nodes)
+        yield ResourceProblem(fault="node_failure", what="has no master node", fix=replace_nodes)
     red = domain.metrics.at_least("ClusterStatus.red", 1)
     if red or health.text("ClusterHealth") == "Red":
-        yield Problem(
+        yield ResourceProblem(
             fault="node_failure",
             what="has unassigned primary shards",
             reason="cluster status red",
@@ -195,15 +205,15 @@ def _broken_cluster(domain: Document) -> Iterator[Problem]:
         expected = _node_count(domain.child("ClusterConfig"))
         for nodes in domain.metrics.at_most("Nodes", expected - 1):
             what = f"has only {nodes.value:.0f} of its {expected:.0f} nodes"
-            yield Problem(fault="node_failure", what=what, fix=replace_nodes, at=nodes.since)
+            yield ResourceProblem(fault="node_failure", what=what, fix=replace_nodes, at=nodes.since)
 
 
-def _slow_storage(domain: Document) -> Iterator[Problem]:
+def _slow_storage(domain: Document) -> Iterator[ResourceProblem]:
     if needs_credits(domain.text("EBSOptions.VolumeType"), domain.number("EBSOptions.VolumeSize")):
         for breach in domain.metrics.at_most("BurstBalance", EMPTY_BALANCE_PERCENT):
             what = "has used up the burst credits of its volumes"
             fix = "Change the domain's volumes to gp3."
-            yield Problem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
+            yield ResourceProblem(fault="quota_exhaustion", what=what, reason=breach.text, fix=fix, at=breach.since)
 
 
 def _node_count(cluster: Document) -> float:

@@ -5,11 +5,20 @@ import re
 from collections.abc import Iterator
 from functools import partial
 
-from incident_commander.core.aws.account import Report
+from incident_commander.core.aws.account import ResourceReport
 
 from ..document import Document, Json
-from ..metric_sets import MetricDefinition, Set, gauge
-from ..resource_type import Limit, Measures, Read, Relation, Request, ResourceType, arn_pattern, joined
+from ..metric_sets import CloudWatchMetricDefinition, Set, define_gauge
+from ..resource_type import (
+    Measures,
+    Read,
+    Relation,
+    Request,
+    ResourceLimit,
+    ResourceType,
+    compile_arn_pattern,
+    join_non_empty,
+)
 
 EVENT_MINUTES = 180
 """How far back events are read. This covers an incident's window."""
@@ -25,15 +34,15 @@ _PROXY_PORTS = {"POSTGRESQL": 5432, "MYSQL": 3306}
 _SQL_SERVER_PORT = 1433
 
 
-def events_request(source_type: str, identifier: str) -> Request:
+def build_events_request(source_type: str, identifier: str) -> Request:
     """Return the parameters of DescribeEvents, which are the same in RDS and ElastiCache."""
     return {"SourceType": source_type, "SourceIdentifier": identifier, "Duration": EVENT_MINUTES}
 
 
-def event_reports(resource: Document) -> Iterator[Report]:
+def list_event_reports(resource: Document) -> Iterator[ResourceReport]:
     """Yield the events that DescribeEvents returned into `events`."""
     for event in resource.children("events"):
-        yield Report(text=event.text("Message"), at=event.time("Date"))
+        yield ResourceReport(text=event.text("Message"), at=event.time("Date"))
 
 
 def _writers(answer: Document) -> Json:
@@ -41,7 +50,7 @@ def _writers(answer: Document) -> Json:
     return [member.text("DBInstanceIdentifier") for member in members if member.flag("IsClusterWriter")]
 
 
-class Instance(ResourceType):
+class RdsDbInstance(ResourceType):
     """A database instance, alone or in a cluster."""
 
     key = "db_instance"
@@ -65,7 +74,7 @@ class Instance(ResourceType):
         ),
         Read(
             "rds:DescribeEvents",
-            ask=lambda database: events_request("db-instance", database.text("DBInstanceIdentifier")),
+            ask=lambda database: build_events_request("db-instance", database.text("DBInstanceIdentifier")),
             keep="Events",
             into="events",
         ),
@@ -77,19 +86,19 @@ class Instance(ResourceType):
             dimensions=("DBInstanceIdentifier",),
             service="DBInstanceIdentifier",
             metrics=(
-                gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
-                gauge("DatabaseConnections", "Maximum", "connections_in_use", "count"),
-                MetricDefinition(
+                define_gauge("CPUUtilization", "Average", "cpu_utilization", "percent"),
+                define_gauge("DatabaseConnections", "Maximum", "connections_in_use", "count"),
+                CloudWatchMetricDefinition(
                     name="FreeStorageSpace",
                     stat="Minimum",
                     metric="disk_utilization",
                     unit="percent",
                     left_of="allocated_storage",
                 ),
-                gauge("WriteLatency", "Average", "io_latency_ms", "ms", times=1000),
-                gauge("DiskQueueDepth", "Average", "disk_queue_depth", "count"),
-                gauge("ReplicaLag", "Maximum", "replica_lag_seconds", "seconds"),
-                gauge("Deadlocks", "Average", "deadlocks_per_second", "per_second"),
+                define_gauge("WriteLatency", "Average", "io_latency_ms", "ms", times=1000),
+                define_gauge("DiskQueueDepth", "Average", "disk_queue_depth", "count"),
+                define_gauge("ReplicaLag", "Maximum", "replica_lag_seconds", "seconds"),
+                define_gauge("Deadlocks", "Average", "deadlocks_per_second", "per_second"),
             ),
         ),
     )
@@ -138,11 +147,13 @@ class Instance(ResourceType):
         yield Relation("uses", database.texts("KmsKeyId"))
         yield Relation("uses", custom_groups, through="DBParameterGroupName")
 
-    def reports(self, database: Document) -> Iterator[Report]:
-        yield from event_reports(database)
+    def reports(self, database: Document) -> Iterator[ResourceReport]:
+        yield from list_event_reports(database)
         for info in database.children("StatusInfos"):
             if not info.flag("Normal"):
-                yield Report(text=joined(" ", info.text("StatusType"), info.text("Status"), info.text("Message")))
+                yield ResourceReport(
+                    text=join_non_empty(" ", info.text("StatusType"), info.text("Status"), info.text("Message"))
+                )
 
     def measures(self, database: Document) -> Iterator[Measures]:
         statistics = {
@@ -156,8 +167,8 @@ class Instance(ResourceType):
         }
         yield Measures("AWS/RDS", {"DBInstanceIdentifier": self.name(database)}, statistics)
 
-    def limits(self, database: Document) -> Iterator[Limit]:
-        limit = partial(Limit, namespace="AWS/RDS", dimensions={"DBInstanceIdentifier": self.name(database)})
+    def limits(self, database: Document) -> Iterator[ResourceLimit]:
+        limit = partial(ResourceLimit, namespace="AWS/RDS", dimensions={"DBInstanceIdentifier": self.name(database)})
         engine = database.text("Engine")
         instance_class = database.text("DBInstanceClass")
         is_aurora = engine.startswith("aurora")
@@ -190,7 +201,7 @@ class Instance(ResourceType):
             yield limit("credits", metrics={"CPUCreditBalance": "cpu_credit_balance"})
 
 
-class Cluster(ResourceType):
+class RdsCluster(ResourceType):
     """An Aurora or Multi-AZ cluster."""
 
     key = "db_cluster"
@@ -207,7 +218,7 @@ class Cluster(ResourceType):
         Read("rds:DescribeDBClusters", ask=lambda cluster: cluster.pick("DBClusterIdentifier"), keep="DBClusters"),
         Read(
             "rds:DescribeEvents",
-            ask=lambda cluster: events_request("db-cluster", cluster.text("DBClusterIdentifier")),
+            ask=lambda cluster: build_events_request("db-cluster", cluster.text("DBClusterIdentifier")),
             keep="Events",
             into="events",
         ),
@@ -240,11 +251,11 @@ class Cluster(ResourceType):
         yield Relation("uses", cluster.texts("KmsKeyId"))
         yield Relation("uses", groups, through="DBClusterParameterGroupName")
 
-    def reports(self, cluster: Document) -> Iterator[Report]:
-        return event_reports(cluster)
+    def reports(self, cluster: Document) -> Iterator[ResourceReport]:
+        return list_event_reports(cluster)
 
 
-class Proxy(ResourceType):
+class RdsProxy(ResourceType):
     """An RDS proxy."""
 
     key = "db_proxy"
@@ -285,10 +296,10 @@ class Proxy(ResourceType):
         yield Relation("uses", proxy.texts("VpcSubnetIds"))
         yield Relation("uses", proxy.texts("Auth.SecretArn"))
 
-    def reports(self, proxy: Document) -> Iterator[Report]:
+    def reports(self, proxy: Document) -> Iterator[ResourceReport]:
         for health in proxy.children("targets.TargetHealth"):
             if health.text("State") == "UNAVAILABLE":
-                yield Report(text=joined(": ", health.text("Reason"), health.text("Description")))
+                yield ResourceReport(text=join_non_empty(": ", health.text("Reason"), health.text("Description")))
 
 
 def _changed_parameters(group: Document) -> Request:
@@ -310,7 +321,7 @@ class ParameterGroup(ResourceType):
     key = "parameter_group"
     noun = "parameter group"
     api = "rds"
-    pattern = arn_pattern("(?P<Api>rds|elasticache)", "(?P<Type>pg|cluster-pg|parametergroup):(?P<Name>.+)")
+    pattern = compile_arn_pattern("(?P<Api>rds|elasticache)", "(?P<Type>pg|cluster-pg|parametergroup):(?P<Name>.+)")
 
     reads = (
         Read(

@@ -4,13 +4,13 @@ import json
 import re
 from collections.abc import Iterator
 
-from incident_commander.core.aws.account import Problem
+from incident_commander.core.aws.account import ResourceProblem
 from incident_commander.core.aws.permission import Where
 
 from ..document import Document, Json
-from ..kms import customer_key
-from ..metric_sets import Set, latencies, rate
-from ..resource_type import Read, Relation, Request, ResourceType, digest
+from ..kms import resolve_customer_key
+from ..metric_sets import Set, define_latencies, define_rate
+from ..resource_type import Read, Relation, Request, ResourceType, compute_short_digest
 
 MAX_NAMESAKES = 100
 """The number of buckets that are listed to find one by its name. AWS can only search for a prefix."""
@@ -20,7 +20,7 @@ _BUCKET_HOST = re.compile(r"([a-z0-9][a-z0-9.-]{2,62})\.s3(?:[.-][a-z0-9.-]{1,50
 _STATEMENT_FIELDS = ("Sid", "Effect", "Principal", "Action", "NotAction", "Resource", "NotResource")
 
 
-def bucket_at(host: str, where: Where) -> str:
+def resolve_bucket_arn(host: str, where: Where) -> str:
     """Return the ARN of the bucket at a REST or website endpoint, or an empty string for any other host."""
     match = _BUCKET_HOST.fullmatch(host)
     return f"arn:{where.partition}:s3:::{match[1]}" if match else ""
@@ -45,7 +45,7 @@ def _without_secrets(answer: Document) -> Json:
     for statement in answer.parsed("Policy").children("Statement"):
         kept = {name: value for name, value in statement.data.items() if name in _STATEMENT_FIELDS}
         if condition := statement.value("Condition"):
-            kept["Condition"] = digest(json.dumps(condition, sort_keys=True))
+            kept["Condition"] = compute_short_digest(json.dumps(condition, sort_keys=True))
         statements.append(kept)
     return statements
 
@@ -108,10 +108,10 @@ class Bucket(ResourceType):
             dimensions=("BucketName", "FilterId"),
             service="BucketName",
             metrics=(
-                rate("AllRequests", "request_rate"),
-                rate("5xxErrors", "_errors"),
-                rate("4xxErrors", "_client_errors"),
-                *latencies("FirstByteLatency"),
+                define_rate("AllRequests", "request_rate"),
+                define_rate("5xxErrors", "_errors"),
+                define_rate("4xxErrors", "_client_errors"),
+                *define_latencies("FirstByteLatency"),
             ),
         ),
     )
@@ -127,13 +127,13 @@ class Bucket(ResourceType):
 
     def identifier_in_variable(self, variable: str, value: str, where: Where) -> str:
         names_bucket = "BUCKET" in variable and not re.search("KEY|REGION", variable)
-        if names_bucket and _BUCKET_NAME.fullmatch(value) and not bucket_at(value, where):
+        if names_bucket and _BUCKET_NAME.fullmatch(value) and not resolve_bucket_arn(value, where):
             return f"arn:{where.partition}:s3:::{value}"
         scheme, _, location = value.rpartition("://")
         host = location.partition("/")[0]
         if scheme == "s3" and _BUCKET_NAME.fullmatch(host):
             return f"arn:{where.partition}:s3:::{host}"
-        return bucket_at(host, where)
+        return resolve_bucket_arn(host, where)
 
     def settings(self, bucket: Document) -> Json:
         if not bucket.texts("own"):
@@ -148,16 +148,16 @@ class Bucket(ResourceType):
         return {"wasPolicyRead": bucket.was_read("statements")}
 
     def relations(self, bucket: Document) -> Iterator[Relation]:
-        key = customer_key(bucket.first("encryption").text("KMSMasterKeyID"), bucket.where)
+        key = resolve_customer_key(bucket.first("encryption").text("KMSMasterKeyID"), bucket.where)
         yield Relation("uses", [key], through="KMSMasterKeyID")
 
     def policies(self, bucket: Document) -> Iterator[tuple[str, Document]]:
         yield "bucket policy", Document({"Statement": bucket.value("statements")}, bucket.where, "s3:GetBucketPolicy")
 
-    def problems(self, bucket: Document) -> Iterator[Problem]:
+    def problems(self, bucket: Document) -> Iterator[ResourceProblem]:
         is_restricted = bucket.first("public_access").flag("RestrictPublicBuckets")
         if is_restricted and any(map(_is_public, bucket.children("statements"))):
-            yield Problem(
+            yield ResourceProblem(
                 fault="authentication_failure",
                 what="blocks the public access that its policy allows",
                 reason="RestrictPublicBuckets is on",
@@ -180,5 +180,7 @@ def _is_public(statement: Document) -> bool:
 def _summary(statement: Document) -> str:
     """Describe a statement briefly. The digest at its end changes with its resources and conditions."""
     actions = " ".join(sorted(statement.texts("Action"))) or "other actions"
-    scope = digest(json.dumps([sorted(statement.texts("Resource")), statement.pick("NotResource", "Condition")]))
+    scope = compute_short_digest(
+        json.dumps([sorted(statement.texts("Resource")), statement.pick("NotResource", "Condition")])
+    )
     return f"{statement.text('Effect')} {actions} for {' '.join(_principals(statement))} ({scope})"

@@ -7,11 +7,11 @@ from typing import Literal
 
 from pydantic import Field
 
-from incident_commander.core.aws.alarm_rule import alarms_in
+from incident_commander.core.aws.alarm_rule import find_child_alarms
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject
 
-from ..metrics.metric_identity import Dimension, Metric, WatchedStatistic
+from ..metrics.metric_identity import Dimension, MetricIdentity, WatchedStatistic
 
 _SELECT = re.compile(
     r'SELECT +(\w+)\( *"?([^")]{1,255})"? *\) +FROM +(?:SCHEMA *\( *)?"?([^",) ]{1,255})', re.IGNORECASE
@@ -24,7 +24,7 @@ MAX_NESTING = 3
 
 
 @dataclass(frozen=True, slots=True)
-class Alarm:
+class CloudWatchAlarm:
     """A CloudWatch alarm, with its metrics.
 
     Attributes:
@@ -45,7 +45,7 @@ class Alarm:
     select: str = ""
     children: tuple[str, ...] = ()
 
-    def for_labels(self, labels: Mapping[str, str]) -> "Alarm":
+    def for_labels(self, labels: Mapping[str, str]) -> "CloudWatchAlarm":
         """Return an alarm on Metrics Insights with the metric that an alert's labels identify. Others stay the same."""
         if not (query := _SELECT.search(self.select)):
             return self
@@ -54,14 +54,14 @@ class Alarm:
         names = (name.strip(' "') for name in grouping.split(","))
         values |= {name: labels[name] for name in names if name in labels}
         dimensions = tuple(Dimension.model_construct(name=name, value=value) for name, value in values.items())
-        metric = Metric.model_construct(namespace=query[3], metric_name=query[2].strip(), dimensions=dimensions)
+        metric = MetricIdentity.model_construct(namespace=query[3], metric_name=query[2].strip(), dimensions=dimensions)
         return replace(self, metrics=(WatchedStatistic(metric, _INSIGHTS_STATISTICS.get(query[1].upper(), "Average")),))
 
 
-def metric_alarms_of(name: str, alarms: Mapping[str, Alarm]) -> list[Alarm]:
+def list_metric_alarms(name: str, alarms: Mapping[str, CloudWatchAlarm]) -> list[CloudWatchAlarm]:
     """Return the metric alarms at or below an alarm. If some of a composite alarm's alarms fire, only those count."""
     level = [alarms[name]] if name in alarms else []
-    leaves: dict[str, Alarm] = {}
+    leaves: dict[str, CloudWatchAlarm] = {}
     for _ in range(MAX_NESTING + 1):
         leaves |= {alarm.name: alarm for alarm in level if not alarm.children}
         children = {child: alarms[child] for alarm in level for child in alarm.children if child in alarms}
@@ -70,7 +70,7 @@ def metric_alarms_of(name: str, alarms: Mapping[str, Alarm]) -> list[Alarm]:
 
 
 class _MetricStat(Pascal):
-    metric: Metric
+    metric: MetricIdentity
     stat: str = "Average"
     period: int = 0
 
@@ -100,10 +100,10 @@ class _MetricAlarm(Pascal):
     period: int = 60
 
     @property
-    def alarm(self) -> Alarm:
+    def alarm(self) -> CloudWatchAlarm:
         """The alarm with its metrics and threshold."""
         periods = [query.metric_stat.period if query.metric_stat else query.period for query in self.metrics]
-        alarm = Alarm(
+        alarm = CloudWatchAlarm(
             name=self.alarm_name,
             state=self.state_value,
             reason=self.state_reason,
@@ -131,7 +131,7 @@ class _MetricAlarm(Pascal):
     def watched(self) -> tuple[WatchedStatistic, ...]:
         """The metrics that the alarm watches: a single metric, or all metrics of an expression."""
         if self.metric_name:
-            metric = Metric.model_construct(
+            metric = MetricIdentity.model_construct(
                 namespace=self.namespace, metric_name=self.metric_name, dimensions=self.dimensions
             )
             return (WatchedStatistic(metric, self.extended_statistic or self.statistic or "Average"),)
@@ -146,9 +146,11 @@ class _CompositeAlarm(Pascal):
     state_reason: str = ""
 
     @property
-    def alarm(self) -> Alarm:
+    def alarm(self) -> CloudWatchAlarm:
         """The alarm with the names of its alarms."""
-        return Alarm(self.alarm_name, self.state_value, self.state_reason, (), children=(*alarms_in(self.alarm_rule),))
+        return CloudWatchAlarm(
+            self.alarm_name, self.state_value, self.state_reason, (), children=(*find_child_alarms(self.alarm_rule),)
+        )
 
 
 class DescribedAlarms(Pascal):

@@ -8,11 +8,11 @@ from pydantic import Field
 from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
 from incident_commander.core.base import JsonObject
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Gap, Incomplete, gaps_of
-from incident_commander.platforms.aws.resource_types import global_types
+from incident_commander.core.telemetry import Gap, Incomplete, get_result_gaps
+from incident_commander.platforms.aws.resource_types import list_global_types
 
-from ..metrics.metric_identity import Dimension, Metric
-from ..place import Place
+from ..metrics.metric_identity import Dimension, MetricIdentity
+from ..place import AccountRegion
 
 MAX_FIRING_ALARMS = 2000
 """The maximum number of firing alarms that are read, which takes 20 calls."""
@@ -22,7 +22,7 @@ _NEWER_ALARM_TYPES = ("LogAlarm",)
 
 
 class _MetricStat(Pascal):
-    metric: Metric
+    metric: MetricIdentity
     period: int = 0
 
 
@@ -59,7 +59,7 @@ class FiringAlarm(Pascal):
         """Whether it watches a resource that belongs to no region, such as a CloudFront distribution."""
         return any(
             kind.dimension in metric.of and kind.is_named_in(metric.namespace)
-            for kind in global_types()
+            for kind in list_global_types()
             for metric in self.metrics
         )
 
@@ -76,11 +76,11 @@ class FiringAlarm(Pascal):
         return self.since - timedelta(seconds=max(periods) * max(breaching_periods - 1, 0))
 
     @property
-    def metrics(self) -> tuple[Metric, ...]:
+    def metrics(self) -> tuple[MetricIdentity, ...]:
         """The metrics that it watches: a single metric, or all metrics of an expression."""
         if not self.metric_name:
             return tuple(query.metric_stat.metric for query in self.queries if query.metric_stat)
-        metric = Metric.model_construct(
+        metric = MetricIdentity.model_construct(
             namespace=self.namespace, metric_name=self.metric_name, dimensions=self.dimensions
         )
         return (metric,)
@@ -107,18 +107,18 @@ class FiringAlarm(Pascal):
             "NewStateReason": self.state_reason,
             "StateChangeTime": self.since.isoformat(),
             "AlarmRule": self.alarm_rule,
-            "Trigger": trigger_of(self.metrics),
+            "Trigger": build_alarm_trigger(self.metrics),
         }
 
 
-async def firing_alarms(place: Place) -> tuple[FiringAlarm, ...]:
+async def read_firing_alarms(place: AccountRegion) -> tuple[FiringAlarm, ...]:
     """Return the alarms that are in the state ALARM. If there are too many, the result lists that as a gap.
 
     Raises:
         SourceUnavailable: The alarms cannot be read.
     """
     try:
-        answer = await _described(place)
+        answer = await _fetch_firing_alarms(place)
     except AwsError as error:
         raise SourceUnavailable(place.gap("alerts", error, "the alarms")) from error
     alarms = (*answer.metric_alarms, *answer.composite_alarms, *answer.log_alarms)
@@ -128,13 +128,13 @@ async def firing_alarms(place: Place) -> tuple[FiringAlarm, ...]:
     return Incomplete(alarms, [Gap(signal="alerts", reason=reason, remedy="see the others in the CloudWatch console")])
 
 
-async def global_alarms(place: Place) -> tuple[FiringAlarm, ...]:
+async def read_global_alarms(place: AccountRegion) -> tuple[FiringAlarm, ...]:
     """Return the firing alarms of global resources, which are in the home region. Raises SourceUnavailable."""
-    firing = await firing_alarms(place.home())
-    return Incomplete([alarm for alarm in firing if alarm.is_about_global_resource], gaps_of(firing))
+    firing = await read_firing_alarms(place.home())
+    return Incomplete([alarm for alarm in firing if alarm.is_about_global_resource], get_result_gaps(firing))
 
 
-def trigger_of(metrics: Sequence[Metric]) -> JsonObject:
+def build_alarm_trigger(metrics: Sequence[MetricIdentity]) -> JsonObject:
     """Return the `Trigger` field of an alarm's SNS message, which lists the alarm's metrics."""
     return {"Metrics": [{"MetricStat": {"Metric": _as_in_message(metric)}} for metric in metrics]}
 
@@ -146,7 +146,7 @@ class _Alarms(Pascal):
     next_token: str = ""
 
 
-async def _described(place: Place) -> _Alarms:
+async def _fetch_firing_alarms(place: AccountRegion) -> _Alarms:
     async def of_types(*types: str) -> _Alarms:
         pages = {"MaxItems": MAX_FIRING_ALARMS, "PageSize": 100}
         asked = {"StateValue": "ALARM", "AlarmTypes": list(types), "PaginationConfig": pages}
@@ -158,7 +158,7 @@ async def _described(place: Place) -> _Alarms:
         return await of_types(*_ALARM_TYPES)
 
 
-def _as_in_message(metric: Metric) -> JsonObject:
+def _as_in_message(metric: MetricIdentity) -> JsonObject:
     return {
         "Namespace": metric.namespace,
         "MetricName": metric.metric_name,
@@ -166,7 +166,7 @@ def _as_in_message(metric: Metric) -> JsonObject:
     }
 
 
-def _metric_text(metric: Metric) -> str:
+def _metric_text(metric: MetricIdentity) -> str:
     dimensions = ", ".join(f"{name}={value}" for name, value in metric.of.items())
     name = f"{metric.metric_name} in {metric.namespace}"
     return f"{name} ({dimensions})" if dimensions else name

@@ -13,12 +13,12 @@ from incident_commander.core.telemetry import AlertSignal, Gap, Incomplete, Metr
 
 from ..inventory import InventoryCache
 from ..metrics.cloudwatch import CloudWatchMetrics
-from ..metrics.dimensions import service_of_alarm
-from ..metrics.listing import Lister, WantedStatistic, as_alarm_reads
-from ..metrics.readings import Readings
-from ..names import Names
-from ..place import Place
-from .definitions import Alarm
+from ..metrics.dimensions import find_alarm_service
+from ..metrics.listing import Lister, WantedStatistic, build_alarm_statistic
+from ..metrics.readings import CloudWatchReadings
+from ..names import AwsServiceNames
+from ..place import AccountRegion
+from .definitions import CloudWatchAlarm
 
 MAX_SINGLE_READS = 3
 """The number of alarms whose series get a request of their own, which metric math and daily metrics need."""
@@ -35,10 +35,10 @@ class AlarmSignals:
 
     def __init__(
         self,
-        place: Place,
+        place: AccountRegion,
         inventory_cache: InventoryCache,
         lister: Lister,
-        readings: Readings,
+        readings: CloudWatchReadings,
         metrics: CloudWatchMetrics,
     ) -> None:
         self._place = place
@@ -70,7 +70,7 @@ class AlarmSignals:
         signals = {}
         for number, alarm in alarms.items():
             stated = alerts[number].service
-            services = (service_of_alarm(watched.metric, stated, inventory) for watched in alarm.metrics)
+            services = (find_alarm_service(watched.metric, stated, inventory) for watched in alarm.metrics)
             signal = replace(
                 AlertSignal.of(alerts[number]),
                 service=next(services, stated),
@@ -82,7 +82,7 @@ class AlarmSignals:
         signals |= await self._with_single_reads(signals, alarms, window, gaps)
         return Incomplete((signals.get(number) for number in range(len(alerts))), gaps)
 
-    async def _alarms_of(self, alerts: Sequence[Alert]) -> tuple[dict[int, Alarm], list[Gap]]:
+    async def _alarms_of(self, alerts: Sequence[Alert]) -> tuple[dict[int, CloudWatchAlarm], list[Gap]]:
         """Return the metric alarm behind each alert of this account and region, keyed by the alert's position."""
         place = await self._place.account(), self._place.region
         own = {
@@ -97,9 +97,9 @@ class AlarmSignals:
     def _with_read_series(
         self,
         signal: AlertSignal,
-        alarm: Alarm,
+        alarm: CloudWatchAlarm,
         wanted: Sequence[WantedStatistic],
-        names: Names,
+        names: AwsServiceNames,
         read: Mapping[tuple[ServiceName, str], MetricSeries],
     ) -> AlertSignal:
         """Add the series that was read by default for one of an alarm's metrics, if there is one."""
@@ -113,11 +113,11 @@ class AlarmSignals:
         return signal
 
     async def _with_unread_series(
-        self, signals: Mapping[int, AlertSignal], alarms: Mapping[int, Alarm], window: Window, gaps: list[Gap]
+        self, signals: Mapping[int, AlertSignal], alarms: Mapping[int, CloudWatchAlarm], window: Window, gaps: list[Gap]
     ) -> dict[int, AlertSignal]:
         """Return the signals that had no series, with that of their alarm's first metric. This takes one request."""
         wanted = {
-            number: as_alarm_reads(alarms[number].metrics[0], signal.service)
+            number: build_alarm_statistic(alarms[number].metrics[0], signal.service)
             for number, signal in signals.items()
             if signal.series is None and signal.service and alarms[number].metrics
         }
@@ -134,7 +134,7 @@ class AlarmSignals:
         }
 
     async def _with_single_reads(
-        self, signals: Mapping[int, AlertSignal], alarms: Mapping[int, Alarm], window: Window, gaps: list[Gap]
+        self, signals: Mapping[int, AlertSignal], alarms: Mapping[int, CloudWatchAlarm], window: Window, gaps: list[Gap]
     ) -> dict[int, AlertSignal]:
         """Return the signals of alarms on metric math or on infrequent metrics, with the series that they compare."""
         numbers = [
@@ -146,7 +146,7 @@ class AlarmSignals:
         return dict(zip(numbers, await asyncio.gather(*reads), strict=True))
 
     async def _with_single_read(
-        self, signal: AlertSignal, alarm: Alarm, window: Window, gaps: list[Gap]
+        self, signal: AlertSignal, alarm: CloudWatchAlarm, window: Window, gaps: list[Gap]
     ) -> AlertSignal:
         if alarm.period_seconds >= _MIN_LONG_PERIOD_SECONDS:
             start = window.end - timedelta(seconds=_LONG_PERIODS * alarm.period_seconds)
@@ -157,7 +157,7 @@ class AlarmSignals:
                 series = await self._metrics.expression(alarm, service, window)
                 compared = replace(signal, series=series, threshold=alarm.threshold, direction=alarm.direction)
                 return replace(compared, service=service) if series else signal
-            statistic = as_alarm_reads(alarm.metrics[0], service)
+            statistic = build_alarm_statistic(alarm.metrics[0], service)
             [series], _ = await self._metrics.each([statistic], window)
         except AwsError as error:
             gaps.append(self._place.gap("alerts", error, "the metrics of the alarms"))
@@ -165,12 +165,12 @@ class AlarmSignals:
         return _with_series(signal, series, alarm, statistic) if series else signal
 
 
-def _is_infrequent(signal: AlertSignal, alarm: Alarm) -> bool:
+def _is_infrequent(signal: AlertSignal, alarm: CloudWatchAlarm) -> bool:
     has_few_samples = signal.series is None or signal.series.values.size < _MIN_SAMPLES
     return bool(alarm.metrics) and has_few_samples and alarm.period_seconds >= _MIN_LONG_PERIOD_SECONDS
 
 
-def _statistics(alarm: Alarm, wanted: Sequence[WantedStatistic]) -> list[WantedStatistic]:
+def _statistics(alarm: CloudWatchAlarm, wanted: Sequence[WantedStatistic]) -> list[WantedStatistic]:
     """Return the statistics that are read for an alarm's metrics, with the alarm's own statistic first."""
     matching = [
         (statistic.reading.stat != watched.stat, statistic)
@@ -181,7 +181,9 @@ def _statistics(alarm: Alarm, wanted: Sequence[WantedStatistic]) -> list[WantedS
     return [statistic for _, statistic in sorted(matching, key=lambda pair: pair[0])]
 
 
-def _with_series(signal: AlertSignal, series: MetricSeries, alarm: Alarm, wanted: WantedStatistic) -> AlertSignal:
+def _with_series(
+    signal: AlertSignal, series: MetricSeries, alarm: CloudWatchAlarm, wanted: WantedStatistic
+) -> AlertSignal:
     """Add a series to a signal, and the alarm's threshold in the unit of that series.
 
     The threshold is added only if the series and the alarm use the same statistic.

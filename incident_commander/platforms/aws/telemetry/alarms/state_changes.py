@@ -13,13 +13,13 @@ from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window
 from ..inventory import InventoryCache
 from ..metrics.listing import Lister
 from ..minutes import WindowReader
-from ..place import Place
-from .definitions import Alarm
-from .firing import trigger_of
+from ..place import AccountRegion
+from .definitions import CloudWatchAlarm
+from .firing import build_alarm_trigger
 
 WRITER = ServiceName("cloudwatch")
 """The service name under which alarm changes are logged. It is not one of the monitored services."""
-MOST_CHANGES = 500
+MAX_STATE_CHANGES = 500
 
 _NEW_STATE = re.compile(r"\bto (ALARM|OK)\b")
 
@@ -28,7 +28,11 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
     """Provides the alarm history of one account and region as logs. Implements `LogsPort`."""
 
     def __init__(
-        self, place: Place, inventory_cache: InventoryCache, lister: Lister, now: Callable[[], float] = time.time
+        self,
+        place: AccountRegion,
+        inventory_cache: InventoryCache,
+        lister: Lister,
+        now: Callable[[], float] = time.time,
     ) -> None:
         super().__init__(place, inventory_cache, now)
         self._lister = lister
@@ -48,7 +52,7 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
             SourceUnavailable: The history cannot be read.
         """
         items: list[_Item] = []
-        asked = _asked(window.start, window.end) | {"MaxRecords": 100}
+        asked = _build_history_request(window.start, window.end) | {"MaxRecords": 100}
         try:
             account, listing = await self._place.account(), await self._lister.listing()
             while True:
@@ -75,8 +79,8 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
         )
 
     async def _read(self, start: int, end: int) -> tuple[LogRecord, ...]:
-        asked = _asked(datetime.fromtimestamp(start, UTC), datetime.fromtimestamp(end, UTC))
-        asked["PaginationConfig"] = {"MaxItems": MOST_CHANGES, "PageSize": 100}
+        asked = _build_history_request(datetime.fromtimestamp(start, UTC), datetime.fromtimestamp(end, UTC))
+        asked["PaginationConfig"] = {"MaxItems": MAX_STATE_CHANGES, "PageSize": 100}
         try:
             source = await self._place.source("cloudwatch")
             listing = await self._lister.listing()
@@ -101,19 +105,19 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
         ]
         records.sort(key=lambda record: record.at)
         if found.next_token:
-            reason = f"{self._place.name}: alarms changed their state more than {MOST_CHANGES} times"
+            reason = f"{self._place.name}: alarms changed their state more than {MAX_STATE_CHANGES} times"
             gap = Gap(signal="alerts", reason=reason, remedy="fix the flapping alarms")
             return Incomplete(records, (gap,))
         return tuple(records)
 
 
-def _asked(start: datetime, end: datetime) -> dict[str, object]:
+def _build_history_request(start: datetime, end: datetime) -> dict[str, object]:
     return {"HistoryItemType": "StateUpdate", "StartDate": start, "EndDate": end, "ScanBy": "TimestampDescending"}
 
 
-def _trigger(alarm: Alarm | None) -> JsonObject:
+def _trigger(alarm: CloudWatchAlarm | None) -> JsonObject:
     """Return the `Trigger` field, which lists an alarm's metrics. The list is empty for a deleted alarm."""
-    return trigger_of([watched.metric for watched in alarm.metrics] if alarm else [])
+    return build_alarm_trigger([watched.metric for watched in alarm.metrics] if alarm else [])
 
 
 class _Item(Pascal):

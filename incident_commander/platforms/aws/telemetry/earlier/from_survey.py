@@ -3,15 +3,15 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from incident_commander.core.aws.account import AccountState, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Resource
 from incident_commander.core.release import RELEASE
 
-from ..state.documents import Entry, differences
-from ..state.survey import Survey
+from ..state.documents import ResourceEntry, diff_documents
+from ..state.survey import AccountSurvey
 from .history import Reading
 
 
-def inventory_readings(state: AccountState, survey: Survey) -> list[Reading]:
+def list_inventory_readings(state: AccountSnapshot, survey: AccountSurvey) -> list[Reading]:
     """Return the readings of an inventory that are worth remembering: those of listed resources, and any settings."""
     readings = []
     for resource in state.resources:
@@ -22,7 +22,7 @@ def inventory_readings(state: AccountState, survey: Survey) -> list[Reading]:
     return readings
 
 
-def diagnosis_readings(resources: Iterable[Resource], survey: Survey) -> list[Reading]:
+def list_diagnosis_readings(resources: Iterable[Resource], survey: AccountSurvey) -> list[Reading]:
     """Return the readings of the resources that a diagnosis has read."""
     readings = []
     for resource in resources:
@@ -31,19 +31,19 @@ def diagnosis_readings(resources: Iterable[Resource], survey: Survey) -> list[Re
     return readings
 
 
-def listed_identifiers(state: AccountState, survey: Survey) -> set[str]:
+def collect_listed_identifiers(state: AccountSnapshot, survey: AccountSurvey) -> set[str]:
     """Return the IDs and aliases of the resources of an inventory that AWS listed."""
     listed = (resource for resource in state.resources if survey.entries[resource.id].is_listed)
     return {identifier for resource in listed for identifier in (resource.id, *resource.aliases)}
 
 
-def _beyond_inventory(entry: Entry) -> frozenset[str]:
+def _beyond_inventory(entry: ResourceEntry) -> frozenset[str]:
     regular = {read.into for read in entry.reads if read.in_inventory}
     as_in_inventory = replace(entry, parts={name: part for name, part in entry.parts.items() if name in regular})
-    return frozenset(edit.setting for edit in differences(as_in_inventory.settings, entry.settings))
+    return frozenset(edit.setting for edit in diff_documents(as_in_inventory.settings, entry.settings))
 
 
-def _reading(resource: Resource, entry: Entry, version: str) -> Reading:
+def _reading(resource: Resource, entry: ResourceEntry, version: str) -> Reading:
     changeable = {read.into for read in entry.reads if not read.is_immutable}
     times = [part.at for name, part in entry.parts.items() if name in changeable]
     if entry.call or not times:

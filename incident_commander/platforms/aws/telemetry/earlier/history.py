@@ -68,7 +68,7 @@ class ResourceHistory(Value):
     is_gone: bool = False
 
 
-def after_reading(history: ResourceHistory | None, reading: Reading) -> ResourceHistory:
+def add_resource_reading(history: ResourceHistory | None, reading: Reading) -> ResourceHistory:
     """Return the history of a resource with one more reading, which may be older than that of another worker."""
     history = history or _first_history(reading)
     resource = reading.resource

@@ -3,12 +3,12 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from incident_commander.core.aws.account import Link, Resource
-from incident_commander.core.aws.account_fields import canonical
+from incident_commander.core.aws.account_fields import normalise_aws_identifier
 
 from .history import ResourceHistory
 
 
-def with_missing(
+def add_missing_resources(
     resources: Sequence[Resource], gone: Iterable[ResourceHistory], listed: Collection[str]
 ) -> tuple[Resource, ...]:
     """Return some resources and the deleted ones that they refer to, with a link for each such reference.
@@ -36,7 +36,7 @@ def with_missing(
 def _deleted_references(resource: Resource, gone: Mapping[str, ResourceHistory]) -> list[ResourceHistory]:
     if resource.is_missing or resource.id in gone:
         return []
-    identifiers = (*(link.to for link in resource.links), *map(canonical, resource.references))
+    identifiers = (*(link.to for link in resource.links), *map(normalise_aws_identifier, resource.references))
     return list({gone[each].id: gone[each] for each in identifiers if each in gone}.values())
 
 

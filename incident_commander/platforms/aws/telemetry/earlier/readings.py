@@ -9,9 +9,9 @@ from functools import partial
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.store import Database
 
-from .history import Reading, after_reading, is_between_readings
-from .missing import with_missing
-from .storage import SHARDS, Histories, StoredHistories, shard_of, within_limits
+from .history import Reading, add_resource_reading, is_between_readings
+from .missing import add_missing_resources
+from .storage import SHARDS, Histories, StoredHistories, compute_history_shard, prune_histories
 
 MAX_STORING_SECONDS = 10.0
 """How long an inventory waits for the database. A diagnosis may in turn be waiting for that inventory."""
@@ -41,7 +41,7 @@ class EarlierReadings:
         """
         by_shard: list[list[Reading]] = [[] for _ in range(SHARDS)]
         for reading in readings:
-            by_shard[shard_of(reading.resource.id)].append(reading)
+            by_shard[compute_history_shard(reading.resource.id)].append(reading)
         changes = [partial(_after_inventory, readings=each, listed_at=listed_at, now=now) for each in by_shard]
         updated: list[Histories] = []
         if self.database is not None:
@@ -64,16 +64,16 @@ class EarlierReadings:
             listed: The IDs and aliases of the resources that AWS lists now.
         """
         gone = [history for shard in self._shards for history in shard.values() if history.is_gone]
-        return with_missing([self._with_history(reading) for reading in readings], gone, listed)
+        return add_missing_resources([self._with_history(reading) for reading in readings], gone, listed)
 
     def _with_history(self, reading: Reading) -> Resource:
         resource = reading.resource
-        history = self._shards[shard_of(resource.id)].get(resource.id)
+        history = self._shards[compute_history_shard(resource.id)].get(resource.id)
         if history is None:
             return resource
         if resource.is_missing:
             return resource.model_copy(update={"last_seen_at": history.last_seen_at})
-        history = after_reading(history, reading)
+        history = add_resource_reading(history, reading)
         other_edits = [edit for edit in resource.earlier if not is_between_readings(edit)]
         earlier = (*other_edits, *history.edits)
         return resource.model_copy(update={"earlier": earlier, "edits_known_since": history.known_since})
@@ -88,9 +88,9 @@ def _after_inventory(
         history = histories.get(reading.resource.id)
         # A reference to a deleted resource does not show that it exists again.
         if reading.is_listed or not (history and history.is_listed):
-            updated[reading.resource.id] = after_reading(history, reading)
+            updated[reading.resource.id] = add_resource_reading(history, reading)
     for history in list(updated.values()):
         is_unlisted = history.kind in listed_at and history.last_seen_at < listed_at[history.kind]
         if history.is_listed and is_unlisted:
             updated[history.id] = history.model_copy(update={"is_gone": True})
-    return within_limits(updated.values(), now)
+    return prune_histories(updated.values(), now)

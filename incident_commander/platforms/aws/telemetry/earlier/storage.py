@@ -34,12 +34,12 @@ class _LastRead(Value):
     at: UtcDatetime
 
 
-def shard_of(resource_id: str) -> int:
+def compute_history_shard(resource_id: str) -> int:
     """Return the number of the value that holds a resource's history."""
     return zlib.crc32(resource_id.encode()) % SHARDS
 
 
-def within_limits(histories: Iterable[ResourceHistory], now: datetime) -> Histories:
+def prune_histories(histories: Iterable[ResourceHistory], now: datetime) -> Histories:
     """Return the histories of one shard that are recent enough and fit. Those of existing services are kept first."""
 
     def importance(history: ResourceHistory) -> tuple[bool, bool, str]:

@@ -7,18 +7,20 @@ import re
 from collections.abc import Callable, Mapping
 from functools import cache
 
-from incident_commander.core.aws.lookups.calls import Reader, listed_calls
+from incident_commander.core.aws.lookups.calls import Reader, load_allowed_calls
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 
-from .redaction import safe_text
-from .selection import Shown, allowed_fields, parsed, plain_value, selected
+from .redaction import redact_lookup_text
+from .selection import Shown, build_allowed_tree, parse_embedded_json, read_plain_value, select_allowed_fields
 
 Record = Mapping[str, object]
 
 _MAX_REQUEST_DEPTH = 12
 """The nesting of a request that is followed. No allowed field lies deeper."""
 _STATEMENT_FIELDS = ("Sid", "Effect", "Action", "NotAction", "Resource", "NotResource")
-_PRINCIPAL_FIELDS = allowed_fields((kind, plain_value) for kind in ("AWS", "Service", "Federated", "CanonicalUser"))
+_PRINCIPAL_FIELDS = build_allowed_tree(
+    (kind, read_plain_value) for kind in ("AWS", "Service", "Federated", "CanonicalUser")
+)
 _ADDRESS_RECORDS = ("A", "AAAA", "CNAME", "MX", "NS", "PTR", "SRV")
 """The types of DNS record that hold only addresses. A TXT record often holds a token."""
 _SETTING = re.compile(r"-?\d{1,12}(?:\.\d{1,6})?|on|off|true|false", re.IGNORECASE)
@@ -32,17 +34,17 @@ _EC2_LIST_WRAPPERS = ("items", "item")
 
 def _choice(value: object, record: Record) -> Shown:
     """Return the name of the member that is set, such as WAF's `Block`, without its content."""
-    return plain_value(list(value)) if isinstance(value, Mapping) else ""
+    return read_plain_value(list(value)) if isinstance(value, Mapping) else ""
 
 
 def _denial(value: object, record: Record) -> Shown:
     """Return the permission that an error message says is missing. Other messages can quote any part of a request."""
     denial = _DENIAL.search(value) if isinstance(value, str) else None
-    return safe_text(denial[0]) if denial else ""
+    return redact_lookup_text(denial[0]) if denial else ""
 
 
 def _dns_value(value: object, record: Record) -> Shown:
-    return plain_value(value) if record.get("Type") in _ADDRESS_RECORDS else HIDDEN
+    return read_plain_value(value) if record.get("Type") in _ADDRESS_RECORDS else HIDDEN
 
 
 def _setting(value: object, record: Record) -> Shown:
@@ -51,26 +53,28 @@ def _setting(value: object, record: Record) -> Shown:
 
 def _tags(value: object, record: Record) -> Shown:
     tags = (tag for tag in value if isinstance(tag, Mapping)) if isinstance(value, list) else ()
-    return {tag["Key"]: plain_value(tag.get("Value")) for tag in tags if tag.get("Key") in listed_calls().tags}
+    return {
+        tag["Key"]: read_plain_value(tag.get("Value")) for tag in tags if tag.get("Key") in load_allowed_calls().tags
+    }
 
 
 def _policy(value: object, record: Record) -> Shown:
-    document = parsed(value)
+    document = parse_embedded_json(value)
     statements = document.get("Statement") if isinstance(document, Mapping) else None
     listed = statements if isinstance(statements, list) else [statements]
-    return [shown for statement in listed if (shown := selected(statement, _STATEMENT))]
+    return [shown for statement in listed if (shown := select_allowed_fields(statement, _STATEMENT))]
 
 
 def _principal(value: object) -> Shown:
-    return "*" if value == "*" else selected(value, _PRINCIPAL_FIELDS)
+    return "*" if value == "*" else select_allowed_fields(value, _PRINCIPAL_FIELDS)
 
 
 def _condition(value: object) -> Shown:
     """Return the operators and keys of a policy's condition, with the values of the allowed keys."""
-    allowed = {key.lower() for key in listed_calls().condition_keys}
+    allowed = {key.lower() for key in load_allowed_calls().condition_keys}
     operators = value.items() if isinstance(value, Mapping) else ()
     return [
-        {safe_text(f"{operator} {key}"): plain_value(compared) if key.lower() in allowed else HIDDEN}
+        {redact_lookup_text(f"{operator} {key}"): read_plain_value(compared) if key.lower() in allowed else HIDDEN}
         for operator, tests in operators
         if isinstance(tests, Mapping)
         for key, compared in tests.items()
@@ -89,9 +93,9 @@ def _request(value: object, record: Record) -> Shown:
     shown: dict[str, Shown] = {}
     for name, parameter in parameters.items():
         is_harmless = isinstance(parameter, int | float) or (isinstance(parameter, str) and _ARN.fullmatch(parameter))
-        part = plain_value(parameter) if is_harmless else _request_part(parameter, (name.lower(),), readers, 0)
+        part = read_plain_value(parameter) if is_harmless else _request_part(parameter, (name.lower(),), readers, 0)
         if part or parameter:
-            shown[safe_text(name)] = part or HIDDEN
+            shown[redact_lookup_text(name)] = part or HIDDEN
     return shown
 
 
@@ -114,23 +118,23 @@ _RequestReaders = Mapping[tuple[str, ...], Callable[[object], Shown]]
 @cache
 def _request_readers(iam_prefix: str) -> _RequestReaders:
     """Return the reader of each allowed path in the requests to a service."""
-    listed = listed_calls()
+    listed = load_allowed_calls()
     paths = [_steps(path) for path in listed.request_fields]
     for service in (name for name in listed.services if listed.iam_prefix(name) == iam_prefix):
         for call in listed.calls_of(service).values():
             # A single name, such as `value`, means different things in different calls.
             paths += (steps for steps in map(_steps, call.fields) if len(steps) > 1)
     policies = {_steps(path): lambda value: _policy(value, {}) for path in listed.request_policies}
-    return {**dict.fromkeys(paths, plain_value), **policies}
+    return {**dict.fromkeys(paths, read_plain_value), **policies}
 
 
 def _steps(path: str) -> tuple[str, ...]:
     return tuple(step for step in path.lower().split(".") if step not in _EC2_LIST_WRAPPERS)
 
 
-_STATEMENT = allowed_fields(
+_STATEMENT = build_allowed_tree(
     (
-        *((name, plain_value) for name in _STATEMENT_FIELDS),
+        *((name, read_plain_value) for name in _STATEMENT_FIELDS),
         ("Principal", _principal),
         ("NotPrincipal", _principal),
         ("Condition", _condition),

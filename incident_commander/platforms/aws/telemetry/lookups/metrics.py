@@ -9,8 +9,8 @@ from incident_commander.core.aws.lookups.results import CloudWatchMetric
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject
 
-from ..place import Place
-from .redaction import safe_text
+from ..place import AccountRegion
+from .redaction import redact_lookup_text
 
 MAX_READ_METRICS = 120
 """The number of metrics whose values one query reads. An Aurora instance has about 100."""
@@ -22,7 +22,7 @@ _MINUTE_SECONDS = 60
 Points = tuple[tuple[float, float], ...]
 
 
-async def metrics_matching(place: Place, query: MetricQuery, budget: CallBudget) -> MetricsFound:
+async def find_matching_metrics(place: AccountRegion, query: MetricQuery, budget: CallBudget) -> MetricsFound:
     """Return the metrics that match a query, with their values unless there are too many.
 
     Raises:
@@ -33,7 +33,7 @@ async def metrics_matching(place: Place, query: MetricQuery, budget: CallBudget)
     period_seconds = _MINUTE_SECONDS * max(1, math.ceil(minutes / MAX_POINTS))
     budget.spend()
     listing = await place.read(_Listing, "cloudwatch", "ListMetrics", _filters(query))
-    matching = _narrowed(listing.metrics, query)
+    matching = _narrow_metrics(listing.metrics, query)
     if not 0 < len(matching) <= MAX_READ_METRICS:
         listed = tuple(metric.with_values("", ()) for metric in matching)
         return MetricsFound(listed, period_seconds, are_read=False, has_more=bool(listing.next_token))
@@ -57,7 +57,7 @@ def _filters(query: MetricQuery) -> dict[str, object]:
     return {name: value for name, value in filters.items() if value}
 
 
-def _narrowed(metrics: Sequence["_Metric"], query: MetricQuery) -> Sequence["_Metric"]:
+def _narrow_metrics(metrics: Sequence["_Metric"], query: MetricQuery) -> Sequence["_Metric"]:
     """If too many metrics match, prefer those that have no other dimensions than the requested ones."""
     exact = [metric for metric in metrics if {each.name for each in metric.dimensions} == query.dimensions.keys()]
     return exact if exact and query.dimensions and len(metrics) > MAX_READ_METRICS else metrics
@@ -105,9 +105,9 @@ class _Metric(Pascal):
 
     def with_values(self, statistic: str, points: Points) -> CloudWatchMetric:
         return CloudWatchMetric(
-            namespace=safe_text(self.namespace),
-            name=safe_text(self.metric_name),
-            dimensions={safe_text(each.name): safe_text(each.value) for each in self.dimensions},
+            namespace=redact_lookup_text(self.namespace),
+            name=redact_lookup_text(self.metric_name),
+            dimensions={redact_lookup_text(each.name): redact_lookup_text(each.value) for each in self.dimensions},
             statistic=statistic,
             points=points,
         )

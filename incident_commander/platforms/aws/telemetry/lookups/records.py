@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from incident_commander.core.aws.lookups.calls import ListedCall
-from incident_commander.core.aws.lookups.results import Findings
+from incident_commander.core.aws.lookups.results import LookupFindings
 from incident_commander.core.base import JsonObject
 
 from .documents import READERS, Record
-from .redaction import safe_text
-from .selection import Read, allowed_fields, as_text, plain_value, selected
+from .redaction import redact_lookup_text
+from .selection import Read, build_allowed_tree, format_shown_fields, read_plain_value, select_allowed_fields
 
 MAX_RECORD_CHARACTERS = 12_000
 """The length of one record. It has room for the largest policy that IAM accepts."""
@@ -18,7 +18,7 @@ _NEXT_PAGE_FIELDS = ("NextToken", "nextToken", "NextMarker", "Marker", "Continua
 _INCOMPLETE = "There are more results than were read. Use parameters that select fewer."
 
 
-def findings_in(pages: Sequence[Record], call: ListedCall, parameters: JsonObject) -> Findings:
+def extract_lookup_findings(pages: Sequence[Record], call: ListedCall, parameters: JsonObject) -> LookupFindings:
     """Return the allowed fields of the records in the pages of a response."""
     texts: list[str] = []
     room = MAX_RESULT_CHARACTERS
@@ -31,7 +31,7 @@ def findings_in(pages: Sequence[Record], call: ListedCall, parameters: JsonObjec
             break
         texts.append(text)
     is_incomplete = room < 0 or _has_next_page(pages[-1])
-    return Findings(records=tuple(texts), notes=(_INCOMPLETE,) if is_incomplete else ())
+    return LookupFindings(records=tuple(texts), notes=(_INCOMPLETE,) if is_incomplete else ())
 
 
 def _without_repeats(newest_first: Sequence[str]) -> Iterator[str]:
@@ -67,14 +67,14 @@ def _text(record: Record, call: ListedCall) -> str:
     def reader(path: str) -> Read:
         return lambda value: READERS[call.documents[path]](value, record)
 
-    readers = (*((path, plain_value) for path in call.fields), *((path, reader(path)) for path in call.documents))
-    return as_text(selected(record, allowed_fields(readers)))
+    readers = (*((path, read_plain_value) for path in call.fields), *((path, reader(path)) for path in call.documents))
+    return format_shown_fields(select_allowed_fields(record, build_allowed_tree(readers)))
 
 
 def _subject(call: ListedCall, parameters: JsonObject) -> list[str]:
     """Return the required parameters, except URLs, whose paths would be hidden."""
     values = {name: str(parameters[name]) for name in call.required if name in parameters}
-    return [f"{name}={safe_text(value)}" for name, value in values.items() if "://" not in value]
+    return [f"{name}={redact_lookup_text(value)}" for name, value in values.items() if "://" not in value]
 
 
 def _has_next_page(page: Record) -> bool:

@@ -2,7 +2,7 @@
 
 import re
 
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 
 MAX_TEXT_CHARACTERS = 1_500
@@ -19,13 +19,13 @@ _QUOTED_INPUT = re.compile(r"(?<![$#])\{|\bvalue:? ['\"(\[]", re.IGNORECASE)
 """
 
 
-def safe_text(text: str) -> str:
+def redact_lookup_text(text: str) -> str:
     """Return a text on one line, without secrets, personal data, quoted input, and the paths and queries of URLs."""
     text = " ".join(text[:_MAX_SEARCHED_CHARACTERS].split())
     if quoted := _QUOTED_INPUT.search(text):
         text = text[: quoted.start()] + HIDDEN
     text = _QUERY.sub(f"?{HIDDEN}", _URL_AFTER_SCHEME.sub(_host_only, text))
-    return redact(text)[:MAX_TEXT_CHARACTERS]
+    return redact_text(text)[:MAX_TEXT_CHARACTERS]
 
 
 def _host_only(address: re.Match[str]) -> str:

@@ -9,33 +9,33 @@ from datetime import UTC, datetime
 import numpy as np
 from pydantic import Field
 
-from incident_commander.core.aws.metric_periods import period_of
+from incident_commander.core.aws.metric_periods import infer_metric_period
 from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
 from incident_commander.core.base import ServiceName
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
-from incident_commander.core.texts.messages import some_of
+from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from ..alarms.definitions import Alarm
-from ..console import statistics_link
-from ..estate import Inventory
+from ..alarms.definitions import CloudWatchAlarm
+from ..console import build_statistics_link
+from ..estate import AwsInventory
 from ..inventory import InventoryCache
-from ..place import Place
-from .columns import Column, Grid, combined, ratio_of
-from .listing import Lister, Listing, WantedStatistic
-from .readings import Readings
+from ..place import AccountRegion
+from .columns import CloudWatchGrid, MetricColumn, combine_columns, compute_ratio_column
+from .listing import Lister, MetricListing, WantedStatistic
+from .readings import CloudWatchReadings
 
-A_REQUEST = 500
+MAX_QUERIES_PER_REQUEST = 500
 """The maximum number of queries in one GetMetricData call."""
-MOST_QUERIES = 2500
+MAX_QUERIES_PER_WINDOW = 2500
 """The maximum number of queries for one window."""
 KEPT_SECONDS = 60.0
 
 _MIN_VALUES_FOR_PERIOD = 4
 """Fewer values of a sparse count may be evenly spaced by chance."""
 _NAMED = 3
-_MOST_REFUSED = 8
+_MAX_INVALID_QUERIES = 8
 """The search for invalid queries in a rejected request stops after finding this many."""
 
 
@@ -53,10 +53,10 @@ class CloudWatchMetrics:
 
     def __init__(
         self,
-        place: Place,
+        place: AccountRegion,
         inventory_cache: InventoryCache,
         lister: Lister,
-        readings: Readings,
+        readings: CloudWatchReadings,
         now: Callable[[], float] = time.time,
     ) -> None:
         self._place = place
@@ -64,7 +64,7 @@ class CloudWatchMetrics:
         self._lister = lister
         self._readings = readings
         self._now = now
-        self._cache = TtlCache[Grid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
+        self._cache = TtlCache[CloudWatchGrid, tuple[MetricSeries, ...]](KEPT_SECONDS, most=2)
         self._invalid: dict[WantedStatistic, str] = {}
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -73,7 +73,7 @@ class CloudWatchMetrics:
         Raises:
             SourceUnavailable: Nothing could be read.
         """
-        grid = Grid.of(window, self._now())
+        grid = CloudWatchGrid.of(window, self._now())
         return await self._cache.get(grid, lambda: self._read(grid))
 
     async def each(
@@ -87,10 +87,10 @@ class CloudWatchMetrics:
         Raises:
             AwsError: A request failed.
         """
-        grid = Grid.of(window, self._now())
-        starts = range(0, len(wanted), A_REQUEST)
+        grid = CloudWatchGrid.of(window, self._now())
+        starts = range(0, len(wanted), MAX_QUERIES_PER_REQUEST)
         answers = await asyncio.gather(
-            *(self._query(wanted[start : start + A_REQUEST], start, grid) for start in starts)
+            *(self._query(wanted[start : start + MAX_QUERIES_PER_REQUEST], start, grid) for start in starts)
         )
         found = {number: result for answer in answers for number, result in answer.items()}
         source, inventory = await self._place.source("cloudwatch"), await self._inventory.inventory()
@@ -98,19 +98,19 @@ class CloudWatchMetrics:
         for number, column in _columns(wanted, found, grid, inventory).items():
             reading = wanted[number].reading
             filled = column.with_zeros().without_partial_count() if reading.rate else column
-            link = statistics_link(source, [wanted[number]])
+            link = build_statistics_link(source, [wanted[number]])
             series[number] = filled.series(
                 ServiceName(wanted[number].owner), reading.metric, reading.unit, source, link
             )
         return series, list(self._partial(wanted, found))
 
-    async def expression(self, alarm: Alarm, service: ServiceName, window: Window) -> MetricSeries | None:
+    async def expression(self, alarm: CloudWatchAlarm, service: ServiceName, window: Window) -> MetricSeries | None:
         """Return the result of an alarm's metric math, or None if it has no values or would invoke a Lambda function.
 
         Raises:
             AwsError: The request failed.
         """
-        grid, period = Grid.of(window, self._now()), alarm.period_seconds
+        grid, period = CloudWatchGrid.of(window, self._now()), alarm.period_seconds
         invokes_function = any("LAMBDA" in str(query.get("Expression", "")).upper() for query in alarm.queries)
         if grid.end <= grid.start or invokes_function:
             return None
@@ -122,31 +122,32 @@ class CloudWatchMetrics:
             for at, value in zip(result.timestamps, result.values, strict=False)
             if result.id == compared and at.timestamp() + period <= grid.end  # the last period may be incomplete
         }
-        column = Column.of(points, grid, period, is_count=False)
+        column = MetricColumn.of(points, grid, period, is_count=False)
         return column.series(service, "alarm_expression", "", await self._place.source("cloudwatch"))
 
     def close(self) -> None:
         """Cancel running reads."""
         self._cache.close()
 
-    async def _read(self, grid: Grid) -> tuple[MetricSeries, ...]:
+    async def _read(self, grid: CloudWatchGrid) -> tuple[MetricSeries, ...]:
         try:
             source = await self._place.source("cloudwatch")
             inventory, listing = await asyncio.gather(self._inventory.inventory(), self._lister.listing())
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("metrics", error)) from error
-        wanted = [each for each in listing.wanted[:MOST_QUERIES] if each not in self._invalid]
+        wanted = [each for each in listing.wanted[:MAX_QUERIES_PER_WINDOW] if each not in self._invalid]
         gaps = list(self._gaps_of(listing))
         failed = 0
         found: dict[int, _Found] = {}
-        starts = range(0, len(wanted), A_REQUEST)
+        starts = range(0, len(wanted), MAX_QUERIES_PER_REQUEST)
         answers = await asyncio.gather(
-            *(self._query(wanted[start : start + A_REQUEST], start, grid) for start in starts), return_exceptions=True
+            *(self._query(wanted[start : start + MAX_QUERIES_PER_REQUEST], start, grid) for start in starts),
+            return_exceptions=True,
         )
         for start, answer in zip(starts, answers, strict=True):
             if isinstance(answer, Rejected):
                 kept, apart = await self._without_invalid(
-                    wanted, range(start, min(start + A_REQUEST, len(wanted))), grid
+                    wanted, range(start, min(start + MAX_QUERIES_PER_REQUEST, len(wanted))), grid
                 )
                 found.update(kept)
                 gaps += [self._place.gap("metrics", error) for error in apart]
@@ -164,7 +165,7 @@ class CloudWatchMetrics:
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else series
 
-    async def _query(self, wanted: Sequence[WantedStatistic], first: int, grid: Grid) -> dict[int, _Found]:
+    async def _query(self, wanted: Sequence[WantedStatistic], first: int, grid: CloudWatchGrid) -> dict[int, _Found]:
         if grid.end <= grid.start:
             return {}
         queries = [
@@ -190,7 +191,7 @@ class CloudWatchMetrics:
             each.messages = tuple(message.value for message in result.messages)
         return found
 
-    async def _results(self, queries: Sequence[Mapping[str, object]], grid: Grid) -> tuple["_Result", ...]:
+    async def _results(self, queries: Sequence[Mapping[str, object]], grid: CloudWatchGrid) -> tuple["_Result", ...]:
         parameters = {
             "MetricDataQueries": list(queries),
             "StartTime": datetime.fromtimestamp(grid.start, UTC),
@@ -200,7 +201,7 @@ class CloudWatchMetrics:
         return (await self._place.read_all(_Data, "cloudwatch", "GetMetricData", parameters)).results
 
     async def _without_invalid(
-        self, wanted: Sequence[WantedStatistic], numbers: range, grid: Grid
+        self, wanted: Sequence[WantedStatistic], numbers: range, grid: CloudWatchGrid
     ) -> tuple[dict[int, _Found], list[AwsError]]:
         """Bisect a rejected request to find its invalid queries, and return the results of the valid ones."""
         found: dict[int, _Found] = {}
@@ -213,7 +214,7 @@ class CloudWatchMetrics:
             except Rejected as error:
                 if len(part) == 1:
                     self._invalid[wanted[part.start]] = str(error)
-                elif len(self._invalid) - known >= _MOST_REFUSED:
+                elif len(self._invalid) - known >= _MAX_INVALID_QUERIES:
                     errors.append(error)
                 else:
                     left += [part[: len(part) // 2], part[len(part) // 2 :]]
@@ -229,19 +230,19 @@ class CloudWatchMetrics:
         yield Gap(
             signal="metrics",
             reason=(
-                f"{self._place.name}: CloudWatch rejected {some_of(names, _NAMED)}: "
+                f"{self._place.name}: CloudWatch rejected {format_shortened_list(names, _NAMED)}: "
                 f"{next(iter(self._invalid.values()))}"
             )[:600],
             remedy="correct its statistic in IC_CLOUDWATCH_METRICS or in its alarm, and restart",
         )
 
-    def _gaps_of(self, listing: Listing) -> Iterator[Gap]:
+    def _gaps_of(self, listing: MetricListing) -> Iterator[Gap]:
         yield from listing.gaps
-        if len(listing.wanted) > MOST_QUERIES:
+        if len(listing.wanted) > MAX_QUERIES_PER_WINDOW:
             yield Gap(
                 signal="metrics",
                 reason=f"{self._place.name} has {len(listing.wanted):,} relevant metrics, and only "
-                f"{MOST_QUERIES:,} are read",
+                f"{MAX_QUERIES_PER_WINDOW:,} are read",
                 remedy="spread them over accounts and regions, or read some through a Prometheus",
             )
 
@@ -258,7 +259,7 @@ class CloudWatchMetrics:
             yield Gap(
                 signal="metrics",
                 reason=(
-                    f"{self._place.name}: CloudWatch returned incomplete data for {some_of(names, _NAMED)}: {reason}"
+                    f"{self._place.name}: CloudWatch returned incomplete data for {format_shortened_list(names, _NAMED)}: {reason}"
                 ),
                 remedy="allow cloudwatch:GetMetricData on it"
                 if reason.startswith("Forbidden")
@@ -268,10 +269,10 @@ class CloudWatchMetrics:
 
 def _series(
     wanted: Sequence[WantedStatistic],
-    columns: Mapping[int, Column],
-    inventory: Inventory,
+    columns: Mapping[int, MetricColumn],
+    inventory: AwsInventory,
     source: str,
-    readings: Readings,
+    readings: CloudWatchReadings,
 ) -> Iterator[MetricSeries]:
     """Yield one series for each metric of each service, including the computed ratios."""
     by_service: dict[ServiceName, dict[str, list[int]]] = {}
@@ -281,31 +282,33 @@ def _series(
         by_service.setdefault(service, {}).setdefault(statistic.reading.metric, []).append(number)
     for service, by_metric in by_service.items():
         read = {
-            metric: _preferred([(wanted[number], columns[number]) for number in numbers])
+            metric: _combine_preferred_columns([(wanted[number], columns[number]) for number in numbers])
             for metric, numbers in by_metric.items()
         }
         inputs = {ratio.metric: (*ratio.part, *ratio.whole) for ratio in readings.ratios if ratio.metric not in read}
         for metric, unit, column in _with_ratios(read, readings):
             numbers = (number for name in inputs.get(metric, (metric,)) for number in by_metric.get(name, ()))
-            link = statistics_link(source, (wanted[number] for number in dict.fromkeys(numbers)))
+            link = build_statistics_link(source, (wanted[number] for number in dict.fromkeys(numbers)))
             complete = column.without_partial_count() if unit == "per_second" else column
             if not metric.startswith("_") and (series := complete.series(service, metric, unit, source, link)):
                 yield series
 
 
-def _preferred(read: Sequence[tuple[WantedStatistic, Column]]) -> tuple[WantedStatistic, Column]:
+def _combine_preferred_columns(
+    read: Sequence[tuple[WantedStatistic, MetricColumn]],
+) -> tuple[WantedStatistic, MetricColumn]:
     """Combine the columns of one metric of a service. Only those of the first set that has the metric are used."""
     first = min((statistic for statistic, _ in read), key=lambda statistic: statistic.rank)
     columns = [column for statistic, column in read if statistic.rank == first.rank]
     # A resource whose values are late must not lower the total. A count of errors, however, ends when they do.
     if not first.reading.metric.startswith("_"):
         columns = [column.held() for column in columns]
-    return first, combined(columns, first.reading.combined)
+    return first, combine_columns(columns, first.reading.combined)
 
 
 def _with_ratios(
-    read: Mapping[str, tuple[WantedStatistic, Column]], readings: Readings
-) -> Iterator[tuple[str, str, Column]]:
+    read: Mapping[str, tuple[WantedStatistic, MetricColumn]], readings: CloudWatchReadings
+) -> Iterator[tuple[str, str, MetricColumn]]:
     """Yield the name, the unit and the column of each metric of a service, and of each ratio between them."""
     columns = {metric: column for metric, (_, column) in read.items()}
     yield from ((metric, statistic.reading.unit, column) for metric, (statistic, column) in read.items())
@@ -313,18 +316,18 @@ def _with_ratios(
         # A missing part counts as 0 only if the set defines that metric.
         is_defined = any(readings.knows(read[name][0].rank, ratio.part) for name in ratio.whole if name in read)
         if is_defined and ratio.metric not in columns:
-            columns[ratio.metric] = ratio_of(ratio, columns)
+            columns[ratio.metric] = compute_ratio_column(ratio, columns)
             yield ratio.metric, "ratio", columns[ratio.metric]
 
 
 def _columns(
-    wanted: Sequence[WantedStatistic], found: Mapping[int, _Found], grid: Grid, inventory: Inventory
-) -> dict[int, Column]:
+    wanted: Sequence[WantedStatistic], found: Mapping[int, _Found], grid: CloudWatchGrid, inventory: AwsInventory
+) -> dict[int, MetricColumn]:
     """Return the column of each statistic that has values, in the unit of its definition, keyed by its position."""
     columns = {}
     for number, period in _periods(wanted, found).items():
         reading = wanted[number].reading
-        column = Column.of(found[number].points, grid, period, is_count=reading.rate)
+        column = MetricColumn.of(found[number].points, grid, period, is_count=reading.rate)
         if reading.left_of is None:
             columns[number] = column.with_values(column.values * reading.times)
         elif size := inventory.allocated_bytes.get(wanted[number].owner):
@@ -334,7 +337,9 @@ def _columns(
 
 def _periods(wanted: Sequence[WantedStatistic], found: Mapping[int, _Found]) -> dict[int, int]:
     """Return the period of each statistic that has values. One with few values has that of the metrics beside it."""
-    periods = {number: period_of(sorted(found[number].points)) for number in sorted(found) if found[number].points}
+    periods = {
+        number: infer_metric_period(sorted(found[number].points)) for number in sorted(found) if found[number].points
+    }
     reporters = {number: (wanted[number].metric.namespace, wanted[number].owner) for number in periods}
     certain = {number for number in periods if len(found[number].points) >= _MIN_VALUES_FOR_PERIOD}
     shortest: dict[tuple[str, str], int] = {}

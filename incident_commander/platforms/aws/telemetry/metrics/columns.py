@@ -39,7 +39,7 @@ _MAX_LOST_PERIODS = 2
 
 
 @dataclass(frozen=True, slots=True)
-class Grid:
+class CloudWatchGrid:
     """The time span to query, aligned to whole steps. Times are Unix seconds.
 
     Attributes:
@@ -52,7 +52,7 @@ class Grid:
     final_until: int
 
     @classmethod
-    def of(cls, window: Window, now: float) -> "Grid":
+    def of(cls, window: Window, now: float) -> "CloudWatchGrid":
         """Return the finest grid that CloudWatch has for a window, without the periods that have not settled."""
         age_days = (now - window.start.timestamp()) / 86400
         kept = (step for step in _STEPS_SECONDS if age_days < _KEPT_DAYS.get(step, math.inf))
@@ -69,7 +69,7 @@ class Grid:
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class MetricColumn:
     """A metric on a grid.
 
     Attributes:
@@ -78,13 +78,13 @@ class Column:
         period: The seconds that each value covers. It is at least one step.
     """
 
-    grid: Grid
+    grid: CloudWatchGrid
     values: FloatArray
     is_sample: npt.NDArray[np.bool_]
     period: int
 
     @classmethod
-    def of(cls, points: Mapping[float, float], grid: Grid, period: int, *, is_count: bool) -> "Column":
+    def of(cls, points: Mapping[float, float], grid: CloudWatchGrid, period: int, *, is_count: bool) -> "MetricColumn":
         """Place values that are keyed by the start of their periods. Counts are converted to rates per second."""
         size, steps = grid.step_ends.size, max(1, period // grid.step)
         period = max(period, grid.step)
@@ -97,11 +97,11 @@ class Column:
                 is_sample[min(first + steps, size) - 1] = True
         return cls(grid, values, is_sample, period)
 
-    def with_values(self, values: FloatArray) -> "Column":
+    def with_values(self, values: FloatArray) -> "MetricColumn":
         """Return the column with other values for the same times."""
         return replace(self, values=values)
 
-    def with_zeros(self) -> "Column":
+    def with_zeros(self) -> "MetricColumn":
         """Return a count with 0 for the periods without events. Those whose values may be late or lost stay empty."""
         reported = np.flatnonzero(self.is_sample)
         if not reported.size:
@@ -117,7 +117,7 @@ class Column:
         values = np.where(is_zero, 0.0, self.values)
         return replace(self, values=values, is_sample=self.is_sample | (is_zero & ends_period))
 
-    def without_partial_count(self) -> "Column":
+    def without_partial_count(self) -> "MetricColumn":
         """Return a count without its newest sample, if that is so low that AWS is probably still adding to it."""
         samples = np.flatnonzero(self.is_sample & np.isfinite(self.values))
         if samples.size < 2 or self.grid.step_ends[samples[-1]] <= self.grid.final_until:
@@ -129,7 +129,7 @@ class Column:
             else self
         )
 
-    def held(self) -> "Column":
+    def held(self) -> "MetricColumn":
         """Return a steady metric in which the previous value stands in for one that is late or lost."""
         if not self._is_steady:
             return self
@@ -160,14 +160,14 @@ class Column:
         return bool(known.size and known.size >= _MIN_STEADY_SHARE * (known[-1] + 1))
 
 
-def combined(columns: Sequence[Column], how: Combine) -> Column:
+def combine_columns(columns: Sequence[MetricColumn], how: Combine) -> MetricColumn:
     """Combine columns of one grid. The result has a sample wherever one of them has."""
     stacked = np.stack([column.values for column in columns])
     counts = np.isfinite(stacked).sum(axis=0)
     values = np.fmax.reduce(stacked, axis=0) if how == "max" else np.nansum(stacked, axis=0)
     if how == "mean":
         values = values / np.maximum(counts, 1)
-    return Column(
+    return MetricColumn(
         grid=columns[0].grid,
         values=np.where(counts > 0, values, np.nan),
         is_sample=np.logical_or.reduce([column.is_sample for column in columns]),
@@ -175,14 +175,14 @@ def combined(columns: Sequence[Column], how: Combine) -> Column:
     )
 
 
-def ratio_of(ratio: Ratio, columns: Mapping[str, Column]) -> Column:
+def compute_ratio_column(ratio: Ratio, columns: Mapping[str, MetricColumn]) -> MetricColumn:
     """Compute a ratio metric from the columns of a service, which must include a part of the denominator.
 
     A missing numerator counts as 0. The result is NaN where both the numerator and the denominator are 0.
     """
-    whole = combined([columns[name] for name in ratio.whole if name in columns], "sum")
+    whole = combine_columns([columns[name] for name in ratio.whole if name in columns], "sum")
     parts = [columns[name] for name in ratio.part if name in columns]
-    numerator = np.nan_to_num(combined(parts, "sum").values) if parts else np.zeros(whole.values.size)
+    numerator = np.nan_to_num(combine_columns(parts, "sum").values) if parts else np.zeros(whole.values.size)
     denominator = np.where(whole.values == 0, numerator, whole.values)
     with np.errstate(invalid="ignore", divide="ignore"):
         return whole.with_values(np.where(denominator > 0, np.clip(numerator / denominator, 0.0, 1.0), np.nan))

@@ -5,19 +5,19 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from incident_commander.core.base import ServiceName
-from incident_commander.diagnosis.meaning.lexicon import words_in
+from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 
-from ..estate import Inventory
-from ..names import own_name
-from .metric_identity import Dimension, Metric, WatchedStatistic
+from ..estate import AwsInventory
+from ..names import parse_resource_name
+from .metric_identity import Dimension, MetricIdentity, WatchedStatistic
 
-_ENVIRONMENT_WORDS = words_in("environment env stage")
-_ATTRIBUTE_WORDS = _ENVIRONMENT_WORDS + words_in(
+_ENVIRONMENT_WORDS = split_metric_name("environment env stage")
+_ATTRIBUTE_WORDS = _ENVIRONMENT_WORDS + split_metric_name(
     "type class version operation method verb zone region role engine path device fstype status code reason rule "
     "image client account api action currency"
 )
 """A dimension whose name ends in one of these words describes a resource or a request, and does not identify one."""
-_PART_WORDS = words_in("node shard broker partition topic queue group task container pod process index")
+_PART_WORDS = split_metric_name("node shard broker partition topic queue group task container pod process index")
 """The words for things that may be a part of a larger resource. They identify one only if nothing else does."""
 _IDENTIFIER_WORDS = ("arn", "name", "identifier", "id")
 """The words that end the name of an identifying dimension, the most readable kind of identifier first."""
@@ -32,7 +32,7 @@ _MAX_NAMING_LABELS = 2
 
 
 @dataclass(frozen=True, slots=True)
-class Scope:
+class MetricScope:
     """The metrics of one resource: all that have a dimension or, for a resource without one, those of a namespace.
 
     Attributes:
@@ -46,13 +46,13 @@ class Scope:
     is_own: bool = True
 
     @classmethod
-    def of(cls, metric: Metric) -> "Scope":
+    def of(cls, metric: MetricIdentity) -> "MetricScope":
         """Return the scope of the resource that a metric is about."""
         environment = tuple(each for each in metric.dimensions if _last_word(each.name) in _ENVIRONMENT_WORDS)
         dimension = identifying_dimension(metric)
         return cls(dimension, "" if dimension else metric.namespace, environment)
 
-    def includes(self, metric: Metric) -> bool:
+    def includes(self, metric: MetricIdentity) -> bool:
         """Return whether a metric is about the resource."""
         if any(metric.of.get(each.name, each.value) != each.value for each in self.environment):
             return False
@@ -70,10 +70,10 @@ class MetricIndex:
         is_complete: Whether these are all active metrics of the account.
     """
 
-    def __init__(self, metrics: Iterable[Metric], *, is_complete: bool) -> None:
+    def __init__(self, metrics: Iterable[MetricIdentity], *, is_complete: bool) -> None:
         self.is_complete = is_complete
-        self._by_dimension: dict[Dimension, list[Metric]] = {}
-        self._by_namespace: dict[str, list[Metric]] = {}
+        self._by_dimension: dict[Dimension, list[MetricIdentity]] = {}
+        self._by_namespace: dict[str, list[MetricIdentity]] = {}
         for metric in metrics:
             self._by_namespace.setdefault(metric.namespace, []).append(metric)
             for dimension in metric.dimensions:
@@ -89,21 +89,21 @@ class MetricIndex:
                 return dimensions
         return [] if self.is_complete else _usual_dimensions(identifier)
 
-    def metrics_in(self, scope: Scope) -> list[Metric]:
+    def metrics_in(self, scope: MetricScope) -> list[MetricIdentity]:
         """Return the metrics that have a scope's dimension or namespace."""
         if scope.dimension:
             return self._by_dimension.get(scope.dimension, [])
         return self._by_namespace.get(scope.namespace, [])
 
 
-def identifying_dimension(metric: Metric) -> Dimension | None:
+def identifying_dimension(metric: MetricIdentity) -> Dimension | None:
     """Return the dimension that identifies a metric's resource, or None if the metric has no such dimension."""
     owner = WatchedStatistic(metric, "").owner
-    of_owner = (dimension for dimension in metric.dimensions if owner and own_name(dimension.value) == owner)
+    of_owner = (dimension for dimension in metric.dimensions if owner and parse_resource_name(dimension.value) == owner)
     return next(of_owner, None) or min(filter(_can_identify, metric.dimensions), key=_preference, default=None)
 
 
-def service_of(metric: Metric, inventory: Inventory) -> ServiceName:
+def find_metric_service(metric: MetricIdentity, inventory: AwsInventory) -> ServiceName:
     """Return the service of a metric's resource. A metric without a resource is named after its namespace."""
     names, dimension = inventory.names, identifying_dimension(metric)
     if dimension is None:
@@ -111,28 +111,30 @@ def service_of(metric: Metric, inventory: Inventory) -> ServiceName:
     name = resource_name(dimension.value)
     # The ARN of some resources ends in a generated ID, under which their tags are known.
     arns = (arn for arn in inventory.tagged if f"/{name}/" in arn and resource_name(arn) == name)
-    tagged = (names.of(arn) for arn in arns if names.of(arn) != own_name(arn))
+    tagged = (names.of(arn) for arn in arns if names.of(arn) != parse_resource_name(arn))
     return next(tagged, None) or names.of(name, metric.cluster)
 
 
-def service_of_alarm(metric: Metric, stated: ServiceName | None, inventory: Inventory) -> ServiceName:
+def find_alarm_service(metric: MetricIdentity, stated: ServiceName | None, inventory: AwsInventory) -> ServiceName:
     """Return the service that an alarm on a metric is about, given the one that its tags or its dimensions state.
 
     A stated service is kept, unless the resource belongs to a known one, or it is only a part, such as a Kafka topic.
     """
-    service, dimension = service_of(metric, inventory), identifying_dimension(metric)
+    service, dimension = find_metric_service(metric, inventory), identifying_dimension(metric)
     if stated is None:
         return service
     if dimension is None:
         return stated
     has_service = service != resource_name(dimension.value) or service in inventory.names.services.values()
-    is_part = any(each.value == stated and _subject(words_in(each.name)) in _PART_WORDS for each in metric.dimensions)
+    is_part = any(
+        each.value == stated and _subject(split_metric_name(each.name)) in _PART_WORDS for each in metric.dimensions
+    )
     return service if (has_service or is_part) and not _GENERATED_ID.fullmatch(service) else stated
 
 
 def resource_name(identifier: str) -> str:
     """Return the name of a resource, given its name or its ARN, which may end in a generated ID."""
-    name = own_name(identifier)
+    name = parse_resource_name(identifier)
     if identifier.count("/") > 1 and _UUID.fullmatch(name):
         return identifier.split("/")[-2]
     return name
@@ -140,14 +142,14 @@ def resource_name(identifier: str) -> str:
 
 def _can_identify(dimension: Dimension) -> bool:
     """Return whether a dimension may identify a resource. A number is an account, or the position of a part."""
-    words = words_in(dimension.name)
+    words = split_metric_name(dimension.name)
     subject = _subject(words)
     is_named_thing = subject in _NAMED_THINGS and subject != words[-1]
     return not dimension.value.isdigit() and (is_named_thing or subject not in _ATTRIBUTE_WORDS)
 
 
 def _preference(dimension: Dimension) -> tuple[bool, int, str]:
-    words = words_in(dimension.name)
+    words = split_metric_name(dimension.name)
     last_word = _last_word(dimension.name)
     rank = _IDENTIFIER_WORDS.index(last_word) if last_word in _IDENTIFIER_WORDS else len(_IDENTIFIER_WORDS)
     return _subject(words) in _PART_WORDS, rank, dimension.name
@@ -159,7 +161,7 @@ def _subject(words: tuple[str, ...]) -> str:
 
 
 def _last_word(name: str) -> str:
-    return "".join(words_in(name)[-1:])
+    return "".join(split_metric_name(name)[-1:])
 
 
 def _names_in(identifier: str) -> Iterator[str]:
@@ -184,7 +186,7 @@ def _usual_dimensions(arn: str) -> list[Dimension]:
     resource_type, *rest = re.split(r"[:/]", parts[5])
     name = resource_name(arn)
     suffix = "Id" if _GENERATED_ID.fullmatch(name) else "Name"
-    prefix = "".join(word.title() for word in words_in(resource_type))
+    prefix = "".join(word.title() for word in split_metric_name(resource_type))
     return [Dimension.model_construct(name=prefix + suffix, value=name)] if rest and prefix else []
 
 

@@ -17,23 +17,23 @@ import numpy as np
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import Details, Gap, MetricSeries, Suspect, Window
-from incident_commander.diagnosis.meaning.conditions import condition_of, measure_of_bare_name
+from incident_commander.diagnosis.meaning.conditions import infer_metric_condition, measure_of_bare_name
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..inventory import InventoryCache
-from ..names import Names, own_name
-from ..place import Place
+from ..names import AwsServiceNames, parse_resource_name
+from ..place import AccountRegion
 from .cloudwatch import KEPT_SECONDS, CloudWatchMetrics
-from .dimensions import MetricIndex, Scope
-from .listing import Lister, Listing, WantedStatistic
-from .metric_identity import Metric, WatchedStatistic
-from .readings import as_words
-from .scopes import scopes_of
-from .statistics import definition_for, help_for
+from .dimensions import MetricIndex, MetricScope
+from .listing import Lister, MetricListing, WantedStatistic
+from .metric_identity import MetricIdentity, WatchedStatistic
+from .readings import convert_to_snake_case
+from .scopes import find_metric_scopes
+from .statistics import describe_statistic, infer_metric_definition
 
-MOST_SERVICES = 10
+MAX_SERVICES = 10
 """The maximum number of services whose other metrics are read, because CloudWatch charges for each metric."""
-MOST_METRICS = 150
+MAX_METRICS_PER_SERVICE = 150
 """The maximum number of metrics read for one service.
 
 For comparison, an Aurora instance has about 100 metrics. GetMetricData costs USD 0.01 per 1,000 metrics.
@@ -59,7 +59,7 @@ class _Selection:
     """
 
     service: ServiceName
-    scopes: Sequence[Scope]
+    scopes: Sequence[MetricScope]
     of_instances: Sequence[WantedStatistic]
     others: Sequence[WantedStatistic]
     is_partial: bool
@@ -68,7 +68,9 @@ class _Selection:
 class CloudWatchDiscovery:
     """Reads additional metrics of suspected services in one account and region. Implements `DetailsPort`."""
 
-    def __init__(self, place: Place, inventory: InventoryCache, lister: Lister, metrics: CloudWatchMetrics) -> None:
+    def __init__(
+        self, place: AccountRegion, inventory: InventoryCache, lister: Lister, metrics: CloudWatchMetrics
+    ) -> None:
         self._place = place
         self._inventory = inventory
         self._lister = lister
@@ -77,7 +79,7 @@ class CloudWatchDiscovery:
 
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
         """Return additional metrics of the suspects. Requests that fail or time out are reported as gaps."""
-        leading = tuple(suspect for suspect in suspects if not suspect.is_machine)[:MOST_SERVICES]
+        leading = tuple(suspect for suspect in suspects if not suspect.is_machine)[:MAX_SERVICES]
         if not leading:
             return Details()
         key = (leading, int(window.start.timestamp() // 60), int(window.end.timestamp() // 60))
@@ -104,9 +106,7 @@ class CloudWatchDiscovery:
         gaps += [gap.updated({"signal": "details"}) for gap in incomplete]
         for selection in selections:
             if selection.is_partial:
-                reason = (
-                    f"{self._place.name}: {selection.service} has more metrics than the {MOST_METRICS} that are read"
-                )
+                reason = f"{self._place.name}: {selection.service} has more metrics than the {MAX_METRICS_PER_SERVICE} that are read"
                 gaps.append(Gap(signal="details", reason=reason, remedy="list those you need in IC_CLOUDWATCH_METRICS"))
         return Details.of([*parts, Details(gaps=tuple(gaps))])
 
@@ -117,7 +117,7 @@ class CloudWatchDiscovery:
             if (service := inventory.names.of(statistic.owner, statistic.metric.cluster)) in known:
                 known[service].append(statistic)
         (watched, alarm_gaps), (index, gaps) = await asyncio.gather(self._watched(suspects), self._index(listing))
-        scopes = await asyncio.to_thread(scopes_of, known, watched, inventory, index)
+        scopes = await asyncio.to_thread(find_metric_scopes, known, watched, inventory, index)
         listed, truncated = await self._listed(scopes)
         selections = []
         for service, own in scopes.items():
@@ -125,15 +125,15 @@ class CloudWatchDiscovery:
             for scope in own:
                 metrics += filter(scope.includes, (*listed.get(scope, ()), *index.metrics_in(scope)))
             owners = {WatchedStatistic(metric, "").owner for metric in watched.get(service, ()) if not metric.cluster}
-            of_instances = _of_instances(known[service])[: MOST_METRICS // 2]
+            of_instances = _of_instances(known[service])[: MAX_METRICS_PER_SERVICE // 2]
             others = _others(metrics, service, known[service], owners, inventory.names)
             others.sort(key=partial(_search_rank, next(each for each in suspects if each.service == service)))
-            room = MOST_METRICS - len(of_instances)
+            room = MAX_METRICS_PER_SERVICE - len(of_instances)
             is_partial = len(others) > room or not truncated.isdisjoint(own)
             selections.append(_Selection(service, own, of_instances, others[:room], is_partial))
         return selections, [*alarm_gaps, *gaps]
 
-    async def _watched(self, suspects: Sequence[Suspect]) -> tuple[dict[ServiceName, list[Metric]], list[Gap]]:
+    async def _watched(self, suspects: Sequence[Suspect]) -> tuple[dict[ServiceName, list[MetricIdentity]], list[Gap]]:
         """Return the metrics that the alarms of each suspect watch."""
         place = {("account", await self._place.account()), ("region", self._place.region)}
         names = {
@@ -142,13 +142,13 @@ class CloudWatchDiscovery:
             if place <= set(suspect.labels)
         }
         alarms, gaps = await self._lister.alarms_behind([*chain.from_iterable(names.values())])
-        watched: dict[ServiceName, list[Metric]] = {}
+        watched: dict[ServiceName, list[MetricIdentity]] = {}
         for suspect, own in names.items():
             behind = (alarm.for_labels(dict(suspect.labels)) for name in own for alarm in alarms.get(name, ()))
             watched[suspect.service] = [statistic.metric for alarm in behind for statistic in alarm.metrics]
         return watched, [gap.updated({"signal": "details"}) for gap in gaps]
 
-    async def _index(self, listing: Listing) -> tuple[MetricIndex, list[Gap]]:
+    async def _index(self, listing: MetricListing) -> tuple[MetricIndex, list[Gap]]:
         """Return the index of the account's metrics. The list of a large account has only the built-in namespaces."""
         metrics = [*listing.metrics, *(statistic.metric for alarm in listing.alarms for statistic in alarm.metrics)]
         if listing.is_complete:
@@ -163,8 +163,8 @@ class CloudWatchDiscovery:
         return await asyncio.to_thread(MetricIndex, [*metrics, *more], is_complete=is_complete), []
 
     async def _listed(
-        self, scopes: Mapping[ServiceName, Sequence[Scope]]
-    ) -> tuple[dict[Scope, tuple[Metric, ...]], set[Scope]]:
+        self, scopes: Mapping[ServiceName, Sequence[MetricScope]]
+    ) -> tuple[dict[MetricScope, tuple[MetricIdentity, ...]], set[MetricScope]]:
         """List the metrics of the most relevant resources now, because a count of errors exists only after the first.
 
         Returns:
@@ -178,7 +178,11 @@ class CloudWatchDiscovery:
 
 
 def _others(
-    listed: Sequence[Metric], service: ServiceName, known: Sequence[WantedStatistic], owners: set[str], names: Names
+    listed: Sequence[MetricIdentity],
+    service: ServiceName,
+    known: Sequence[WantedStatistic],
+    owners: set[str],
+    names: AwsServiceNames,
 ) -> list[WantedStatistic]:
     """Return the service's metrics that have no definition, the most telling first.
 
@@ -192,18 +196,18 @@ def _others(
         # A load balancer also lists its target groups' metrics, and an ECS service those of its namesakes.
         is_own = service == names.of(owner, metric.cluster) or (service == owner and not metric.cluster)
         if not owner or is_own or owner in owners:
-            wanted.append(WantedStatistic(metric, definition_for(metric.metric_name), owner or service, -1))
+            wanted.append(WantedStatistic(metric, infer_metric_definition(metric.metric_name), owner or service, -1))
     return sorted(wanted, key=lambda statistic: _priority(statistic.metric))
 
 
 def _search_rank(suspect: Suspect, statistic: WantedStatistic) -> int:
     """Return a key that puts the metrics that a person searches for first."""
-    return -suspect.words_in(as_words(f"{statistic.metric.namespace}_{statistic.metric.metric_name}"))
+    return -suspect.words_in(convert_to_snake_case(f"{statistic.metric.namespace}_{statistic.metric.metric_name}"))
 
 
-def _priority(metric: Metric) -> tuple[bool, bool, int, str]:
+def _priority(metric: MetricIdentity) -> tuple[bool, bool, int, str]:
     measure = measure_of_bare_name(metric.metric_name)
-    return condition_of(measure) is None, measure.kind == "none", len(metric.dimensions), metric.metric_name
+    return infer_metric_condition(measure) is None, measure.kind == "none", len(metric.dimensions), metric.metric_name
 
 
 def _of_instances(known: Sequence[WantedStatistic]) -> list[WantedStatistic]:
@@ -213,7 +217,7 @@ def _of_instances(known: Sequence[WantedStatistic]) -> list[WantedStatistic]:
     return [each for each in shown if counts[each.reading.metric] > 1]
 
 
-def _instance(metric: Metric) -> str:
+def _instance(metric: MetricIdentity) -> str:
     return next((metric.of[name] for name in _INSTANCES if name in metric.of), "")
 
 
@@ -226,7 +230,7 @@ def _details(selection: _Selection, read: Sequence[MetricSeries | None]) -> Deta
     ]
     split = len(selection.of_instances)
     others = zip(selection.others, own[split:], strict=True)
-    described = [_described(series, statistic, selection.scopes) for statistic, series in others if series]
+    described = [_add_series_description(series, statistic, selection.scopes) for statistic, series in others if series]
     return Details(
         instances=tuple(filter(None, own[:split])),
         discovered=tuple(series for series in described if np.ptp(series.values) > 0),
@@ -234,19 +238,21 @@ def _details(selection: _Selection, read: Sequence[MetricSeries | None]) -> Deta
     )
 
 
-def _described(series: MetricSeries, statistic: WantedStatistic, scopes: Sequence[Scope]) -> MetricSeries:
+def _add_series_description(
+    series: MetricSeries, statistic: WantedStatistic, scopes: Sequence[MetricScope]
+) -> MetricSeries:
     """Add a description to a series, and extend its name with the dimensions that distinguish it from other series."""
     metric = statistic.metric
     own = {scope.dimension for scope in scopes if scope.dimension and scope.is_own}
     counts = Counter(dimension.name for dimension in own)
     implied = {dimension for dimension in own if counts[dimension.name] == 1}
     labels = ",".join(
-        f"{dimension.name.replace(' ', '')}={json.dumps(own_name(dimension.value), ensure_ascii=False)}"
+        f"{dimension.name.replace(' ', '')}={json.dumps(parse_resource_name(dimension.value), ensure_ascii=False)}"
         for dimension in sorted(metric.dimensions, key=lambda dimension: dimension.name)
         if dimension not in implied and dimension.name not in _INSTANCES and not _is_account(dimension.value)
     )
-    name = as_words(f"{metric.namespace.removeprefix('AWS/')}_{metric.metric_name}")
-    return replace(series, metric=f"{name}{{{labels}}}" if labels else name, help=help_for(statistic))
+    name = convert_to_snake_case(f"{metric.namespace.removeprefix('AWS/')}_{metric.metric_name}")
+    return replace(series, metric=f"{name}{{{labels}}}" if labels else name, help=describe_statistic(statistic))
 
 
 def _is_account(value: str) -> bool:

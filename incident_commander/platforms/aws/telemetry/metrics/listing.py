@@ -9,15 +9,15 @@ from incident_commander.core.aws.sdk import AwsError, Pascal
 from incident_commander.core.telemetry import Gap
 from incident_commander.telemetry.ttl_cache import TtlCache
 
-from ..alarms.definitions import MAX_NESTING, Alarm, DescribedAlarms, metric_alarms_of
-from ..names import own_name
-from ..place import Place
-from .metric_identity import Dimension, Metric, WatchedStatistic
-from .readings import MetricDefinition, Readings, Set, as_words
+from ..alarms.definitions import MAX_NESTING, CloudWatchAlarm, DescribedAlarms, list_metric_alarms
+from ..names import parse_resource_name
+from ..place import AccountRegion
+from .metric_identity import Dimension, MetricIdentity, WatchedStatistic
+from .readings import CloudWatchMetricDefinition, CloudWatchReadings, Set, convert_to_snake_case
 
 KNOWN_SECONDS = 600.0
 """How long the list of metrics is cached. CloudWatch itself takes several minutes to list a new metric."""
-MOST_LISTED = 10_000
+MAX_METRICS_PER_NAMESPACE = 10_000
 """The maximum number of metrics that are listed for one namespace."""
 MAX_INDEXED = 5_000
 """The number of a large account's metrics that are listed regardless of their namespace. It takes ten calls."""
@@ -41,8 +41,8 @@ class WantedStatistic:
             for a service, the set with the lowest rank is used.
     """
 
-    metric: Metric
-    reading: MetricDefinition
+    metric: MetricIdentity
+    reading: CloudWatchMetricDefinition
     owner: str
     rank: int
 
@@ -53,7 +53,7 @@ class WantedStatistic:
 
 
 @dataclass(frozen=True, slots=True)
-class Listing:
+class MetricListing:
     """The metrics to read, most useful first, and gaps for anything that could not be listed.
 
     Attributes:
@@ -62,24 +62,24 @@ class Listing:
     """
 
     wanted: tuple[WantedStatistic, ...]
-    alarms: tuple[Alarm, ...] = ()
+    alarms: tuple[CloudWatchAlarm, ...] = ()
     gaps: tuple[Gap, ...] = ()
-    metrics: tuple[Metric, ...] = ()
+    metrics: tuple[MetricIdentity, ...] = ()
     is_complete: bool = True
 
 
 class Lister:
     """Lists the metrics of an account and region, and caches the list."""
 
-    def __init__(self, place: Place, readings: Readings) -> None:
+    def __init__(self, place: AccountRegion, readings: CloudWatchReadings) -> None:
         self._place = place
         self._readings = readings
-        self._cache = TtlCache[None, Listing](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
+        self._cache = TtlCache[None, MetricListing](KNOWN_SECONDS, lacking=lambda found: bool(found.gaps))
         self._having = TtlCache[Dimension | str, _Listed](KNOWN_SECONDS, most=_CACHED_RESOURCES)
         self._index = TtlCache[None, _Listed](_INDEX_SECONDS)
         self._described = TtlCache[tuple[str, ...], DescribedAlarms](_ALARM_STATE_SECONDS)
 
-    async def listing(self) -> Listing:
+    async def listing(self) -> MetricListing:
         """Return the list of metrics to read.
 
         Raises:
@@ -91,7 +91,7 @@ class Lister:
         """List the metrics again. Until that is done, `listing` returns the earlier list. Raises AwsError."""
         await self._cache.refresh(None, self._read)
 
-    async def having(self, common: Dimension | str) -> tuple[tuple[Metric, ...], bool]:
+    async def having(self, common: Dimension | str) -> tuple[tuple[MetricIdentity, ...], bool]:
         """List the active metrics that have a dimension, or a namespace. Return the first page, and whether more exist.
 
         Raises:
@@ -105,13 +105,13 @@ class Lister:
         page = await self._having.get(common, lambda: self._place.read(_Listed, "cloudwatch", "ListMetrics", asked))
         return page.metrics, bool(page.next_token)
 
-    async def of_all_namespaces(self) -> tuple[tuple[Metric, ...], bool]:
+    async def of_all_namespaces(self) -> tuple[tuple[MetricIdentity, ...], bool]:
         """Return up to `MAX_INDEXED` active metrics, and whether those are all. Raises AwsError."""
         asked = {"RecentlyActive": _ACTIVE, "PaginationConfig": {"MaxItems": MAX_INDEXED}}
         pages = await self._index.get(None, lambda: self._place.read_all(_Listed, "cloudwatch", "ListMetrics", asked))
         return pages.metrics, not pages.next_token
 
-    async def alarms_behind(self, names: Sequence[str]) -> tuple[dict[str, list[Alarm]], list[Gap]]:
+    async def alarms_behind(self, names: Sequence[str]) -> tuple[dict[str, list[CloudWatchAlarm]], list[Gap]]:
         """Return the metric alarm with each name or, for a composite alarm, those that make it fire.
 
         Raises:
@@ -129,14 +129,14 @@ class Lister:
                 break
             alarms |= described
             unread = [child for alarm in described.values() for child in alarm.children]
-        return {name: metric_alarms_of(name, alarms) for name in names}, gaps
+        return {name: list_metric_alarms(name, alarms) for name in names}, gaps
 
     def close(self) -> None:
         """Cancel running reads."""
         for cache in (self._having, self._index, self._described, self._cache):
             cache.close()
 
-    async def _describe(self, names: Sequence[str]) -> dict[str, Alarm]:
+    async def _describe(self, names: Sequence[str]) -> dict[str, CloudWatchAlarm]:
         key = tuple(sorted(set(names)))[:_MAX_ALARM_NAMES]
         if not key:
             return {}
@@ -151,22 +151,22 @@ class Lister:
         alarms = (*(each.alarm for each in page.metric_alarms), *(each.alarm for each in page.composite_alarms))
         return {alarm.name: alarm for alarm in alarms if alarm.name in key}
 
-    async def _read(self) -> Listing:
+    async def _read(self) -> MetricListing:
         gaps: list[Gap] = []
         (metrics, is_complete), alarms, detectors = await asyncio.gather(
             self._listed(gaps), self._alarms(gaps), self._detectors(gaps)
         )
         known = tuple(self._known(metrics))
-        watched = _watched([*chain.from_iterable(alarm.metrics for alarm in alarms), *detectors], known)
-        return Listing((*watched, *known), alarms, tuple(gaps), metrics, is_complete)
+        watched = _list_watched_statistics([*chain.from_iterable(alarm.metrics for alarm in alarms), *detectors], known)
+        return MetricListing((*watched, *known), alarms, tuple(gaps), metrics, is_complete)
 
-    async def _listed(self, gaps: list[Gap]) -> tuple[tuple[Metric, ...], bool]:
+    async def _listed(self, gaps: list[Gap]) -> tuple[tuple[MetricIdentity, ...], bool]:
         """Return the active metrics, and whether those are all."""
         first = await self._place.read(_Listed, "cloudwatch", "ListMetrics", {"RecentlyActive": _ACTIVE})
         if not first.next_token:
             return first.metrics, True
         # There are many: list only the namespaces of the metric sets.
-        bounded = {"RecentlyActive": _ACTIVE, "PaginationConfig": {"MaxItems": MOST_LISTED}}
+        bounded = {"RecentlyActive": _ACTIVE, "PaginationConfig": {"MaxItems": MAX_METRICS_PER_NAMESPACE}}
         pages = await asyncio.gather(
             *(
                 self._place.read_all(_Listed, "cloudwatch", "ListMetrics", {"Namespace": namespace, **bounded})
@@ -178,13 +178,13 @@ class Lister:
                 gaps.append(
                     Gap(
                         signal="metrics",
-                        reason=f"{self._place.name}: {namespace} has more than {MOST_LISTED:,} metrics",
+                        reason=f"{self._place.name}: {namespace} has more than {MAX_METRICS_PER_NAMESPACE:,} metrics",
                         remedy="spread them over accounts and regions, or read it through a Prometheus",
                     )
                 )
         return tuple(chain.from_iterable(page.metrics for page in pages)), False
 
-    async def _alarms(self, gaps: list[Gap]) -> tuple[Alarm, ...]:
+    async def _alarms(self, gaps: list[Gap]) -> tuple[CloudWatchAlarm, ...]:
         asked = {"AlarmTypes": ["MetricAlarm"], "PaginationConfig": {"MaxItems": 1000, "PageSize": 100}}
         try:
             found = await self._place.read_all(DescribedAlarms, "cloudwatch", "DescribeAlarms", asked)
@@ -202,35 +202,39 @@ class Lister:
             return ()
         return tuple(each.watched for each in found.anomaly_detectors if each.watched is not None)
 
-    def _known(self, metrics: Iterable[Metric]) -> Iterator[WantedStatistic]:
+    def _known(self, metrics: Iterable[MetricIdentity]) -> Iterator[WantedStatistic]:
         """Yield the definitions that match one of `metrics`, in the order of the metric sets."""
-        sets: dict[tuple[str, frozenset[str], str], list[tuple[int, Set, MetricDefinition]]] = {}
+        sets: dict[tuple[str, frozenset[str], str], list[tuple[int, Set, CloudWatchMetricDefinition]]] = {}
         for rank, of in enumerate(self._readings.sets):
             for reading in of.metrics:
                 key = of.namespace, frozenset(of.dimensions), reading.name
                 sets.setdefault(key, []).append((rank, of, reading))
         found = [
-            WantedStatistic(metric, reading, own_name(metric.of[of.service]), rank)
+            WantedStatistic(metric, reading, parse_resource_name(metric.of[of.service]), rank)
             for metric in {metric.key: metric for metric in metrics}.values()
             for rank, of, reading in sets.get((metric.namespace, frozenset(metric.of), metric.metric_name), ())
         ]
         return iter(sorted(found, key=lambda wanted: wanted.rank))
 
 
-def _watched(watched: Sequence[WatchedStatistic], known: Sequence[WantedStatistic]) -> Iterator[WantedStatistic]:
+def _list_watched_statistics(
+    watched: Sequence[WatchedStatistic], known: Sequence[WantedStatistic]
+) -> Iterator[WantedStatistic]:
     """Yield the metrics that have an alarm or anomaly detector but are in no metric set."""
     read = {wanted.metric.key for wanted in known}
     for each in watched:
         if each.owner and each.metric.key not in read:
             read.add(each.metric.key)
-            reading = MetricDefinition(name=each.metric.metric_name, stat=each.stat, metric=_name(each.metric), unit="")
+            reading = CloudWatchMetricDefinition(
+                name=each.metric.metric_name, stat=each.stat, metric=_name(each.metric), unit=""
+            )
             yield WantedStatistic(each.metric, reading, each.owner, -1)
 
 
-def as_alarm_reads(watched: WatchedStatistic, owner: str) -> WantedStatistic:
+def build_alarm_statistic(watched: WatchedStatistic, owner: str) -> WantedStatistic:
     """Return a metric with the statistic of its alarm. A total becomes a rate, because the periods may differ."""
     is_total = watched.stat in ("Sum", "SampleCount")
-    reading = MetricDefinition.model_construct(  # CloudWatch has accepted the statistic
+    reading = CloudWatchMetricDefinition.model_construct(  # CloudWatch has accepted the statistic
         name=watched.metric.metric_name,
         stat=watched.stat,
         metric=_name(watched.metric),
@@ -240,17 +244,17 @@ def as_alarm_reads(watched: WatchedStatistic, owner: str) -> WantedStatistic:
     return WantedStatistic(watched.metric, reading, owner, -1)
 
 
-def _name(metric: Metric) -> str:
-    words = as_words(metric.metric_name)
+def _name(metric: MetricIdentity) -> str:
+    words = convert_to_snake_case(metric.metric_name)
     return words if words[:1].isalpha() else f"metric_{words}"
 
 
 class _Listed(Pascal):
-    metrics: tuple[Metric, ...] = ()
+    metrics: tuple[MetricIdentity, ...] = ()
     next_token: str = ""
 
 
-class _Single(Metric):
+class _Single(MetricIdentity):
     stat: str = "Average"
 
 

@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 
 from incident_commander.core.aws.sdk import Pascal
-from incident_commander.platforms.aws.resource_types import naming_dimensions
+from incident_commander.platforms.aws.resource_types import list_naming_dimensions
 
-from ..names import own_name
+from ..names import parse_resource_name
 
 _APPLICATION_DIMENSIONS = ("service", "servicename", "service_name", "app", "application")
 """The lowercase dimensions that name a service. They take precedence over those that name a type of resource."""
@@ -18,7 +18,7 @@ class Dimension(Pascal):
     value: str
 
 
-class Metric(Pascal):
+class MetricIdentity(Pascal):
     """A metric, identified by its CloudWatch namespace, name and dimensions."""
 
     namespace: str
@@ -45,12 +45,16 @@ class Metric(Pascal):
 class WatchedStatistic:
     """A metric and statistic with an alarm or anomaly detector."""
 
-    metric: Metric
+    metric: MetricIdentity
     stat: str
 
     @property
     def owner(self) -> str:
         """The AWS name of the metric's resource, or an empty string if no dimension identifies one."""
         lowered = {name.lower(): value for name, value in self.metric.of.items()}
-        naming = (*_APPLICATION_DIMENSIONS, *map(str.lower, naming_dimensions(self.metric.namespace)), "clustername")
-        return next((own_name(lowered[name]) for name in naming if lowered.get(name)), "")
+        naming = (
+            *_APPLICATION_DIMENSIONS,
+            *map(str.lower, list_naming_dimensions(self.metric.namespace)),
+            "clustername",
+        )
+        return next((parse_resource_name(lowered[name]) for name in naming if lowered.get(name)), "")

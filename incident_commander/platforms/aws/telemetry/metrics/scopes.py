@@ -5,34 +5,34 @@ from dataclasses import replace
 
 from incident_commander.core.base import ServiceName
 
-from ..estate import Inventory
-from ..names import own_name
-from .dimensions import MetricIndex, Scope, service_of
+from ..estate import AwsInventory
+from ..names import parse_resource_name
+from .dimensions import MetricIndex, MetricScope, find_metric_service
 from .listing import WantedStatistic
-from .metric_identity import Dimension, Metric
+from .metric_identity import Dimension, MetricIdentity
 
 _SERVICE_DIMENSIONS = ("Service", "service")
 """The dimensions that hold the service name in application metrics, as in Application Signals and Powertools."""
 
 
-def scopes_of(
+def find_metric_scopes(
     known: Mapping[ServiceName, Sequence[WantedStatistic]],
-    watched: Mapping[ServiceName, Sequence[Metric]],
-    inventory: Inventory,
+    watched: Mapping[ServiceName, Sequence[MetricIdentity]],
+    inventory: AwsInventory,
     index: MetricIndex,
-) -> dict[ServiceName, list[Scope]]:
+) -> dict[ServiceName, list[MetricScope]]:
     """Return the resources of some services, the most relevant first. Each resource goes to only one of them.
 
     Args:
         known: The metrics that are read by default, for each of the services.
         watched: The metrics that the firing alarms of a service watch.
     """
-    scopes: dict[ServiceName, list[Scope]] = {service: [] for service in known}
+    scopes: dict[ServiceName, list[MetricScope]] = {service: [] for service in known}
     taken: set[tuple[Dimension | None, str]] = set()
     claims = (
         *_of_alarms(watched, scopes.keys(), inventory),
         *((service, scope) for service, read in known.items() for scope in _of_known_metrics(service, read, index)),
-        *((service, Scope(dimension)) for service, dimension in _own_dimensions(scopes.keys(), inventory, index)),
+        *((service, MetricScope(dimension)) for service, dimension in _own_dimensions(scopes.keys(), inventory, index)),
         *_of_used_resources(scopes.keys(), inventory, index),
     )
     for service, scope in claims:
@@ -42,33 +42,39 @@ def scopes_of(
     return {service: list(dict.fromkeys(own)) for service, own in scopes.items()}
 
 
-def _is_shared(scope: Scope, known: Sequence[WantedStatistic]) -> bool:
+def _is_shared(scope: MetricScope, known: Sequence[WantedStatistic]) -> bool:
     """Return whether a service's own metrics have the dimension too, as ECS services in two clusters may."""
     return any(scope.dimension in statistic.metric.dimensions for statistic in known) and scope.is_own
 
 
 def _of_alarms(
-    watched: Mapping[ServiceName, Sequence[Metric]], services: Collection[ServiceName], inventory: Inventory
-) -> Iterator[tuple[ServiceName, Scope]]:
+    watched: Mapping[ServiceName, Sequence[MetricIdentity]], services: Collection[ServiceName], inventory: AwsInventory
+) -> Iterator[tuple[ServiceName, MetricScope]]:
     """Yield what each alarm watches. It goes to the alarm's service, unless it belongs to another of the services."""
     for alerting, metrics in watched.items():
         for metric in metrics:
-            owner = service_of(metric, inventory)
+            owner = find_metric_service(metric, inventory)
             if owner in services:
-                yield owner, Scope.of(metric)
+                yield owner, MetricScope.of(metric)
             else:
-                yield alerting, replace(Scope.of(metric), is_own=False)
+                yield alerting, replace(MetricScope.of(metric), is_own=False)
 
 
-def _of_known_metrics(service: ServiceName, known: Sequence[WantedStatistic], index: MetricIndex) -> Iterator[Scope]:
+def _of_known_metrics(
+    service: ServiceName, known: Sequence[WantedStatistic], index: MetricIndex
+) -> Iterator[MetricScope]:
     for statistic in known:
-        yield from (Scope(each) for each in statistic.metric.dimensions if own_name(each.value) == statistic.owner)
+        yield from (
+            MetricScope(each)
+            for each in statistic.metric.dimensions
+            if parse_resource_name(each.value) == statistic.owner
+        )
     if known and not index.is_complete:
-        yield from (Scope(Dimension.model_construct(name=name, value=service)) for name in _SERVICE_DIMENSIONS)
+        yield from (MetricScope(Dimension.model_construct(name=name, value=service)) for name in _SERVICE_DIMENSIONS)
 
 
 def _own_dimensions(
-    services: Collection[ServiceName], inventory: Inventory, index: MetricIndex
+    services: Collection[ServiceName], inventory: AwsInventory, index: MetricIndex
 ) -> Iterator[tuple[ServiceName, Dimension]]:
     """Yield the dimensions that have a service's name, or identify a resource that has its tag or belongs to it."""
     names = inventory.names
@@ -84,8 +90,8 @@ def _own_dimensions(
 
 
 def _of_used_resources(
-    services: Collection[ServiceName], inventory: Inventory, index: MetricIndex
-) -> Iterator[tuple[ServiceName, Scope]]:
+    services: Collection[ServiceName], inventory: AwsInventory, index: MetricIndex
+) -> Iterator[tuple[ServiceName, MetricScope]]:
     """Yield the resources that a service's configuration names, unless they are other services."""
     state = inventory.state
     for service in services:
@@ -93,4 +99,4 @@ def _of_used_resources(
         for reference in (reference for resource in own for reference in resource.references):
             used = state.find(reference)
             if used is None or not used.service:
-                yield from ((service, Scope(each, is_own=False)) for each in index.dimensions_for(reference))
+                yield from ((service, MetricScope(each, is_own=False)) for each in index.dimensions_for(reference))

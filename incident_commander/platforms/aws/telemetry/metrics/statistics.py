@@ -1,11 +1,11 @@
 """Chooses how to read a CloudWatch metric that no file defines. ListMetrics gives only its name."""
 
-from incident_commander.core.aws.cloudwatch_names import help_text
+from incident_commander.core.aws.cloudwatch_names import build_cloudwatch_help
 from incident_commander.diagnosis.meaning import Measure
-from incident_commander.diagnosis.meaning.conditions import measure_of_bare_name, statistic_of
+from incident_commander.diagnosis.meaning.conditions import choose_metric_statistic, measure_of_bare_name
 
 from .listing import WantedStatistic
-from .readings import MetricDefinition, Unit
+from .readings import CloudWatchMetricDefinition, Unit
 
 _STATISTICS = {"total": "Sum", "lowest": "Minimum", "highest": "Maximum", "mean": "Average"}
 _PHRASES = {"Sum": "per second", "Minimum": "at its lowest", "Maximum": "at its highest", "Average": "on average"}
@@ -19,18 +19,20 @@ _UNITS: dict[str, Unit] = {
 }
 
 
-def definition_for(name: str) -> MetricDefinition:
+def infer_metric_definition(name: str) -> CloudWatchMetricDefinition:
     """Return the statistic and the unit for a metric. A count of events is converted to a rate."""
     measure = measure_of_bare_name(name)
-    statistic = _STATISTICS[statistic_of(measure)]
+    statistic = _STATISTICS[choose_metric_statistic(measure)]
     is_count = statistic == "Sum"
     unit = "per_second" if is_count else _unit(measure)
-    return MetricDefinition(name=name, stat=statistic, metric="discovered", unit=unit, rate=is_count)
+    return CloudWatchMetricDefinition(name=name, stat=statistic, metric="discovered", unit=unit, rate=is_count)
 
 
-def help_for(statistic: WantedStatistic) -> str:
-    """Return the help text for a metric that is read as `definition_for` says."""
-    return help_text(statistic.metric.metric_name, statistic.metric.namespace, _PHRASES[statistic.reading.stat])
+def describe_statistic(statistic: WantedStatistic) -> str:
+    """Return the help text for a metric that is read as `infer_metric_definition` says."""
+    return build_cloudwatch_help(
+        statistic.metric.metric_name, statistic.metric.namespace, _PHRASES[statistic.reading.stat]
+    )
 
 
 def _unit(measure: Measure) -> Unit:

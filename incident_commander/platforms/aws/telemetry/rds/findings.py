@@ -6,17 +6,17 @@ from datetime import datetime
 from functools import partial
 
 from incident_commander.core.aws.sdk import AwsError, Pascal
-from incident_commander.core.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord, Window, from_epoch
+from incident_commander.core.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord, Window, convert_epoch_to_utc
 
 from ..minutes import WindowReader
-from ..names import Names
-from ..place import Place
+from ..names import AwsServiceNames
+from ..place import AccountRegion
 from .load import load_findings
-from .storage import storage_forecasts
+from .storage import forecast_rds_storage
 
-MOST_INSTANCES = 50
+MAX_INSTANCES = 50
 """The maximum number of instances whose load and storage are read."""
-MOST_EVENTS = 500
+MAX_EVENTS = 500
 _TROUBLE = frozenset({"availability", "failover", "failure", "low storage", "recovery"})
 
 
@@ -33,11 +33,11 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
         every = [each for each in inventory.databases if each.engine not in ("docdb", "neptune")]
         if not every or end <= start:
             return ()
-        window, names = Window(start=from_epoch(start), end=from_epoch(end)), inventory.names
-        instances = sorted(every, key=lambda each: each.id not in names.given)[:MOST_INSTANCES]
+        window, names = Window(start=convert_epoch_to_utc(start), end=convert_epoch_to_utc(end)), inventory.names
+        instances = sorted(every, key=lambda each: each.id not in names.given)[:MAX_INSTANCES]
         gaps: dict[str, Gap] = {}
-        if len(every) > MOST_INSTANCES:
-            reason = f"{place.name}: load and storage are read for only {MOST_INSTANCES} of {len(every)} RDS instances"
+        if len(every) > MAX_INSTANCES:
+            reason = f"{place.name}: load and storage are read for only {MAX_INSTANCES} of {len(every)} RDS instances"
             gaps[reason] = Gap(signal="logs", reason=reason, remedy="list the important instances under [names]")
 
         async def part(read: Callable[[], Awaitable[tuple[LogRecord, ...]]], what: str) -> tuple[LogRecord, ...]:
@@ -51,8 +51,8 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
             return found
 
         parts = await asyncio.gather(
-            part(partial(events, place, names, window), "the RDS events"),
-            part(partial(storage_forecasts, place, names, instances, window.end), "the RDS storage forecasts"),
+            part(partial(read_rds_events, place, names, window), "the RDS events"),
+            part(partial(forecast_rds_storage, place, names, instances, window.end), "the RDS storage forecasts"),
             *(
                 part(partial(load_findings, place, names.of(db.id), db, window), f"the load on {db.id}")
                 for db in instances
@@ -62,9 +62,9 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
         return Incomplete(records, gaps.values()) if gaps else tuple(records)
 
 
-async def events(place: Place, names: Names, window: Window) -> tuple[LogRecord, ...]:
+async def read_rds_events(place: AccountRegion, names: AwsServiceNames, window: Window) -> tuple[LogRecord, ...]:
     """Return the RDS events in a window, such as failovers, restarts and changed parameters. Raises AwsError."""
-    asked = {"StartTime": window.start, "EndTime": window.end, "PaginationConfig": {"MaxItems": MOST_EVENTS}}
+    asked = {"StartTime": window.start, "EndTime": window.end, "PaginationConfig": {"MaxItems": MAX_EVENTS}}
     found, source = await place.read_all(_Events, "rds", "DescribeEvents", asked), await place.source("rds")
     records = tuple(
         LogRecord(
@@ -80,7 +80,7 @@ async def events(place: Place, names: Names, window: Window) -> tuple[LogRecord,
     )
     if not found.next_token:
         return records
-    reason = f"{place.name}: only the first {MOST_EVENTS} RDS events are read"
+    reason = f"{place.name}: only the first {MAX_EVENTS} RDS events are read"
     return Incomplete(records, [Gap(signal="logs", reason=reason, remedy="see the others in the RDS console")])
 
 

@@ -16,12 +16,12 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.telemetry import DATABASE_FINDING, Incomplete, LogRecord, Window
 
 from ..estate import DbInstance
-from ..place import Place
+from ..place import AccountRegion
 
 _RECENT, _BASELINE = timedelta(minutes=5), timedelta(minutes=30)
-_LEAST_SESSIONS, _RISEN = 2.0, 3.0
+_MIN_SESSIONS, _RISEN = 2.0, 3.0
 """The thresholds for elevated load: a minimum number of active sessions, and a minimum multiple of the baseline."""
-_LISTED, _ASKED, _LONGEST_SQL = 3, 10, 200
+_LISTED, _ASKED, _MAX_SQL_LENGTH = 3, 10, 200
 _WAIT, _SQL = "db.wait_event.name", "db.sql_tokenized.statement"
 _BLOCKERS = {"db.blocking_session.id": "blocking sessions", "db.blocking_sql.sql": "blocking SQL"}
 _LOCK = re.compile(r"^(Lock:|enq: T[XM]|LCK_M_)|(^|/)lock/|row_lock_wait|MDL_context")
@@ -35,7 +35,9 @@ It also matches an unterminated string or comment at the end, because AWS trunca
 """
 
 
-async def load_findings(place: Place, service: ServiceName, db: DbInstance, window: Window) -> tuple[LogRecord, ...]:
+async def load_findings(
+    place: AccountRegion, service: ServiceName, db: DbInstance, window: Window
+) -> tuple[LogRecord, ...]:
     """Return an instance's wait events and top SQL statements, plus any significant lock waits. Raises AwsError."""
     source = await place.source("pi" if db.insights else "rds")
 
@@ -55,7 +57,7 @@ async def load_findings(place: Place, service: ServiceName, db: DbInstance, wind
         found.append(finding("sql", f"top SQL of {db.id} by active sessions", statements, total.since))
     locks = _load((each for each in series if _LOCK.search(each.name(_WAIT))), window)
     # Lock waits matter only if they affect at least a quarter of the active sessions.
-    if locks is None or locks.now < max(_LEAST_SESSIONS, total.now / 4):
+    if locks is None or locks.now < max(_MIN_SESSIONS, total.now / 4):
         return tuple(found)
     waiting = f"{db.id} has {locks.text('sessions that wait for locks')}"
     try:
@@ -68,7 +70,7 @@ async def load_findings(place: Place, service: ServiceName, db: DbInstance, wind
 def without_literals(sql: str) -> str:
     """Collapse a statement to one line and remove its literals and comments, which might contain customer data."""
     text = " ".join(_LITERAL.sub("?", sql).split())
-    return text if len(text) <= _LONGEST_SQL else f"{text[:_LONGEST_SQL]}..."
+    return text if len(text) <= _MAX_SQL_LENGTH else f"{text[:_MAX_SQL_LENGTH]}..."
 
 
 class _Key(Pascal):
@@ -109,7 +111,7 @@ class _Load:
         return f"{self.now:.1f} {what}" + ("" if self.before is None else f" ({self.before:.1f} before)")
 
 
-async def _series(place: Place, db: DbInstance, window: Window, dimensions: Iterable[str]) -> Sequence[_Series]:
+async def _series(place: AccountRegion, db: DbInstance, window: Window, dimensions: Iterable[str]) -> Sequence[_Series]:
     groups = ({"Group": each.rpartition(".")[0], "Limit": _ASKED} for each in dimensions)
     asked = {
         "ServiceType": "RDS",
@@ -130,7 +132,7 @@ async def _series(place: Place, db: DbInstance, window: Window, dimensions: Iter
     return found
 
 
-async def _blockers(place: Place, db: DbInstance, window: Window) -> str:
+async def _blockers(place: AccountRegion, db: DbInstance, window: Window) -> str:
     if db.insights_mode != "advanced" or "postgres" not in db.engine:
         return "AWS names blocking sessions only for PostgreSQL in the advanced mode of Database Insights"
     series = await _series(place, db, Window(start=window.end - _RECENT, end=window.end), _BLOCKERS)
@@ -148,7 +150,7 @@ def _load(series: Iterable[_Series], window: Window) -> _Load | None:
     if not recent:
         return None
     before = median(earlier) if earlier else None
-    high = max(_LEAST_SESSIONS, _RISEN * (before or 0.0))
+    high = max(_MIN_SESSIONS, _RISEN * (before or 0.0))
     risen = takewhile(lambda at: sessions[at] >= high, sorted(sessions, reverse=True))
     return _Load(fmean(recent), before, min(risen, default=None) if fmean(recent) >= high else None)
 

@@ -10,13 +10,13 @@ import numpy as np
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.diagnosis.forecast.trend_line import line_to_limit
+from incident_commander.diagnosis.forecast.trend_line import extrapolate_line_to_limit
 
 from ..estate import DbInstance
-from ..names import Names
-from ..place import Place
+from ..names import AwsServiceNames
+from ..place import AccountRegion
 
-_GIB, _DAY_SECONDS, _FEWEST_POINTS = 2.0**30, 86400.0, 10
+_GIB, _DAY_SECONDS, _MIN_POINTS = 2.0**30, 86400.0, 10
 _FREED = 0.05
 """The increase in free space, as a fraction of the volume, that indicates a resize or a cleanup.
 
@@ -34,8 +34,8 @@ class _Trend:
 _TRENDS = (_Trend(timedelta(hours=1), 60, _DAY_SECONDS), _Trend(timedelta(days=7), 3600, 30 * _DAY_SECONDS))
 
 
-async def storage_forecasts(
-    place: Place, names: Names, instances: Sequence[DbInstance], now: datetime
+async def forecast_rds_storage(
+    place: AccountRegion, names: AwsServiceNames, instances: Sequence[DbInstance], now: datetime
 ) -> tuple[LogRecord, ...]:
     """Return a finding for each instance that is forecast to run out of storage.
 
@@ -90,13 +90,13 @@ def _forecast(db: DbInstance, pages: Sequence[_Result], trend: _Trend) -> str:
     samples = sorted(sample for page in pages for sample in zip(page.timestamps, page.values, strict=False))
     times, free = np.array([at.timestamp() for at, _ in samples]), np.array([value / _GIB for _, value in samples])
     first = int(np.flatnonzero(np.diff(free) > _FREED * db.gib).max(initial=-1)) + 1
-    if free.size - first < _FEWEST_POINTS:
+    if free.size - first < _MIN_POINTS:
         return ""
-    forecast = line_to_limit(times[first:], -free[first:], 0.0, trend.horizon_seconds)
+    forecast = extrapolate_line_to_limit(times[first:], -free[first:], 0.0, trend.horizon_seconds)
     if not forecast.going_to or forecast.seconds is None:
         return ""
     scaling = f"can grow it to {db.most_gib} GiB" if db.most_gib > db.gib else "is off or at its maximum"
     return (
         f"{db.id} has {free[-1]:.1f} of {db.gib} GiB free and uses {forecast.slope * 3600:.3g} GiB per hour, so it "
-        f"will be full in about {text.duration(forecast.seconds)}. Storage autoscaling {scaling}"
+        f"will be full in about {text.format_duration(forecast.seconds)}. Storage autoscaling {scaling}"
     )

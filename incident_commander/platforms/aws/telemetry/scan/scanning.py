@@ -15,19 +15,19 @@ from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.ports import SourceUnavailable
-from incident_commander.core.telemetry import Window, from_epoch
-from incident_commander.diagnosis.defects.lasting import lasting
-from incident_commander.platforms.aws.defects.defects import causes_in
-from incident_commander.platforms.aws.defects.view import Account
+from incident_commander.core.telemetry import Window, convert_epoch_to_utc
+from incident_commander.diagnosis.defects.lasting import select_lasting_defects
+from incident_commander.platforms.aws.defects.defects import find_account_causes
+from incident_commander.platforms.aws.defects.view import InspectedAccount
 
 from ..inventory import InventoryCache
 from ..metrics.columns import SETTLED_SECONDS
-from ..place import Place
+from ..place import AccountRegion
 from ..rds.storage import MetricResults
 from ..state.measures import count_measures
 from ..state.reader import AwsState
-from ..state.survey import Survey
-from .limits import Limited, limited_in
+from ..state.survey import AccountSurvey
+from .limits import Limited, list_account_limits
 
 _USD_PER_METRIC = Decimal("0.00001")  # in most regions, for any number of values
 _HOURLY_SECONDS, _CREDITS_SECONDS, _FINEST_SECONDS = 3600, 900, 300  # credits can run out within a few hours
@@ -42,7 +42,7 @@ _Points = list[tuple[float, float]]
 class AwsScan:
     """Scans one account and region. Implements `CapacityPort`."""
 
-    def __init__(self, place: Place, inventory: InventoryCache, state: AwsState) -> None:
+    def __init__(self, place: AccountRegion, inventory: InventoryCache, state: AwsState) -> None:
         self._place, self._inventory, self._state = place, inventory, state
         self.scan_name = f"CloudWatch in {place.name}"  # `place.name` changes when the account becomes known
         self._defects: tuple[Defect, ...] = ()
@@ -70,10 +70,10 @@ class AwsScan:
                 gaps.append(self._place.gap("metrics", error, "the limits"))
         recent = Window(start=window.end - timedelta(hours=1), end=window.end)
         state, calls, missing = await self._state.scanned(services, recent, max(0, most_queries - len(requests) - 1))
-        causes = await asyncio.to_thread(causes_in, Account(state))
+        causes = await asyncio.to_thread(find_account_causes, InspectedAccount(state))
         # The other services keep the defects from their own page, because their metrics were not read.
         others = {name for page in all_services for name in page}.difference(services)
-        defects = lasting((each for each in causes if each.service in services), state.at)
+        defects = select_lasting_defects((each for each in causes if each.service in services), state.at)
         self._defects = defects = (*defects, *(each for each in self._defects if each.service in others))
         following = str(step + 1) if step + 1 < max(len(all_requests), len(all_services)) else ""
         return Capacities(tuple(found), defects, following, len(requests) + calls, (*dict.fromkeys(gaps + missing),))
@@ -87,12 +87,16 @@ class AwsScan:
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("metrics", error, "the limits")) from error
 
-    async def _plan(self, most_queries: int) -> tuple[Survey, list[list[list[Limited]]], list[list[ServiceName]]]:
+    async def _plan(
+        self, most_queries: int
+    ) -> tuple[AccountSurvey, list[list[list[Limited]]], list[list[ServiceName]]]:
         """Return the pages of requests, which may take half of the budget, and the pages of services."""
         inventory = await self._inventory.inventory()
         if (survey := inventory.survey) is None:
             raise SourceUnavailable(*inventory.gaps)
-        limits = await asyncio.to_thread(sorted, limited_in(inventory.state, survey), key=lambda each: each[0].locator)
+        limits = await asyncio.to_thread(
+            sorted, list_account_limits(inventory.state, survey), key=lambda each: each[0].locator
+        )
         requests = _pages(_requests(limits), most_queries // 2)
         services = sorted({each.service for each in inventory.state.resources if each.service})
         return survey, requests, _pages(services, (most_queries - len(requests[0]) - 1) // _CALLS_PER_SERVICE)
@@ -118,7 +122,7 @@ class AwsScan:
         return found
 
 
-async def _points(place: Place, some: list[Limited], window: Window, period: int) -> dict[str, _Points]:
+async def _points(place: AccountRegion, some: list[Limited], window: Window, period: int) -> dict[str, _Points]:
     """Return the worst value of each period, dated at the period's end, for the queries `q0`, `q1`... and `quota`."""
     queries: list[JsonObject] = []
     for number, (each, metric) in enumerate(some):
@@ -127,7 +131,11 @@ async def _points(place: Place, some: list[Limited], window: Window, period: int
         queries += [{"Id": "quota", "Expression": "SERVICE_QUOTA(q0)"}] if each.kind == "quota" else []
     end = (window.end.timestamp() - SETTLED_SECONDS) // _FINEST_SECONDS * _FINEST_SECONDS
     start = end - max(1, window.seconds // period) * period
-    asked = {"MetricDataQueries": queries, "StartTime": from_epoch(start), "EndTime": from_epoch(end)}
+    asked = {
+        "MetricDataQueries": queries,
+        "StartTime": convert_epoch_to_utc(start),
+        "EndTime": convert_epoch_to_utc(end),
+    }
     try:
         results = (await place.read_all(MetricResults, "cloudwatch", "GetMetricData", asked)).metric_data_results
     except Rejected as error:

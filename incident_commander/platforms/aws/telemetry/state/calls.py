@@ -10,13 +10,13 @@ from pydantic import JsonValue, RootModel
 
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import AwsError, Denied, NotFound
-from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.telemetry import Gap, Signal
 from incident_commander.platforms.aws.resource_types.document import Document, UnexpectedAnswer
 from incident_commander.platforms.aws.resource_types.resource_type import Read
 
-from ..place import PAGES_SECONDS, Place
-from .documents import Entry, Part, as_json, evaluated, with_edits
+from ..place import PAGES_SECONDS, AccountRegion
+from .documents import ResourceAnswer, ResourceEntry, add_entry_edits, convert_to_json_value, evaluate_on_document
 
 MAX_LISTED = 3000
 """The maximum number of resources of each type that are listed."""
@@ -32,7 +32,7 @@ MAX_UNEXPECTED_GAPS = 5
 _NEVER = datetime.min.replace(tzinfo=UTC)
 
 
-class Calls:
+class CallRound:
     """One round of calls. The same call is made only once.
 
     Args:
@@ -48,7 +48,7 @@ class Calls:
         truncated: The nouns of the types of which not all resources were listed.
     """
 
-    def __init__(self, place: Place, where: Where, budget: int) -> None:
+    def __init__(self, place: AccountRegion, where: Where, budget: int) -> None:
         self._place = place
         self._where = where
         self._made: dict[tuple[str, str], asyncio.Task[JsonObject]] = {}
@@ -73,7 +73,7 @@ class Calls:
             earlier_results = Document(dict(results), self._where)
             try:
                 results[read.into or "items"] = await self._listing_step(read, earlier_results, noun)
-                is_complete = is_complete and not evaluated(read.leaves_out, earlier_results)
+                is_complete = is_complete and not evaluate_on_document(read.leaves_out, earlier_results)
             except AwsError as error:
                 if isinstance(error, UnexpectedAnswer):
                     self.unexpected_answers[str(error)] = error
@@ -86,7 +86,7 @@ class Calls:
             self.complete.append(listing)
         return items
 
-    async def described(self, entry: Entry, *, is_regular: bool) -> Entry:
+    async def described(self, entry: ResourceEntry, *, is_regular: bool) -> ResourceEntry:
         """Return an entry with the answers to its reads. A read that fails or exceeds the budget leaves its old answer.
 
         Args:
@@ -104,11 +104,11 @@ class Calls:
                 is_complete = is_complete and not _proves_existence(read)
             new = answered or new
         new = replace(new, is_current=is_complete and not is_regular, is_missing=False)
-        return with_edits(entry, new)
+        return add_entry_edits(entry, new)
 
-    def due_since(self, entry: Entry) -> datetime | None:
+    def due_since(self, entry: ResourceEntry) -> datetime | None:
         """Return when the oldest detail that the inventory should read again was read, or None if none is due."""
-        now = utc_now()
+        now = get_utc_now()
         times = []
         for read in entry.reads:
             if not read.in_inventory or read.call in self.failed:
@@ -120,7 +120,7 @@ class Calls:
                 times.append(old.at)
         return min(times, default=None)
 
-    def note_errors(self, entries: Iterable[Entry]) -> None:
+    def note_errors(self, entries: Iterable[ResourceEntry]) -> None:
         """Add what was unexpected in the documents of some resources to the gaps."""
         for entry in entries:
             for error in tuple(entry.errors):
@@ -148,7 +148,7 @@ class Calls:
         other_calls = ", ".join(sorted(error.call for error in errors[:-1]))
         return gap.updated({"reason": f"{gap.reason} (these calls failed too: {other_calls})"}) if other_calls else gap
 
-    def _note(self, entry: Entry, error: UnexpectedAnswer) -> None:
+    def _note(self, entry: ResourceEntry, error: UnexpectedAnswer) -> None:
         label = f"the {entry.kind.noun} {entry.name}" if entry.name else f"one {entry.kind.noun}"
         self.unexpected.setdefault(str(error), {})[label] = None
         self.unexpected_answers[str(error)] = error
@@ -160,9 +160,9 @@ class Calls:
             self.truncated.append(noun)
         return result_of(read, requests, answers, self._where)
 
-    async def _after_read(self, entry: Entry, read: Read, *, is_regular: bool) -> Entry | None:
+    async def _after_read(self, entry: ResourceEntry, read: Read, *, is_regular: bool) -> ResourceEntry | None:
         """Return an entry with the answer to one read, or None if the read fails or is skipped. Raises _Missing."""
-        now = utc_now()
+        now = get_utc_now()
         try:
             requests = requests_of(read, entry.document)
             if _is_up_to_date(entry.parts.get(read.into), read, requests, now, is_regular=is_regular):
@@ -170,7 +170,7 @@ class Calls:
             answers = await self._answers_within_budget(read, requests)
             if answers is None:
                 return None
-            part = Part(list(requests), result_of(read, requests, answers, self._where), now)
+            part = ResourceAnswer(list(requests), result_of(read, requests, answers, self._where), now)
             return _with_part(entry, read, part) if requests or read.into else entry
         except UnexpectedAnswer as error:
             self._note(entry, error)
@@ -219,12 +219,12 @@ class Calls:
 
 def requests_of(read: Read, document: Document) -> list[JsonObject]:
     """Return the parameters of the calls that a read makes for a document. Raises UnexpectedAnswer."""
-    asked = as_json(evaluated(read.ask, document))
+    asked = convert_to_json_value(evaluate_on_document(read.ask, document))
     requests = [request for request in (asked if isinstance(asked, list) else [asked]) if isinstance(request, dict)]
     return [request for request in requests if all(value not in (None, [], "") for value in request.values())]
 
 
-async def answer_to(read: Read, request: JsonObject, place: Place) -> JsonObject:
+async def answer_to(read: Read, request: JsonObject, place: AccountRegion) -> JsonObject:
     """Make one call of a read, and return the answer. Raises AwsError."""
     service, _, operation = read.call.partition(":")
     target = place.home() if read.is_global else place
@@ -235,7 +235,7 @@ async def answer_to(read: Read, request: JsonObject, place: Place) -> JsonObject
         response = await target.read_all(_AnyResponse, service, operation, parameters, seconds)
     else:
         response = await target.read(_AnyResponse, service, operation, request)
-    return {name: as_json(value) for name, value in response.root.items()}
+    return {name: convert_to_json_value(value) for name, value in response.root.items()}
 
 
 def result_of(
@@ -266,7 +266,7 @@ def _kept(read: Read, request: JsonObject, answer: JsonObject | None, where: Whe
         if document.value(path) is None:
             raise document.unexpected(path, "is missing")
     if callable(read.keep):
-        return as_json(evaluated(read.keep, document))
+        return convert_to_json_value(evaluate_on_document(read.keep, document))
     return document.value(read.keep) if read.keep else document.data
 
 
@@ -274,7 +274,7 @@ def _key(read: Read, request: JsonObject) -> tuple[str, str]:
     return read.call, json.dumps(request, sort_keys=True)
 
 
-def _requests_or_none(read: Read, entry: Entry) -> list[JsonObject] | None:
+def _requests_or_none(read: Read, entry: ResourceEntry) -> list[JsonObject] | None:
     """Return the requests of a read, or None if the document is unexpected. Making the read then reports that."""
     try:
         return requests_of(read, entry.document)
@@ -282,7 +282,9 @@ def _requests_or_none(read: Read, entry: Entry) -> list[JsonObject] | None:
         return None
 
 
-def _is_up_to_date(part: Part | None, read: Read, asked: list[JsonObject], now: datetime, *, is_regular: bool) -> bool:
+def _is_up_to_date(
+    part: ResourceAnswer | None, read: Read, asked: list[JsonObject], now: datetime, *, is_regular: bool
+) -> bool:
     """Return whether the stored answer to a read can be used instead of asking again."""
     if part is None or part.asked != asked:
         return False
@@ -298,7 +300,7 @@ def _means_not_set(error: AwsError, read: Read) -> bool:
     return error.code in read.unset_codes or (isinstance(error, NotFound) and not _proves_existence(read))
 
 
-def _with_part(entry: Entry, read: Read, part: Part) -> Entry:
+def _with_part(entry: ResourceEntry, read: Read, part: ResourceAnswer) -> ResourceEntry:
     """Return an entry with the answer to a read, either as one of its parts or as the resource itself.
 
     Raises:
@@ -312,7 +314,7 @@ def _with_part(entry: Entry, read: Read, part: Part) -> Entry:
         raise _Missing
     parts = {**entry.parts, read.into: replace(part, value=None)}  # this records only when it was read
     described = replace(entry, item=item.data, at=part.at, call=read.call, parts=parts)
-    evaluated(entry.kind.id, described.document)
+    evaluate_on_document(entry.kind.id, described.document)
     return described
 
 

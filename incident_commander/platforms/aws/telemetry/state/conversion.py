@@ -4,25 +4,27 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
-from incident_commander.core.aws.account import Edit, Grant, Link, Problem, Report, Resource
-from incident_commander.core.aws.account_fields import settings_in
+from incident_commander.core.aws.account import Edit, Grant, Link, Resource, ResourceProblem, ResourceReport
+from incident_commander.core.aws.account_fields import extract_aws_settings
 from incident_commander.core.base import ServiceName
 from incident_commander.core.privacy.redaction import redact_secrets
-from incident_commander.core.texts.wording import one_line
+from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 from incident_commander.platforms.aws.resource_types.document import Document
 from incident_commander.platforms.aws.resource_types.recent_metrics import RecentMetrics
 
-from ..names import Names, own_name
-from .documents import Entry, as_json, differences
-from .references import references_of
-from .survey import Survey, aliases_of
+from ..names import AwsServiceNames, parse_resource_name
+from .documents import ResourceEntry, convert_to_json_value, diff_documents
+from .references import find_resource_references
+from .survey import AccountSurvey, list_resource_aliases
 
 MAX_REPORT_LENGTH = 700
 """The number of characters that are kept of a text from AWS. Its longest reasons for a stopped task fit."""
 
 
-def resources_in(survey: Survey, links: Mapping[str, tuple[Link, ...]], names: Names) -> tuple[Resource, ...]:
+def convert_survey_resources(
+    survey: AccountSurvey, links: Mapping[str, tuple[Link, ...]], names: AwsServiceNames
+) -> tuple[Resource, ...]:
     """Return the resources whose links are given as typed objects. A part belongs to the service of its owner."""
     resources = {id: _resource(id, survey.entries[id], own_links, names) for id, own_links in links.items()}
     services = _services_of_parts(resources)
@@ -32,7 +34,7 @@ def resources_in(survey: Survey, links: Mapping[str, tuple[Link, ...]], names: N
     )
 
 
-def with_problems(resources: Sequence[Resource], survey: Survey, end: datetime) -> list[Resource]:
+def add_resource_problems(resources: Sequence[Resource], survey: AccountSurvey, end: datetime) -> list[Resource]:
     """Return resources with all their problems, including those that their metrics up to `end` or their users show."""
     current = {resource.id: resource for resource in resources if resource.is_current and not resource.is_missing}
     problems = {
@@ -48,20 +50,20 @@ def with_problems(resources: Sequence[Resource], survey: Survey, end: datetime) 
     ]
 
 
-def _own_problems(entry: Entry, metrics: RecentMetrics) -> tuple[Problem, ...]:
+def _own_problems(entry: ResourceEntry, metrics: RecentMetrics) -> tuple[ResourceProblem, ...]:
     if entry.is_missing or entry.is_foreign:
         return ()
     problems = entry.all(lambda document: entry.kind.problems(replace(document, metrics=metrics)))
     return tuple(map(_without_secrets, problems))
 
 
-def _problems_of_used(user: Entry, used: Resource) -> Iterator[Problem]:
+def _problems_of_used(user: ResourceEntry, used: Resource) -> Iterator[ResourceProblem]:
     return map(_without_secrets, user.all(lambda document: user.kind.problems_of_used(document, used)))
 
 
-def _resource(id: str, entry: Entry, links: tuple[Link, ...], names: Names) -> Resource:
+def _resource(id: str, entry: ResourceEntry, links: tuple[Link, ...], names: AwsServiceNames) -> Resource:
     kind = entry.kind
-    aliases = aliases_of(id, entry)
+    aliases = list_resource_aliases(id, entry)
     resource = Resource(
         kind=kind.key,
         noun=kind.noun,
@@ -69,15 +71,17 @@ def _resource(id: str, entry: Entry, links: tuple[Link, ...], names: Names) -> R
         name=entry.name or id,
         aliases=aliases,
         service=_service(id, entry, names),
-        settings=settings_in(entry.settings),
-        status=settings_in(entry.json(kind.status)),
+        settings=extract_aws_settings(entry.settings),
+        status=extract_aws_settings(entry.json(kind.status)),
         links=links,
-        references=references_of(entry, links, own_identifiers={id, *aliases}),
-        reports=tuple(Report(text=_shown(each.text), at=each.at) for each in entry.all(kind.reports) if each.text),
+        references=find_resource_references(entry, links, own_identifiers={id, *aliases}),
+        reports=tuple(
+            ResourceReport(text=_shown(each.text), at=each.at) for each in entry.all(kind.reports) if each.text
+        ),
         problems=_own_problems(entry, RecentMetrics()),
         rules=tuple(entry.all(kind.rules)),
         grants=tuple(entry.all(lambda document: _grants(entry, document))),
-        earlier=(*_revised(entry), *entry.edits),
+        earlier=(*_diff_earlier_revision(entry), *entry.edits),
         is_current=entry.is_current,
         is_missing=entry.is_missing,
     )
@@ -85,12 +89,12 @@ def _resource(id: str, entry: Entry, links: tuple[Link, ...], names: Names) -> R
     return resource.model_copy(update={"is_current": False}) if entry.errors else resource
 
 
-def _service(id: str, entry: Entry, names: Names) -> ServiceName | None:
+def _service(id: str, entry: ResourceEntry, names: AwsServiceNames) -> ServiceName | None:
     if own := entry.text(entry.kind.service):
         return names.of(id if entry.is_foreign else own)
     if not entry.kind.joins_service or entry.is_foreign:
         return None
-    name = own_name(id)
+    name = parse_resource_name(id)
     return names.of(name) if name in names.given or name in names.tagged else None
 
 
@@ -112,24 +116,24 @@ def _services_of_parts(resources: Mapping[str, Resource]) -> dict[str, ServiceNa
 
 
 def _shown(text: str) -> str:
-    return one_line(redact_secrets(text), MAX_REPORT_LENGTH)
+    return format_as_one_line(redact_secrets(text), MAX_REPORT_LENGTH)
 
 
-def _without_secrets(problem: Problem) -> Problem:
+def _without_secrets(problem: ResourceProblem) -> ResourceProblem:
     return problem.updated({"what": _shown(problem.what), "reason": _shown(problem.reason)})
 
 
-def _revised(entry: Entry) -> list[Edit]:
+def _diff_earlier_revision(entry: ResourceEntry) -> list[Edit]:
     """Return the differences from the newest earlier revision that differs at all."""
     for revision in entry.all(entry.kind.revisions):
         if not revision.settings:
             continue
-        if edits := differences(as_json(revision.settings), entry.json(entry.kind.revised_settings)):
+        if edits := diff_documents(convert_to_json_value(revision.settings), entry.json(entry.kind.revised_settings)):
             return [edit.updated({"at": revision.until}) for edit in edits]
     return []
 
 
-def _grants(entry: Entry, document: Document) -> Iterator[Grant]:
+def _grants(entry: ResourceEntry, document: Document) -> Iterator[Grant]:
     """Yield the statements of a resource's policies. One with `NotAction` or `NotResource` counts as conditional."""
     for name, policy in entry.kind.policies(document):
         for statement in policy.children("Statement"):

@@ -10,7 +10,7 @@ from pydantic import JsonValue
 from pydantic_core import to_jsonable_python
 
 from incident_commander.core.aws.account import Edit
-from incident_commander.core.aws.account_fields import settings_in
+from incident_commander.core.aws.account_fields import extract_aws_settings
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.base import JsonObject
 from incident_commander.platforms.aws.resource_types.document import Document, Json, UnexpectedAnswer
@@ -23,7 +23,7 @@ T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class ResourceAnswer:
     """The answer to one read of a resource, with the parameters that were asked and the time."""
 
     asked: JsonValue
@@ -32,7 +32,7 @@ class Part:
 
 
 @dataclass(frozen=True)
-class Entry:
+class ResourceEntry:
     """What AWS said about one resource. It may contain secrets, so it never leaves this package.
 
     Call the methods of its type through `text`, `json` or `all`, which note an unexpected answer in `errors`.
@@ -50,7 +50,7 @@ class Entry:
     item: JsonObject
     at: datetime
     call: str = ""
-    parts: Mapping[str, Part] = field(default_factory=dict)
+    parts: Mapping[str, ResourceAnswer] = field(default_factory=dict)
     edits: tuple[Edit, ...] = ()
     is_listed: bool = False
     is_foreign: bool = False
@@ -95,7 +95,7 @@ class Entry:
 
     def json(self, method: Callable[[Document], Json]) -> JsonValue:
         """Return the value that a method of its type returns, or None after an error."""
-        return as_json(self._guarded(method, None))
+        return convert_to_json_value(self._guarded(method, None))
 
     def all(self, method: Callable[[Document], Iterable[T]]) -> list[T]:
         """Return the items that a method of its type yields, or none after an error."""
@@ -103,14 +103,14 @@ class Entry:
 
     def _guarded(self, method: Callable[[Document], T], fallback: T) -> T:
         try:
-            return evaluated(method, self.document)
+            return evaluate_on_document(method, self.document)
         except UnexpectedAnswer as error:
             if str(error) not in map(str, self.errors):
                 self.errors.append(error.with_traceback(None))
             return fallback
 
 
-def evaluated(function: Callable[[Document], T], document: Document) -> T:
+def evaluate_on_document(function: Callable[[Document], T], document: Document) -> T:
     """Apply a function of a type of resource to a document.
 
     Raises:
@@ -123,13 +123,13 @@ def evaluated(function: Callable[[Document], T], document: Document) -> T:
         raise document.unexpected("", f"has a value that cannot be used ({type(error).__name__})") from None
 
 
-def as_json(value: object) -> JsonValue:
+def convert_to_json_value(value: object) -> JsonValue:
     """Return a value with only JSON's types. Times become ISO 8601 texts."""
     converted: JsonValue = to_jsonable_python(value, bytes_mode="base64")
     return converted
 
 
-def with_edits(old: Entry, new: Entry) -> Entry:
+def add_entry_edits(old: ResourceEntry, new: ResourceEntry) -> ResourceEntry:
     """Return the newer reading of a resource, with the settings that differ from the older one added to its edits."""
     if (old.item == new.item and old.parts == new.parts) or new.settings is None:
         return new
@@ -141,15 +141,15 @@ def with_edits(old: Entry, new: Entry) -> Entry:
         return new
     changed = [part.at for name, part in old.parts.items() if part.value != new.parts.get(name, part).value]
     since = min(changed, default=old.at)
-    edits = differences(before.settings, new.settings)
+    edits = diff_documents(before.settings, new.settings)
     kept = (edit for edit in old.edits if edit.at and new.at - edit.at < _REMEMBERED)
     times = {"at": since, "is_exact": False, "seen_at": max((new.at, *(part.at for part in new.parts.values())))}
     return replace(new, edits=(*kept, *(edit.updated(times) for edit in edits)))
 
 
-def differences(before: JsonValue, after: JsonValue) -> list[Edit]:
+def diff_documents(before: JsonValue, after: JsonValue) -> list[Edit]:
     """Return the settings that differ between two documents. Secret values are compared, but not shown."""
-    old, new = settings_in(before, with_secrets=True), settings_in(after, with_secrets=True)
+    old, new = extract_aws_settings(before, with_secrets=True), extract_aws_settings(after, with_secrets=True)
     names = [name for name in old | new if old.get(name, "") != new.get(name, "")]
-    old, new = (settings_in(before), settings_in(after)) if names else (old, new)
+    old, new = (extract_aws_settings(before), extract_aws_settings(after)) if names else (old, new)
     return [Edit(setting=name, before=old.get(name, ""), after=new.get(name, "")) for name in names]

@@ -6,14 +6,14 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from incident_commander.core.aws.sdk import AwsError
-from incident_commander.core.base import utc_now
+from incident_commander.core.base import get_utc_now
 from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 from incident_commander.platforms.aws.resource_types.document import Document, Json
 from incident_commander.platforms.aws.resource_types.resource_type import Read, ResourceType
 
-from .calls import Calls
-from .documents import Entry, with_edits
-from .survey import Survey
+from .calls import CallRound
+from .documents import ResourceEntry, add_entry_edits
+from .survey import AccountSurvey
 
 MAX_ALARMS = 1000
 """The number of alarms whose resources are added. The same number is read for their metrics."""
@@ -36,7 +36,9 @@ _ALARMS = Read(
 )
 
 
-async def surveyed(earlier: Survey, calls: Calls, tagged_arns: asyncio.Future[list[str]]) -> Survey:
+async def survey_resources(
+    earlier: AccountSurvey, calls: CallRound, tagged_arns: asyncio.Future[list[str]]
+) -> AccountSurvey:
     """Return a new survey, with the settings that changed since the earlier one. Failures are noted in `calls`.
 
     If a type of resource cannot be listed, its earlier resources are kept.
@@ -44,10 +46,14 @@ async def surveyed(earlier: Survey, calls: Calls, tagged_arns: asyncio.Future[li
     Args:
         tagged_arns: The resources whose tags name a service.
     """
-    listings = asyncio.gather(*(_listed(kind, earlier, calls) for kind in RESOURCE_TYPES.values() if kind.listing))
+    listings = asyncio.gather(
+        *(_list_entries(kind, earlier, calls) for kind in RESOURCE_TYPES.values() if kind.listing)
+    )
     by_type, dimensions = await asyncio.gather(listings, _alarm_dimensions(calls))
     entries = [entry for of_type in by_type for entry in of_type]
-    survey = await asyncio.to_thread(lambda: Survey(earlier.where, (_continued(new, earlier) for new in entries)))
+    survey = await asyncio.to_thread(
+        lambda: AccountSurvey(earlier.where, (_carry_over_details(new, earlier) for new in entries))
+    )
     calls.note_errors(entry for entry in entries if not entry.id)
     listed = list(survey.entries)
     await _describe(survey, listed, calls, _SHARE_OF_LISTED)
@@ -60,17 +66,17 @@ async def surveyed(earlier: Survey, calls: Calls, tagged_arns: asyncio.Future[li
     return survey
 
 
-async def _listed(kind: ResourceType, earlier: Survey, calls: Calls) -> list[Entry]:
+async def _list_entries(kind: ResourceType, earlier: AccountSurvey, calls: CallRound) -> list[ResourceEntry]:
     try:
         items = await calls.listed(kind.listing, kind.noun)
     except AwsError as error:
         calls.failed.setdefault(error.call, error)
         return earlier.of(kind.key)
-    now = utc_now()
-    return [Entry(kind, earlier.where, item, now, kind.listing[-1].call, is_listed=True) for item in items]
+    now = get_utc_now()
+    return [ResourceEntry(kind, earlier.where, item, now, kind.listing[-1].call, is_listed=True) for item in items]
 
 
-async def _alarm_dimensions(calls: Calls) -> list[tuple[str, str, str]]:
+async def _alarm_dimensions(calls: CallRound) -> list[tuple[str, str, str]]:
     """Return the namespace, the name and the value of each dimension that an alarm watches."""
     try:
         dimensions = await calls.listed([_ALARMS], "alarm")
@@ -80,15 +86,17 @@ async def _alarm_dimensions(calls: Calls) -> list[tuple[str, str, str]]:
     return [(str(each["Namespace"]), str(each["Name"]), str(each["Value"])) for each in dimensions]
 
 
-def _continued(new: Entry, earlier: Survey) -> Entry:
+def _carry_over_details(new: ResourceEntry, earlier: AccountSurvey) -> ResourceEntry:
     """Return a newly listed resource with the details and the edits that are known from the earlier survey."""
     old = earlier.entries.get(new.id)
     if old is None or not old.is_listed:
         return new
-    return with_edits(old, replace(new, parts=old.parts, edits=old.edits))
+    return add_entry_edits(old, replace(new, parts=old.parts, edits=old.edits))
 
 
-def _add_unlisted(survey: Survey, dimensions: Sequence[tuple[str, str, str]], tagged_arns: Iterable[str]) -> set[str]:
+def _add_unlisted(
+    survey: AccountSurvey, dimensions: Sequence[tuple[str, str, str]], tagged_arns: Iterable[str]
+) -> set[str]:
     """Add the resources that the listed ones, the alarms or the tags refer to, such as roles and instances.
 
     Returns:
@@ -102,7 +110,7 @@ def _add_unlisted(survey: Survey, dimensions: Sequence[tuple[str, str, str]], ta
     return parts
 
 
-def _within_limits(ids: Iterable[str], parts: Container[str], survey: Survey) -> Iterator[str]:
+def _within_limits(ids: Iterable[str], parts: Container[str], survey: AccountSurvey) -> Iterator[str]:
     """Yield the resources that fit within their types' `max_in_inventory`, starting with those that have alarms."""
     counts = Counter[str]()
     for id in sorted(ids, key=lambda id: id not in survey.watched):
@@ -112,7 +120,7 @@ def _within_limits(ids: Iterable[str], parts: Container[str], survey: Survey) ->
             yield id
 
 
-async def _describe(survey: Survey, ids: list[str], calls: Calls, share: float) -> None:
+async def _describe(survey: AccountSurvey, ids: list[str], calls: CallRound, share: float) -> None:
     """Read details until a share of the remaining budget is spent, starting with those that were read longest ago."""
     due = {id: at for id in ids if (at := calls.due_since(survey.entries[id]))}
     ordered, reserve = sorted(due, key=due.__getitem__), calls.left * (1 - share)

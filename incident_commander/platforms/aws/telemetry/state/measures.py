@@ -6,15 +6,15 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import pairwise
 
-from incident_commander.core.aws.account import Edit, Measure, Resource
-from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, period_of
+from incident_commander.core.aws.account import Edit, Resource, ResourceMetric
+from incident_commander.core.aws.metric_periods import MINUTE_SECONDS, infer_metric_period
 from incident_commander.core.base import JsonObject
-from incident_commander.core.telemetry import from_epoch
+from incident_commander.core.telemetry import convert_epoch_to_utc
 from incident_commander.platforms.aws.resource_types.resource_type import Measures
 
-from ..place import Place
+from ..place import AccountRegion
 from ..rds.storage import MetricResults
-from .survey import Survey
+from .survey import AccountSurvey
 
 _A_REQUEST = 500
 _MAX_EDITS = 10
@@ -30,8 +30,13 @@ class _Query:
     is_global: bool
 
 
-async def with_measures(
-    resources: Sequence[Resource], survey: Survey, place: Place, start: datetime, end: datetime, requests: int = 1
+async def add_resource_measures(
+    resources: Sequence[Resource],
+    survey: AccountSurvey,
+    place: AccountRegion,
+    start: datetime,
+    end: datetime,
+    requests: int = 1,
 ) -> list[Resource]:
     """Return the resources with their metrics, and with the earlier settings that those record.
 
@@ -48,10 +53,10 @@ async def with_measures(
             query = batch[int(result.id.removeprefix("q"))]
             for at, value in zip(result.timestamps, result.values, strict=False):
                 points[query.resource, query.name, query.setting][at.timestamp()] += value
-    measures: defaultdict[str, list[Measure]] = defaultdict(list)
+    measures: defaultdict[str, list[ResourceMetric]] = defaultdict(list)
     earlier: defaultdict[str, list[Edit]] = defaultdict(list)
     for (id, name, setting), values in points.items():
-        measures[id].append(Measure(name=name, points=tuple(sorted(values.items()))))
+        measures[id].append(ResourceMetric(name=name, points=tuple(sorted(values.items()))))
         earlier[id] += _edits(setting, values) if setting else ()
     return [
         each.model_copy(update={"measures": tuple(measures[each.id]), "earlier": (*earlier[each.id], *each.earlier)})
@@ -59,20 +64,20 @@ async def with_measures(
     ]
 
 
-def count_measures(resources: Sequence[Resource], survey: Survey) -> int:
-    """Return the number of metrics that `with_measures` reads in one request."""
+def count_measures(resources: Sequence[Resource], survey: AccountSurvey) -> int:
+    """Return the number of metrics that `add_resource_measures` reads in one request."""
     return min(_A_REQUEST, sum(1 for each in resources for _ in _queries(each.id, survey)))
 
 
-def count_unread_measures(resources: Sequence[Resource], survey: Survey, requests: int) -> int:
-    """Return the number of metrics that `with_measures` leaves out, because they do not fit into its requests."""
+def count_unread_measures(resources: Sequence[Resource], survey: AccountSurvey, requests: int) -> int:
+    """Return the number of metrics that `add_resource_measures` leaves out, because they do not fit into its requests."""
     wanted = sum(1 for resource in resources for _ in _queries(resource.id, survey))
     return max(0, wanted - _A_REQUEST * requests)
 
 
-def _batches(queries: Sequence[_Query], place: Place) -> Iterator[tuple[Place, list[_Query]]]:
+def _batches(queries: Sequence[_Query], place: AccountRegion) -> Iterator[tuple[AccountRegion, list[_Query]]]:
     """Yield the queries of each request, with the region to send it to."""
-    by_place: defaultdict[Place, list[_Query]] = defaultdict(list)
+    by_place: defaultdict[AccountRegion, list[_Query]] = defaultdict(list)
     for query in queries:
         by_place[place.home() if query.is_global else place].append(query)
     for target, own in by_place.items():
@@ -80,7 +85,7 @@ def _batches(queries: Sequence[_Query], place: Place) -> Iterator[tuple[Place, l
             yield target, own[first : first + _A_REQUEST]
 
 
-def _queries(id: str, survey: Survey) -> Iterator[_Query]:
+def _queries(id: str, survey: AccountSurvey) -> Iterator[_Query]:
     entry = survey.entries[id]
     for measures in () if entry.is_foreign else entry.all(entry.kind.measures):
         if all(measures.dimensions.values()):
@@ -100,15 +105,15 @@ def _queries_of(id: str, measures: Measures) -> Iterator[_Query]:
 def _edits(setting: str, values: Mapping[float, float]) -> list[Edit]:
     """Return the latest edits that a metric of a setting shows, oldest first."""
     steps = [(old, new) for old, new in pairwise(sorted(values.items())) if old[1] != new[1]]
-    period = period_of(sorted(values))
+    period = infer_metric_period(sorted(values))
     return [
         Edit(
             setting=setting,
             before=f"{before:.0f}",
             after=f"{after:.0f}",
-            at=from_epoch(last),
+            at=convert_epoch_to_utc(last),
             is_exact=False,
-            seen_at=from_epoch(first + period),
+            seen_at=convert_epoch_to_utc(first + period),
         )
         for (last, before), (first, after) in steps[-_MAX_EDITS:]
     ]

@@ -4,31 +4,31 @@ import asyncio
 from collections.abc import Container, Iterable, Sequence
 from datetime import timedelta
 
-from incident_commander.core.aws.account import AccountState, Link, LinkKind, Resource
+from incident_commander.core.aws.account import AccountSnapshot, Link, LinkKind, Resource
 from incident_commander.core.aws.sdk import AwsError
-from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, Window
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.telemetry.ttl_cache import TtlCache
 
 from ..changes import AwsChanges
-from ..earlier.from_survey import diagnosis_readings, listed_identifiers
+from ..earlier.from_survey import collect_listed_identifiers, list_diagnosis_readings
 from ..inventory import InventoryCache
-from ..place import Place
-from .calls import Calls
-from .conversion import resources_in, with_problems
-from .measures import count_unread_measures, with_measures
-from .selection import Selection
-from .survey import Survey
+from ..place import AccountRegion
+from .calls import CallRound
+from .conversion import add_resource_problems, convert_survey_resources
+from .measures import add_resource_measures, count_unread_measures
+from .selection import ResourceSelection
+from .survey import AccountSurvey
 
-MOST_CALLS = 70
+MAX_CALLS_PER_DIAGNOSIS = 70
 """The maximum number of calls that describe resources for one diagnosis."""
-MOST_CALLS_FOR_ALL = 3000
+MAX_CALLS_PER_ACCOUNT = 3000
 """The same maximum for a check of the whole account."""
-_METRIC_REQUESTS_FOR_ALL = 20
+_MAX_ACCOUNT_METRIC_REQUESTS = 20
 """The maximum number of requests for the metrics of a whole account's resources."""
-_MOST_RESOURCES, _MOST_CALLERS, _AT_ONCE = 150, 12, 16
+_MAX_RESOURCES, _MAX_CALLERS, _AT_ONCE = 150, 12, 16
 _FRESH_SECONDS = 20.0
 """How long a state is reused. The stages of one investigation ask for it within seconds of each other."""
 _MEASURED, _SETTLED = timedelta(hours=4), timedelta(seconds=60)
@@ -37,11 +37,13 @@ _MEASURED, _SETTLED = timedelta(hours=4), timedelta(seconds=60)
 class AwsState:
     """Reads the state of the resources in one account and region. Implements `AccountPort`."""
 
-    def __init__(self, place: Place, inventory: InventoryCache, changes: AwsChanges) -> None:
+    def __init__(self, place: AccountRegion, inventory: InventoryCache, changes: AwsChanges) -> None:
         self._place, self._inventory, self._changes = place, inventory, changes
-        self._cache = TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountState, ...]](_FRESH_SECONDS)
+        self._cache = TtlCache[tuple[tuple[ServiceName, ...] | None, float], tuple[AccountSnapshot, ...]](
+            _FRESH_SECONDS
+        )
 
-    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+    async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountSnapshot, ...]:
         """Return the state of the resources of some services, or of all if `services` is None.
 
         Raises:
@@ -52,39 +54,39 @@ class AwsState:
 
     async def scanned(
         self, services: Sequence[ServiceName], window: Window, most_calls: int
-    ) -> tuple[AccountState, int, list[Gap]]:
+    ) -> tuple[AccountSnapshot, int, list[Gap]]:
         """Return the state of some services with only their own metrics, the number of requests, and any gaps."""
         inventory = await self._inventory.inventory()
         if inventory.survey is None:
             raise SourceUnavailable(*inventory.gaps)
         survey = inventory.survey.copy()
-        calls = Calls(self._place, survey.where, most_calls)
+        calls = CallRound(self._place, survey.where, most_calls)
         start = [each.id for each in inventory.state.resources if each.service in services]
-        links = await _walk(start, survey, calls, inventory.state, len(survey.entries) * 2, Selection(survey))
-        resources = await asyncio.to_thread(resources_in, survey, links, inventory.names)
+        links = await _walk(start, survey, calls, inventory.state, len(survey.entries) * 2, ResourceSelection(survey))
+        resources = await asyncio.to_thread(convert_survey_resources, survey, links, inventory.names)
         calls.note_errors(survey.entries[id] for id in links)
         own, gaps = [each for each in resources if each.service in services], calls.gaps("account")
         if not gaps and (unread := [each for each in own if not each.is_current]):
             reason = f"{self._place.name}: the scan's budget of queries was spent before {unread[0].label} was read"
             gaps.append(Gap(signal="account", reason=reason, remedy="run `incident-commander diagnose --aws`"))
         try:
-            own = await with_measures(own, survey, self._place, window.start, window.end - _SETTLED)
+            own = await add_resource_measures(own, survey, self._place, window.start, window.end - _SETTLED)
         except AwsError as error:
             gaps.append(self._place.gap("account", error, "the metrics of the resources"))
         every = (*own, *(each for each in resources if each.service not in services))
-        state = AccountState(survey.where.account, survey.where.region, window.end, every)
+        state = AccountSnapshot(survey.where.account, survey.where.region, window.end, every)
         return state, most_calls - calls.left + 1, gaps
 
     def close(self) -> None:
         """Cancel running reads."""
         self._cache.close()
 
-    async def _read(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
+    async def _read(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountSnapshot, ...]:
         try:
             source = (await self._place.source("ec2")).replace(" ec2 ", " resources ")
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("account", error)) from error
-        inventory, now = await self._inventory.inventory(), utc_now()
+        inventory, now = await self._inventory.inventory(), get_utc_now()
         if inventory.survey is None:
             return ()
         start = _starting_points(inventory.state, inventory.survey.watched, services)
@@ -93,12 +95,16 @@ class AwsState:
         if services is not None and not start and named_here.isdisjoint(services):
             return ()
         survey = inventory.survey.copy()
-        calls = Calls(self._place, survey.where, MOST_CALLS_FOR_ALL if services is None else MOST_CALLS)
-        most = len(survey.entries) * 2 if services is None else _MOST_RESOURCES
-        selection = Selection(survey, is_whole_account=services is None)
+        calls = CallRound(
+            self._place, survey.where, MAX_CALLS_PER_ACCOUNT if services is None else MAX_CALLS_PER_DIAGNOSIS
+        )
+        most = len(survey.entries) * 2 if services is None else _MAX_RESOURCES
+        selection = ResourceSelection(survey, is_whole_account=services is None)
         start = await selection.suspects_first(start, calls)
         links = await _walk(start, survey, calls, inventory.state, most, selection)
-        resources: Sequence[Resource] = await asyncio.to_thread(resources_in, survey, links, inventory.names)
+        resources: Sequence[Resource] = await asyncio.to_thread(
+            convert_survey_resources, survey, links, inventory.names
+        )
         calls.note_errors(survey.entries[id] for id in links)
         gaps = [*inventory.state_gaps, *calls.gaps("account")]
         if services is None:
@@ -109,36 +115,40 @@ class AwsState:
         end = (now - _SETTLED).replace(second=0, microsecond=0)
         begins = max(window.start, end - _MEASURED).replace(second=0, microsecond=0)
         try:
-            requests = _METRIC_REQUESTS_FOR_ALL if services is None else 1
-            resources = await with_measures(resources, survey, self._place, begins, end, requests)
+            requests = _MAX_ACCOUNT_METRIC_REQUESTS if services is None else 1
+            resources = await add_resource_measures(resources, survey, self._place, begins, end, requests)
         except AwsError as error:
             gaps.append(self._place.gap("account", error, "the metrics of the resources"))
-        resources = with_problems(resources, survey, end)
-        listed = listed_identifiers(inventory.state, inventory.survey)
-        resources = self._inventory.earlier.completed(diagnosis_readings(resources, survey), listed)
+        resources = add_resource_problems(resources, survey, end)
+        listed = collect_listed_identifiers(inventory.state, inventory.survey)
+        resources = self._inventory.earlier.completed(list_diagnosis_readings(resources, survey), listed)
         managed = tuple(each.model_copy(update={"managed_by": inventory.managers.get(each.id)}) for each in resources)
-        state = AccountState(survey.where.account, survey.where.region, now, managed, source)
+        state = AccountSnapshot(survey.where.account, survey.where.region, now, managed, source)
         state, missing = await self._changes.with_earlier_values(state, window)
         gaps += missing
         return Incomplete((state,), dict.fromkeys(gaps)) if gaps else (state,)
 
     def _spent_budgets(
-        self, calls: Calls, resources: Sequence[Resource], survey: Survey, selection: Selection
+        self, calls: CallRound, resources: Sequence[Resource], survey: AccountSurvey, selection: ResourceSelection
     ) -> list[Gap]:
         """Return a gap for each limit that kept a check of the whole account from reading everything."""
         reasons = []
         if calls.skipped:
-            skipped = counted(calls.skipped, "read")
-            reasons.append(f"the limit of {MOST_CALLS_FOR_ALL:,} calls was reached, which left out {skipped}")
-        if unread := count_unread_measures(resources, survey, _METRIC_REQUESTS_FOR_ALL):
-            reasons.append(f"the limit of metrics was reached, which left out {counted(unread, 'metric')}")
+            skipped = format_count(calls.skipped, "read")
+            reasons.append(f"the limit of {MAX_CALLS_PER_ACCOUNT:,} calls was reached, which left out {skipped}")
+        if unread := count_unread_measures(resources, survey, _MAX_ACCOUNT_METRIC_REQUESTS):
+            reasons.append(f"the limit of metrics was reached, which left out {format_count(unread, 'metric')}")
         for noun, count in selection.left_out.items():
-            reasons.append(f"the limit of resources of one type was reached, which left out {counted(count, noun)}")
+            reasons.append(
+                f"the limit of resources of one type was reached, which left out {format_count(count, noun)}"
+            )
         remedy = "spread the resources over accounts and regions"
         return [Gap(signal="account", reason=f"{self._place.name}: {reason}", remedy=remedy) for reason in reasons]
 
 
-def _starting_points(known: AccountState, watched: Container[str], services: Sequence[ServiceName] | None) -> list[str]:
+def _starting_points(
+    known: AccountSnapshot, watched: Container[str], services: Sequence[ServiceName] | None
+) -> list[str]:
     """Return the IDs of the resources of some services, or of all, in the order in which they are read."""
     if services is None:
         return [resource.id for resource in known.resources if resource.service or resource.id in watched]
@@ -154,7 +164,12 @@ def _starting_points(known: AccountState, watched: Container[str], services: Seq
 
 
 async def _walk(
-    start: Sequence[str], survey: Survey, calls: Calls, known: AccountState, most: int, selection: Selection
+    start: Sequence[str],
+    survey: AccountSurvey,
+    calls: CallRound,
+    known: AccountSnapshot,
+    most: int,
+    selection: ResourceSelection,
 ) -> dict[str, tuple[Link, ...]]:
     """Read the given resources and all that they need, and return the links of each.
 
@@ -177,7 +192,7 @@ async def _walk(
     ahead = list(start)
     while ahead and len(found) < most:
         # Few are read at a time, so that the budget goes to the nearest ones.
-        size = _AT_ONCE if calls.left > MOST_CALLS else 2
+        size = _AT_ONCE if calls.left > MAX_CALLS_PER_DIAGNOSIS else 2
         level, ahead = await read(ahead[:size]), ahead[size:]
         while level:
             near = [link.to for id in level for link in found[id] if link.kind in ("part", "uses")]
@@ -185,8 +200,8 @@ async def _walk(
             ahead += [link.to for id in level for link in found[id] if link.kind not in ("part", "uses")]
             ahead += [each.id for each in referring(level, "consumes", "delivers", "dead_letters")]
             level = await read(near)
-    callers = [each.id for id in found for each in referring([id], "calls")[:_MOST_CALLERS] if each.id not in found]
+    callers = [each.id for id in found for each in referring([id], "calls")[:_MAX_CALLERS] if each.id not in found]
     # The way from a caller depends on its security groups and subnets.
-    await read(callers[:_MOST_CALLERS])
+    await read(callers[:_MAX_CALLERS])
     await read([link.to for id in callers if id in found for link in found[id] if link.to.startswith("sg-")])
     return found

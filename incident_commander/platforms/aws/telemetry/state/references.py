@@ -7,11 +7,11 @@ from itertools import chain
 from pydantic import JsonValue
 
 from incident_commander.core.aws.account import Link
-from incident_commander.core.aws.account_fields import canonical, variables_in
+from incident_commander.core.aws.account_fields import extract_environment_variables, normalise_aws_identifier
 from incident_commander.core.privacy.redaction import redact_secrets
-from incident_commander.core.privacy.variables import SECRET_NAME, public_part
+from incident_commander.core.privacy.variables import SECRET_NAME, extract_public_value
 
-from .documents import Entry
+from .documents import ResourceEntry
 
 MAX_REFERENCES = 100
 """The number of references that are kept of one resource. Those of its links and its settings come first."""
@@ -38,13 +38,15 @@ _PRIVATE_FIELD = re.compile(
 """Matches the fields that may hold secrets or free text. Environment variables are judged one by one instead."""
 
 
-def references_of(entry: Entry, links: Sequence[Link], own_identifiers: Collection[str]) -> tuple[str, ...]:
+def find_resource_references(
+    entry: ResourceEntry, links: Sequence[Link], own_identifiers: Collection[str]
+) -> tuple[str, ...]:
     """Return the identifiers of the other things that a resource's configuration names."""
     ignored = entry.kind.not_configuration
     configuration: JsonValue = {name: value for name, value in entry.document.data.items() if name not in ignored}
     identifiers = chain(
         (link.to for link in links if link.kind != "part"),
-        chain.from_iterable(_in_variable(name, value) for name, value in variables_in(entry.settings)),
+        chain.from_iterable(_in_variable(name, value) for name, value in extract_environment_variables(entry.settings)),
         _in_field("", entry.settings, depth=0),
         _in_field("", configuration, depth=0),
     )
@@ -100,13 +102,13 @@ def _in_variable(setting: str, value: str) -> Iterator[str]:
     for item in value.split(","):
         if _ARN.fullmatch(item) or (_AWS_ID.fullmatch(item) and not may_be_secret):
             yield from _arns_and_ids(item)
-    for address in public_part(name, value).split(","):
+    for address in extract_public_value(name, value).split(","):
         yield from _host(address, is_host_field=True)
 
 
 def _arns_and_ids(text: str) -> Iterator[str]:
     for match in (*_ARN.finditer(text), *_AWS_ID.finditer(text)):
-        identifier = canonical(match[0])
+        identifier = normalise_aws_identifier(match[0])
         if "*" not in identifier and redact_secrets(identifier) == identifier:
             yield identifier
 

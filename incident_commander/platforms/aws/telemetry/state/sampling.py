@@ -7,11 +7,11 @@ from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 from incident_commander.platforms.aws.resource_types.document import UnexpectedAnswer
 from incident_commander.platforms.aws.resource_types.resource_type import ResourceType
 
-from ..estate import Inventory
-from ..place import Place
-from .calls import Calls
-from .conversion import resources_in
-from .survey import Survey
+from ..estate import AwsInventory
+from ..place import AccountRegion
+from .calls import CallRound
+from .conversion import convert_survey_resources
+from .survey import AccountSurvey
 
 MAX_RESOURCES_PER_TYPE = 3
 """How many resources of a type are tried if some of its calls do not apply to the first, such as those for a policy."""
@@ -20,7 +20,7 @@ MAX_CALLS = 300
 
 
 async def describe_one_of_each(
-    inventory: Inventory, place: Place, was_made: Callable[[str], bool]
+    inventory: AwsInventory, place: AccountRegion, was_made: Callable[[str], bool]
 ) -> list[UnexpectedAnswer]:
     """Make the calls of each type on one of its resources, and return what was unexpected in the answers.
 
@@ -32,7 +32,7 @@ async def describe_one_of_each(
     survey = inventory.survey.copy()
     for arn in inventory.tagged:
         survey.add_referenced(arn)
-    calls = Calls(place, survey.where, MAX_CALLS)
+    calls = CallRound(place, survey.where, MAX_CALLS)
     described: list[str] = []
     # A described resource may refer to the first one of another type, as a listener does to a certificate.
     while ids := [id for kind in RESOURCE_TYPES.values() if (id := _next_of(kind, survey, described, was_made))]:
@@ -46,7 +46,9 @@ async def describe_one_of_each(
     return list(calls.unexpected_answers.values())
 
 
-def _next_of(kind: ResourceType, survey: Survey, described: list[str], was_made: Callable[[str], bool]) -> str | None:
+def _next_of(
+    kind: ResourceType, survey: AccountSurvey, described: list[str], was_made: Callable[[str], bool]
+) -> str | None:
     """Return the ID of a resource of a type that is worth describing, if there is one."""
     own = [id for id, entry in survey.entries.items() if entry.kind.key == kind.key and not entry.is_foreign]
     tried = [id for id in described if survey.entries[id].kind.key == kind.key]
@@ -57,9 +59,9 @@ def _next_of(kind: ResourceType, survey: Survey, described: list[str], was_made:
     return next((id for id in own if id not in tried), None)
 
 
-def _use_all_fields(ids: list[str], survey: Survey, inventory: Inventory) -> None:
+def _use_all_fields(ids: list[str], survey: AccountSurvey, inventory: AwsInventory) -> None:
     """Apply every method of their types to some resources, which notes unexpected fields in their entries."""
-    resources_in(survey, {id: survey.links(id) for id in ids}, inventory.names)
+    convert_survey_resources(survey, {id: survey.links(id) for id in ids}, inventory.names)
     for entry in (survey.entries[id] for id in ids):
         entry.all(entry.kind.measures)
         entry.all(entry.kind.limits)

@@ -7,8 +7,8 @@ from math import ceil
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 
-from .calls import Calls
-from .survey import Survey
+from .calls import CallRound
+from .survey import AccountSurvey
 
 WHOLE_ACCOUNT_FACTOR = 25
 """A check of the whole account reads this many times as many resources of such a type as one diagnosis."""
@@ -16,10 +16,10 @@ MAX_SHARE_OF_SUSPECTS = 0.5
 """The share of a type's places for resources that look broken. They may be leftovers, and others may fail silently."""
 
 
-class Selection:
+class ResourceSelection:
     """Keeps the resources that are read within their types' `max_per_diagnosis`."""
 
-    def __init__(self, survey: Survey, *, is_whole_account: bool = False) -> None:
+    def __init__(self, survey: AccountSurvey, *, is_whole_account: bool = False) -> None:
         self._survey = survey
         self._factor = WHOLE_ACCOUNT_FACTOR if is_whole_account else 1
         self._counts = Counter[str]()
@@ -30,7 +30,7 @@ class Selection:
         """The number of resources that were not chosen, keyed by the noun of their type."""
         return Counter(self._survey.entries[id].kind.noun for id in sorted(self._left_out))
 
-    async def suspects_first(self, ids: Sequence[str], calls: Calls) -> list[str]:
+    async def suspects_first(self, ids: Sequence[str], calls: CallRound) -> list[str]:
         """Return some resources, starting with those that look broken if their type has too many to read."""
         suspects: list[str] = []
         counts = Counter(self._survey.entries[id].kind.key for id in ids)

@@ -5,15 +5,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from incident_commander.core.aws.account import Link
-from incident_commander.core.aws.account_fields import canonical, variables_in
+from incident_commander.core.aws.account_fields import extract_environment_variables, normalise_aws_identifier
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.base import JsonObject, utc_now
+from incident_commander.core.base import JsonObject, get_utc_now
 from incident_commander.core.privacy.secret_patterns import HIDDEN
-from incident_commander.core.privacy.variables import public_part
+from incident_commander.core.privacy.variables import extract_public_value
 from incident_commander.platforms.aws.resource_types import RESOURCE_TYPES
 from incident_commander.platforms.aws.resource_types.resource_type import Relation, ResourceType
 
-from .documents import Entry
+from .documents import ResourceEntry
 
 _REFERENCE = re.compile(r"arn:aws[a-z-]*:[\w-]+:[\w-]*:\d*:[\w./:+=@!-]+|https?://[\w.:-]+/\d{12}/[\w.-]+")
 _HOST = re.compile(r"([a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*)(?::(\d{1,5}))?")
@@ -23,7 +23,7 @@ _UNIQUE_ALIAS = re.compile(r"[.:]|^queue/")
 _PORTS = {"https": 443, "http": 80}
 
 
-class Survey:
+class AccountSurvey:
     """The documents of an account and region, keyed by the IDs of their resources.
 
     Attributes:
@@ -31,9 +31,9 @@ class Survey:
         watched_names: The values of the dimensions of all alarms, also for types of resources that are not read.
     """
 
-    def __init__(self, where: Where, entries: Iterable[Entry] = ()) -> None:
+    def __init__(self, where: Where, entries: Iterable[ResourceEntry] = ()) -> None:
         self.where = where
-        self.entries: dict[str, Entry] = {}
+        self.entries: dict[str, ResourceEntry] = {}
         self.watched: set[str] = set()
         self.watched_names: set[str] = set()
         self._index: dict[str, str] = {}
@@ -42,9 +42,9 @@ class Survey:
         for entry in entries:
             self.put(entry)
 
-    def copy(self) -> "Survey":
+    def copy(self) -> "AccountSurvey":
         """Return a survey that can be changed without affecting this one."""
-        other = Survey(self.where)
+        other = AccountSurvey(self.where)
         other.entries = dict(self.entries)
         other.watched = set(self.watched)
         other.watched_names = set(self.watched_names)
@@ -52,19 +52,19 @@ class Survey:
         other._inbound.update({name: dict(links) for name, links in self._inbound.items()})
         return other
 
-    def put(self, entry: Entry, id: str = "") -> str:
+    def put(self, entry: ResourceEntry, id: str = "") -> str:
         """Add or replace a resource, and return its ID. One without an ID is not added."""
         if not (id := id or entry.id):
             return ""
         self.entries[id] = entry
         self._index[id] = id
-        for alias in aliases_of(id, entry):
+        for alias in list_resource_aliases(id, entry):
             self._index.setdefault(alias, id)
         for owner in filter(None, entry.all(entry.kind.owners)):
-            self._inbound[canonical(owner)][Link(kind="part", to=id)] = None
+            self._inbound[normalise_aws_identifier(owner)][Link(kind="part", to=id)] = None
         for relation in entry.all(entry.kind.relations):
             for origin in filter(None, relation.to if relation.is_inbound else ()):
-                self._inbound[canonical(origin)][Link(kind=relation.kind, to=id)] = None
+                self._inbound[normalise_aws_identifier(origin)][Link(kind=relation.kind, to=id)] = None
         return id
 
     def add_watched(self, namespace: str, dimension: str, value: str) -> None:
@@ -86,21 +86,21 @@ class Survey:
         """Add the resource with an identifier, if it is new and the pattern of a type matches it."""
         self._resolved(identifier)
 
-    def of(self, kind: str) -> list[Entry]:
+    def of(self, kind: str) -> list[ResourceEntry]:
         """Return the listed resources of a type."""
         return [entry for entry in self.entries.values() if entry.kind.key == kind and entry.is_listed]
 
     def find(self, identifier: str) -> str | None:
         """Return the ID of the known resource with an identifier."""
-        return self._index.get(canonical(identifier))
+        return self._index.get(normalise_aws_identifier(identifier))
 
     def links(self, id: str) -> tuple[Link, ...]:
         """Return a resource's links. A resource that is referred to, but not listed, is added to the survey."""
         entry = self.entries[id]
-        links = [link for name in (id, *aliases_of(id, entry)) for link in self._inbound.get(name, ())]
+        links = [link for name in (id, *list_resource_aliases(id, entry)) for link in self._inbound.get(name, ())]
         for relation in entry.all(entry.kind.relations):
             links += () if relation.is_inbound else self._in_relation(relation)
-        for name, value in variables_in(entry.settings):
+        for name, value in extract_environment_variables(entry.settings):
             links += self._in_value(name, value)
         return tuple(dict.fromkeys(link for link in links if link.to != id))
 
@@ -113,7 +113,7 @@ class Survey:
 
     def _resolved(self, identifier: str) -> str | None:
         """Return the ID of the resource with an identifier, which is added if its type is known by its pattern."""
-        identifier = canonical(identifier)
+        identifier = normalise_aws_identifier(identifier)
         if identifier in self._index:
             return self._index[identifier]
         return next(filter(None, (self._added(kind, identifier) for kind in RESOURCE_TYPES.values())), None)
@@ -126,7 +126,7 @@ class Survey:
         item: JsonObject = {name: value for name, value in match.groupdict().items() if value}
         here = self.where.account, self.where.region
         is_foreign = (item.get("account", self.where.account), item.get("region", self.where.region)) != here
-        entry = Entry(kind, self.where, item, utc_now(), is_foreign=is_foreign)
+        entry = ResourceEntry(kind, self.where, item, get_utc_now(), is_foreign=is_foreign)
         if is_foreign:  # its ID and aliases would be those of a namesake in this account
             self.entries[identifier] = entry
             return self._index.setdefault(identifier, identifier)
@@ -142,7 +142,7 @@ class Survey:
         if not others and (named := self._named(name.upper(), value)):
             others = [named]
         if not others:
-            return list(self._at_addresses(variable, public_part(name, value) or _aws_endpoints(value)))
+            return list(self._at_addresses(variable, extract_public_value(name, value) or _aws_endpoints(value)))
         return [self._link_in_variable(variable, value, other) for other in others if other]
 
     def _link_in_variable(self, variable: str, value: str, other: str) -> Link:
@@ -181,7 +181,7 @@ class Survey:
         return next(filter(None, map(self._index.get, aliases)), None) or self._resolved(host)
 
 
-def aliases_of(id: str, entry: Entry) -> tuple[str, ...]:
+def list_resource_aliases(id: str, entry: ResourceEntry) -> tuple[str, ...]:
     """Return a resource's other identifiers. A name gets the prefix of its API, because it is unique only there."""
     stated = [alias for alias in entry.all(entry.kind.aliases) if alias]
     unique = [alias for alias in stated if _UNIQUE_ALIAS.search(alias)]

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 from incident_commander.diagnosis.defects.detected import DetectedDefect
 
-from ..view import Cluster
+from ..view import InspectedCluster
 from .admission import refused_pods
 from .autoscalers import limited_autoscaler
 from .control_plane import stalled_control_plane
@@ -25,7 +25,7 @@ from .scheduling import unschedulable_pods
 from .services import broken_service
 from .volumes import unusable_volume
 
-Check = Callable[[Cluster], Iterable[DetectedDefect]]
+Check = Callable[[InspectedCluster], Iterable[DetectedDefect]]
 
 CHECKS: tuple[Check, ...] = (
     failed_node,

@@ -9,26 +9,33 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.kubernetes import (
     Container,
     Job,
+    KubernetesService,
     LimitRange,
     Object,
     Pod,
+    PodTemplate,
     ReplicaSet,
     ResourceQuota,
-    Service,
     ServiceAccount,
-    Template,
     WebhookConfiguration,
     Workload,
-    quantity,
-    quantity_text,
+    format_kubernetes_quantity,
+    parse_kubernetes_quantity,
 )
-from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROVEN, Aspect, DetectedDefect, anything
+from incident_commander.diagnosis.defects.detected import (
+    CERTAIN,
+    POSSIBLE,
+    PROVEN,
+    Aspect,
+    DetectedDefect,
+    select_whole_template,
+)
 
 from ..apps import App
-from ..kubectl import change, kubectl, on, patch
-from ..output import quote, quote_line
-from ..quotas import amount, full_quota, requested, usage
-from ..view import Cluster
+from ..kubectl import format_kubectl, format_object_command, format_patch_command, format_workload_command
+from ..output import quote_line, quote_message
+from ..quotas import compute_pod_requests, describe_quota_usage, find_full_quota, format_resource_amount
+from ..view import InspectedCluster
 
 _RETRIED_WITHIN = timedelta(minutes=20)
 """The maximum age of a rejection that still applies. A controller retries at least every 1000 seconds."""
@@ -77,7 +84,7 @@ class _Refusal:
         )
 
 
-def refused_pods(cluster: Cluster) -> Iterator[DetectedDefect]:
+def refused_pods(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find workloads that have too few pods, and the object that blocks the creation of more pods."""
     for app in cluster.apps:
         refusal = _refusal(app, cluster)
@@ -89,7 +96,7 @@ def refused_pods(cluster: Cluster) -> Iterator[DetectedDefect]:
                 break
 
 
-def _refusal(app: App, cluster: Cluster) -> _Refusal | None:
+def _refusal(app: App, cluster: InspectedCluster) -> _Refusal | None:
     owner = app.owner
     if isinstance(owner, Pod):
         return None
@@ -112,7 +119,7 @@ def _controllers_lacking_pods(app: App, owner: Job | Workload) -> list[ReplicaSe
     return [owner] if lacks_pods else []
 
 
-def _refusal_of(controller: ReplicaSet | Job | Workload, app: App, cluster: Cluster) -> _Refusal | None:
+def _refusal_of(controller: ReplicaSet | Job | Workload, app: App, cluster: InspectedCluster) -> _Refusal | None:
     """Read from a controller's conditions and events why it cannot create its pods."""
     events = cluster.events(controller)
     failures = [each for each in events if each.reason == "FailedCreate" and cluster.now - each.last < _RETRIED_WITHIN]
@@ -127,7 +134,7 @@ def _refusal_of(controller: ReplicaSet | Job | Workload, app: App, cluster: Clus
     return None
 
 
-def _account(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
+def _account(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
     app = refusal.app
     reported = _ACCOUNT.search(refusal.message)
     name = reported[1] if reported else app.template.spec.service_account_name
@@ -139,10 +146,10 @@ def _account(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     reason = f"their service account {name} does not exist in namespace {app.namespace}"
     if cluster.find(ServiceAccount, app.namespace, app.name):
         fix = f"Change {app.name} to use the service account {app.name}, or create the missing one."
-        command = change(app, "set serviceaccount", app.name)
+        command = format_workload_command(app, "set serviceaccount", app.name)
     else:
         fix = f"Create the service account {name}."
-        command = kubectl(app.namespace, "create", "serviceaccount", name)
+        command = format_kubectl(app.namespace, "create", "serviceaccount", name)
     return refusal.defect(
         "bad_config",
         reason,
@@ -153,7 +160,7 @@ def _account(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     )
 
 
-def _quota(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
+def _quota(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
     app = refusal.app
     if unspecified := _UNSPECIFIED.search(refusal.message):
         name, resource = unspecified.groups()
@@ -164,14 +171,14 @@ def _quota(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
             reason,
             obstacle="a quota that requires resource settings",
             fix=fix,
-            command=change(app, "edit"),
+            command=format_workload_command(app, "edit"),
             aspect=_resources,
         )
     if exceeded := _QUOTA.search(refusal.message):
         name, resource, request = exceeded.groups()
         if not cluster.state.lists_all(ResourceQuota, app.namespace):
             return _unread_quota(refusal, name, resource)
-        return _exhausted_quota(refusal, {resource.removeprefix("count/"): quantity(request)}, cluster)
+        return _exhausted_quota(refusal, {resource.removeprefix("count/"): parse_kubernetes_quantity(request)}, cluster)
     return None if refusal.message else _exhausted_quota(refusal, _needs(app), cluster)
 
 
@@ -180,28 +187,30 @@ def _unread_quota(refusal: _Refusal, name: str, resource: str) -> DetectedDefect
     namespace = refusal.app.namespace
     reason = f"they would exceed the limit of ResourceQuota {name} on {resource}"
     fix = f"Raise the limit on {resource} in ResourceQuota {name}, or reduce usage in the namespace."
-    command = kubectl(namespace, "edit", "resourcequota", name)
+    command = format_kubectl(namespace, "edit", "resourcequota", name)
     defect = refusal.defect(
         "quota_exhaustion", reason, obstacle="an exhausted resource quota", fix=fix, command=command, aspect=_resources
     )
     return replace(defect, shared=f"ResourceQuota {namespace}/{name}")
 
 
-def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluster) -> DetectedDefect | None:
+def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: InspectedCluster) -> DetectedDefect | None:
     """Report the first quota that has too little left for what one more pod `needs`."""
     app = refusal.app
     for resource, per_pod in needs.items():
-        full = full_quota(cluster, app.namespace, resource.rpartition("/")[2], more=per_pod)
+        full = find_full_quota(cluster, app.namespace, resource.rpartition("/")[2], more=per_pod)
         if full is None:
             continue
         quota, name = full
-        reason = usage(quota, name)
+        reason = describe_quota_usage(quota, name)
         if not name.endswith("pods") and not name.startswith("count/"):
-            reason += f", and each pod needs {quantity_text(name, per_pod)}"
+            reason += f", and each pod needs {format_kubernetes_quantity(name, per_pod)}"
         missing_pods = max(1, app.desired_pods - app.ready_pods)
-        new_limit = quantity_text(name, quantity(quota.status.used.get(name, "0")) + (missing_pods + 1) * per_pod)
+        new_limit = format_kubernetes_quantity(
+            name, parse_kubernetes_quantity(quota.status.used.get(name, "0")) + (missing_pods + 1) * per_pod
+        )
         fix = f"Raise the limit on {name} in ResourceQuota {quota.name}, or reduce usage in the namespace."
-        command = patch(quota, {"spec": {"hard": {name: new_limit}}})
+        command = format_patch_command(quota, {"spec": {"hard": {name: new_limit}}})
         return refusal.defect(
             "quota_exhaustion",
             reason,
@@ -216,15 +225,15 @@ def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluste
 
 def _needs(app: App) -> dict[str, float]:
     """Return the amount of quota that one more pod would consume, keyed by quota resource name."""
-    needs = requested(app.template.spec)
+    needs = compute_pod_requests(app.template.spec)
     needs |= {f"requests.{name}": value for name, value in needs.items()}
     for container in app.template.spec.containers:
         for name, limit in container.resources.limits.items():
-            needs[f"limits.{name}"] = needs.get(f"limits.{name}", 0.0) + quantity(limit)
+            needs[f"limits.{name}"] = needs.get(f"limits.{name}", 0.0) + parse_kubernetes_quantity(limit)
     return needs
 
 
-def _limit_range(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
+def _limit_range(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
     app = refusal.app
     is_reported = _RANGE.search(refusal.message)
     if refusal.message and not is_reported:
@@ -238,19 +247,21 @@ def _limit_range(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
                 reason,
                 obstacle="a limit range",
                 fix=fix,
-                command=change(app, "edit"),
+                command=format_workload_command(app, "edit"),
                 aspect=_resources,
                 about=limits,
             )
     if not is_reported:
         return None
-    reason = f"they violate a LimitRange of namespace {app.namespace}: {quote(_PREAMBLE.sub('', refusal.message))}"
+    reason = (
+        f"they violate a LimitRange of namespace {app.namespace}: {quote_message(_PREAMBLE.sub('', refusal.message))}"
+    )
     fix = f"Change the requests and limits of {app.name} to fit the LimitRange, or widen the range."
-    command = kubectl(app.namespace, "describe", "limitrange")
+    command = format_kubectl(app.namespace, "describe", "limitrange")
     return refusal.defect("bad_config", reason, obstacle="a limit range", fix=fix, command=command, aspect=_resources)
 
 
-def _violations(limits: LimitRange, pods: Template) -> Iterator[str]:
+def _violations(limits: LimitRange, pods: PodTemplate) -> Iterator[str]:
     for limit in limits.spec.limits:
         if limit.type == "Container":
             for container in pods.spec.every:
@@ -260,40 +271,42 @@ def _violations(limits: LimitRange, pods: Template) -> Iterator[str]:
 def _out_of_range(container: Container, *, minimum: dict[str, str], maximum: dict[str, str]) -> Iterator[str]:
     resources = container.resources
     for name, value in (resources.requests | resources.limits).items():
-        if name in maximum and quantity(value) > quantity(maximum[name]):
-            yield f"allows at most {amount(name, maximum[name])}, but container {container.name} sets {value}"
+        if name in maximum and parse_kubernetes_quantity(value) > parse_kubernetes_quantity(maximum[name]):
+            yield f"allows at most {format_resource_amount(name, maximum[name])}, but container {container.name} sets {value}"
     for name, value in (resources.limits | resources.requests).items():
-        if name in minimum and quantity(value) < quantity(minimum[name]):
-            yield f"requires at least {amount(name, minimum[name])}, but container {container.name} sets {value}"
+        if name in minimum and parse_kubernetes_quantity(value) < parse_kubernetes_quantity(minimum[name]):
+            yield f"requires at least {format_resource_amount(name, minimum[name])}, but container {container.name} sets {value}"
 
 
-def _webhook(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
+def _webhook(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
     if denial := _WEBHOOK_DENIED.search(refusal.message):
-        reason = f"the admission webhook {denial[1]} denies them: {quote(denial[2])}"
+        reason = f"the admission webhook {denial[1]} denies them: {quote_message(denial[2])}"
         fix = f"Change {refusal.app.name} to meet the requirements of the webhook {denial[1]}."
         return refusal.defect(
             "bad_config",
             reason,
             obstacle="an admission webhook",
             fix=fix,
-            command=change(refusal.app, "edit"),
-            aspect=anything,
+            command=format_workload_command(refusal.app, "edit"),
+            aspect=select_whole_template,
         )
     if failure := _WEBHOOK_FAILED.search(refusal.message):
         return _unreachable_webhook(refusal, name=failure[1], error=failure[2], cluster=cluster)
     return None
 
 
-def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: Cluster) -> DetectedDefect:
+def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: InspectedCluster) -> DetectedDefect:
     hooks = ((each, hook) for each in cluster.state.of(WebhookConfiguration) for hook in each.webhooks)
     configuration, hook = next(((each, hook) for each, hook in hooks if hook.name == name), (None, None))
     address = hook.client_config.service if hook else None
     server, problem = _webhook_backend(address.namespace, address.name, cluster) if address else (None, "")
-    reason = f"the admission webhook {name} {problem or f'cannot be called: {quote(error)}'}"
+    reason = f"the admission webhook {name} {problem or f'cannot be called: {quote_message(error)}'}"
     fix = f"Restore the backend of the webhook {name}, or set its failurePolicy to Ignore if pods may skip it."
-    command = kubectl("", "get", "validatingwebhookconfigurations,mutatingwebhookconfigurations")
+    command = format_kubectl("", "get", "validatingwebhookconfigurations,mutatingwebhookconfigurations")
     if configuration:
-        command = on(configuration, "describe")  # a webhook may enforce a policy, so no command turns it off
+        command = format_object_command(
+            configuration, "describe"
+        )  # a webhook may enforce a policy, so no command turns it off
     return replace(
         refusal.defect(
             "control_plane_failure",
@@ -311,22 +324,22 @@ def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: C
     )
 
 
-def _webhook_backend(namespace: str, name: str, cluster: Cluster) -> tuple[App | None, str]:
+def _webhook_backend(namespace: str, name: str, cluster: InspectedCluster) -> tuple[App | None, str]:
     """Return the workload behind a webhook's Service, and a clause on what is wrong with it, where these are known."""
-    if cluster.lacks(Service, namespace, name):
+    if cluster.lacks(KubernetesService, namespace, name):
         return None, f"calls Service {name}, which does not exist"
-    service = cluster.find(Service, namespace, name)
+    service = cluster.find(KubernetesService, namespace, name)
     servers = cluster.behind(service) if service else []
     if not servers:
         return None, ""
     return servers[0], "" if servers[0].ready_pods else f"calls Service {name}, which has no ready pods"
 
 
-def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
+def _other(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
     app = refusal.app
     message = _PREAMBLE.sub("", refusal.message)
     if _QUOTA.search(message) or _ACCOUNT.search(message):
-        what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote(message)}."
+        what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote_message(message)}."
         fix = f"Wait up to 17 minutes for Kubernetes to retry, or run a rollout restart of {app.name}."
         return DetectedDefect(
             app=app,
@@ -334,7 +347,7 @@ def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
             title=f"{app.name} is still missing pods after an earlier rejection",
             what=what,
             fix=fix,
-            command=change(app, "rollout restart"),
+            command=format_workload_command(app, "rollout restart"),
             since=refusal.since,
             certainty=POSSIBLE,
         )
@@ -343,9 +356,14 @@ def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     fix = f"Change the pod template of {app.name} so that the API server accepts it."
     reason = f"the API server rejects them: {quote_line(message)}"
     return refusal.defect(
-        "bad_config", reason, obstacle="the API server", fix=fix, command=change(app, "edit"), aspect=anything
+        "bad_config",
+        reason,
+        obstacle="the API server",
+        fix=fix,
+        command=format_workload_command(app, "edit"),
+        aspect=select_whole_template,
     )
 
 
-def _resources(pods: Template) -> object:
+def _resources(pods: PodTemplate) -> object:
     return [container.resources for container in pods.spec.every]

@@ -2,20 +2,20 @@
 
 from collections.abc import Iterator
 
-from incident_commander.core.kubernetes import Autoscaler, Condition
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.kubernetes import Autoscaler, StatusCondition
+from incident_commander.core.texts.wording import format_count
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, DetectedDefect
 
 from ..apps import App
-from ..kubectl import on, patch
-from ..output import quote
-from ..view import Cluster
+from ..kubectl import format_object_command, format_patch_command
+from ..output import quote_message
+from ..view import InspectedCluster
 
 _SUGGESTED_GROWTH_FACTOR = 2
 """The factor by which the suggested command raises maxReplicas. The autoscaler does not say how many it needs."""
 
 
-def limited_autoscaler(cluster: Cluster) -> Iterator[DetectedDefect]:
+def limited_autoscaler(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find autoscalers that are at their maximum, or that cannot read their metric."""
     for scaler in cluster.state.of(Autoscaler):
         app = cluster.apps_inside(scaler.namespace).get(scaler.spec.scale_target_ref.name)
@@ -29,8 +29,10 @@ def limited_autoscaler(cluster: Cluster) -> Iterator[DetectedDefect]:
             yield _at_maximum(scaler, app, limited)
 
 
-def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster: Cluster) -> DetectedDefect:
-    what = f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote(condition.message)}."
+def _without_metric(
+    scaler: Autoscaler, app: App, condition: StatusCondition, cluster: InspectedCluster
+) -> DetectedDefect:
+    what = f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote_message(condition.message)}."
     fix = f"Check that the metrics API works, and that the containers of {app.name} have resource requests."
     return DetectedDefect(
         app=app,
@@ -38,21 +40,21 @@ def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster:
         title=f"the autoscaler of {app.name} cannot read its metric",
         what=what,
         fix=fix,
-        command=on(scaler, "describe"),
+        command=format_object_command(scaler, "describe"),
         since=condition.last_transition_time or scaler.created,
         certainty=POSSIBLE if app.service in cluster.alerting else LATENT,
         about=scaler,
     )
 
 
-def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> DetectedDefect:
+def _at_maximum(scaler: Autoscaler, app: App, condition: StatusCondition) -> DetectedDefect:
     max_replicas = scaler.spec.max_replicas
     what = (
-        f"The autoscaler (HPA) of {app.name} is at its maximum of {counted(max_replicas, 'replica')}, and the load "
+        f"The autoscaler (HPA) of {app.name} is at its maximum of {format_count(max_replicas, 'replica')}, and the load "
         "requires more."
     )
     fix = f"Raise maxReplicas of the autoscaler {scaler.name}, or reduce the load on {app.name}."
-    command = patch(scaler, {"spec": {"maxReplicas": _SUGGESTED_GROWTH_FACTOR * max_replicas}})
+    command = format_patch_command(scaler, {"spec": {"maxReplicas": _SUGGESTED_GROWTH_FACTOR * max_replicas}})
     return DetectedDefect(
         app=app,
         fault="overload",

@@ -7,14 +7,14 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 
 from incident_commander.core.kubernetes import Pod, Workload
-from incident_commander.core.texts.wording import duration
-from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect, of_pods
+from incident_commander.core.texts.wording import format_duration
+from incident_commander.diagnosis.defects.detected import CERTAIN, DetectedDefect, build_pod_defect
 
 from ..apps import App
 from ..failing_pods import FailingPods
-from ..kubectl import kubectl, patch_pods
+from ..kubectl import format_kubectl, format_pod_patch
 from ..provisioning import is_on_fargate
-from ..view import Cluster
+from ..view import InspectedCluster
 
 _MAX_RESPONSE_TIME = timedelta(seconds=30)
 """How long to wait for the scheduler or a controller to respond to a new object. They normally take seconds."""
@@ -23,7 +23,7 @@ _COMPONENTS = frozenset(
 )
 
 
-def stalled_control_plane(cluster: Cluster) -> Iterator[DetectedDefect]:
+def stalled_control_plane(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Detect a scheduler that ignores new pods, and controllers that do not act on changed workloads."""
     yield from _scheduler(cluster)
     yield from _controllers(cluster)
@@ -34,18 +34,18 @@ def is_component(app: App) -> bool:
     return app.namespace == "kube-system" and app.name in _COMPONENTS
 
 
-def _scheduler(cluster: Cluster) -> Iterator[DetectedDefect]:
+def _scheduler(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     for failing in cluster.failing_pods:
         pod, app = failing.pod, failing.app
         if not _awaits_scheduler(pod) or cluster.now - pod.created < _MAX_RESPONSE_TIME:
             continue
         scheduler = pod.spec.scheduler_name
-        waited = duration((cluster.now - pod.created).total_seconds())
+        waited = format_duration((cluster.now - pod.created).total_seconds())
         if scheduler != "default-scheduler":
             what = f"The pods of {app.name} specify the scheduler {scheduler}, which has ignored them for {waited}."
             fix = f"Start the scheduler {scheduler}, or switch {app.name} to the default scheduler."
-            command = patch_pods(app, {"schedulerName": "default-scheduler"})
-            yield of_pods(
+            command = format_pod_patch(app, {"schedulerName": "default-scheduler"})
+            yield build_pod_defect(
                 failing,
                 fault="unschedulable",
                 title=f"the pods of {app.name} wait for a scheduler that ignores them",
@@ -60,7 +60,7 @@ def _scheduler(cluster: Cluster) -> Iterator[DetectedDefect]:
             f"The scheduler (kube-scheduler) is not working: it has neither scheduled nor rejected the pending pod "
             f"{pod.name} for {waited}."
         )
-        yield _stalled("kube-scheduler", what, since=pod.created, victim=app, explains=(failing,))
+        yield _build_stall_defect("kube-scheduler", what, since=pod.created, victim=app, explains=(failing,))
 
 
 def _awaits_scheduler(pod: Pod) -> bool:
@@ -68,26 +68,26 @@ def _awaits_scheduler(pod: Pod) -> bool:
     return not (was_processed or is_on_fargate(pod) or pod.spec.scheduling_gates)
 
 
-def _controllers(cluster: Cluster) -> Iterator[DetectedDefect]:
+def _controllers(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     for app in cluster.apps:
         workload = app.owner
         if not isinstance(workload, Workload) or workload.metadata.generation <= workload.status.observed_generation:
             continue
         is_dated = workload.metadata.managed_fields or workload.metadata.generation == 1
         if is_dated and not workload.refusal and cluster.now - workload.written > _MAX_RESPONSE_TIME:
-            waited = duration((cluster.now - workload.written).total_seconds())
+            waited = format_duration((cluster.now - workload.written).total_seconds())
             what = (
                 f"The controller manager (kube-controller-manager) is not working: it has not acted on a change to "
                 f"{workload.kind} {workload.name} for {waited}."
             )
-            yield _stalled("kube-controller-manager", what, since=workload.written, victim=app)
+            yield _build_stall_defect("kube-controller-manager", what, since=workload.written, victim=app)
 
 
-def _stalled(
+def _build_stall_defect(
     component: str, what: str, *, since: datetime, victim: App, explains: tuple[FailingPods, ...] = ()
 ) -> DetectedDefect:
     fix = f"Restart {component} on the control plane. On a managed cluster such as EKS, contact the provider."
-    command = kubectl("kube-system", "get", "lease", component, "-o", "yaml")
+    command = format_kubectl("kube-system", "get", "lease", component, "-o", "yaml")
     return DetectedDefect(
         app=None,
         fault="control_plane_failure",

@@ -6,24 +6,31 @@ from datetime import timedelta
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.kubernetes import Condition, Container, ContainerStatus, Job, Pod
-from incident_commander.core.texts.wording import counted, duration, listed
+from incident_commander.core.kubernetes import Container, ContainerStatus, Job, Pod, StatusCondition
+from incident_commander.core.texts.wording import format_count, format_duration, join_with_and
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
     LATENT,
     POSSIBLE,
     PROBABLE,
     DetectedDefect,
-    anything,
-    of_pods,
+    build_pod_defect,
+    select_whole_template,
 )
 
 from ..apps import App
-from ..errors import fault_of, title_with_error, with_cause
-from ..failing_pods import FailingPods, keeps_ending
-from ..kubectl import on
-from ..output import errors_before, last_words, quote, quote_fully, quote_line, recent_output
-from ..view import Cluster
+from ..errors import add_error_cause, add_error_to_title, classify_error_fault
+from ..failing_pods import FailingPods, is_down_or_crash_looping
+from ..kubectl import format_object_command
+from ..output import (
+    find_exit_line,
+    list_errors_before_exit,
+    list_recent_output,
+    quote_full_message,
+    quote_line,
+    quote_message,
+)
+from ..view import InspectedCluster
 
 _STUCK_AFTER = timedelta(minutes=5)
 """A pod counts as stuck if it is not ready after this time, even if no error is reported."""
@@ -33,15 +40,15 @@ _MAX_TERSE_ERROR_CHARS = 100
 """An error with fewer characters, including its time and logger, rarely says more than that something failed."""
 
 
-def crashing_container(cluster: Cluster) -> Iterator[DetectedDefect]:
+def crashing_container(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find containers that exit repeatedly, and quote their last log output."""
     for failing in cluster.failing_pods:
         for container, status in failing.containers:
-            if keeps_ending(status, cluster.now):
+            if is_down_or_crash_looping(status, cluster.now):
                 yield _crash(failing, container, status, cluster)
 
 
-def stuck_pod(cluster: Cluster) -> Iterator[DetectedDefect]:
+def stuck_pod(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find pods that are still not ready after a long time."""
     for failing in cluster.failing_pods:
         init_container = _running_init_container(failing.pod)
@@ -55,7 +62,7 @@ def stuck_pod(cluster: Cluster) -> Iterator[DetectedDefect]:
             yield _stuck_unready(failing, waited)
 
 
-def failed_job(cluster: Cluster) -> Iterator[DetectedDefect]:
+def failed_job(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find Jobs that have failed, unless a later run of the same CronJob has begun."""
     for app in cluster.apps:
         job = app.owner
@@ -63,34 +70,36 @@ def failed_job(cluster: Cluster) -> Iterator[DetectedDefect]:
             yield _job_failure(app, job, condition, cluster)
 
 
-def _crash(failing: FailingPods, container: Container, status: ContainerStatus, cluster: Cluster) -> DetectedDefect:
-    output = recent_output(failing, cluster, container.name)
+def _crash(
+    failing: FailingPods, container: Container, status: ContainerStatus, cluster: InspectedCluster
+) -> DetectedDefect:
+    output = list_recent_output(failing, cluster, container.name)
     termination_message = status.ended.message.strip() if status.ended else ""
-    last_line = last_words(output) or termination_message.rpartition("\n")[2]
+    last_line = find_exit_line(output) or termination_message.rpartition("\n")[2]
     # A last line such as "context deadline exceeded" only says that the process gave up.
-    earlier = [] if fault_of(last_line) else errors_before(last_line, output)
+    earlier = [] if classify_error_fault(last_line) else list_errors_before_exit(last_line, output)
     reason = _most_informative(earlier, last_line)
     what = f"{failing.subject(container)} {_how_it_exits(status)}"
-    what += f"; its last output was {quote_fully(last_line)}." if last_line else "."
+    what += f"; its last output was {quote_full_message(last_line)}." if last_line else "."
     if reason:
-        what += f" Before that, it logged {quote_fully(reason)}."
-    error = reason if fault_of(reason) else last_line
+        what += f" Before that, it logged {quote_full_message(reason)}."
+    error = reason if classify_error_fault(reason) else last_line
     fix = f"Read the logs of the crashed container in {failing.app.name}, and fix the error that they show."
     options = ["--previous"] if status.restart_count else []
-    command = on(failing.pod, "logs", "-c", container.name, *options)
-    defect = of_pods(
+    command = format_object_command(failing.pod, "logs", "-c", container.name, *options)
+    defect = build_pod_defect(
         failing,
         fault=_fault(error),
-        title=title_with_error(_crash_title(failing, container), error),
+        title=add_error_to_title(_crash_title(failing, container), error),
         containers=(container.name,),
         what=what,
         fix=fix,
         command=command,
-        aspect=anything,
+        aspect=select_whole_template,
         certainty=_crash_certainty(status, error),
         is_symptom=True,
     )
-    return with_cause(defect, failing, container, error, cluster, earlier=" ".join(earlier))
+    return add_error_cause(defect, failing, container, error, cluster, earlier=" ".join(earlier))
 
 
 def _crash_title(failing: FailingPods, container: Container) -> str:
@@ -102,7 +111,7 @@ def _crash_title(failing: FailingPods, container: Container) -> str:
 def _most_informative(errors: list[str], last_line: str) -> str:
     """Return the latest error that states a fault, or else the first that is more detailed than the last line."""
     for error in errors:
-        if fault_of(error):
+        if classify_error_fault(error):
             return error
     return next((error for error in reversed(errors) if len(error) > max(len(last_line), _MAX_TERSE_ERROR_CHARS)), "")
 
@@ -110,7 +119,7 @@ def _most_informative(errors: list[str], last_line: str) -> str:
 def _how_it_exits(status: ContainerStatus) -> str:
     exit_code = status.ended.exit_code if status.ended else 0
     how = f"crashes with exit code {exit_code}" if exit_code else "keeps exiting"
-    return f"{how} and has restarted {counted(status.restart_count, 'time')}" if status.restart_count else how
+    return f"{how} and has restarted {format_count(status.restart_count, 'time')}" if status.restart_count else how
 
 
 def _crash_certainty(status: ContainerStatus, error: str) -> float:
@@ -129,29 +138,29 @@ def _running_init_container(pod: Pod) -> Container | None:
 
 def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> DetectedDefect:
     """Return the defect of a stuck pod. `detail` continues the sentence that describes it."""
-    what = f"A pod of {failing.app.name} has not been ready for {duration(waited.total_seconds())}{detail}."
-    return of_pods(
+    what = f"A pod of {failing.app.name} has not been ready for {format_duration(waited.total_seconds())}{detail}."
+    return build_pod_defect(
         failing,
         fault="service_down",
         title=f"a pod of {failing.app.name} does not become ready",
         what=what,
         fix=f"Read the events and logs of the pod {failing.pod.name}.",
-        command=on(failing.pod, "describe"),
-        aspect=anything,
+        command=format_object_command(failing.pod, "describe"),
+        aspect=select_whole_template,
         certainty=POSSIBLE if waited >= _STUCK_AFTER or not failing.app.ready_pods else LATENT,
         is_symptom=True,
     )
 
 
 def _stuck_initialising(
-    failing: FailingPods, container: Container, waited: timedelta, cluster: Cluster
+    failing: FailingPods, container: Container, waited: timedelta, cluster: InspectedCluster
 ) -> DetectedDefect:
     name = container.name
     if container.restart_policy == "Always":
         detail = f", because its sidecar container {name} is not ready"
     else:
         detail = f", because its init container {name} has not finished"
-    line = last_words(recent_output(failing, cluster, name))
+    line = find_exit_line(list_recent_output(failing, cluster, name))
     if line:
         detail += f" (its last output is {quote_line(line)})"
     defect = replace(
@@ -159,9 +168,9 @@ def _stuck_initialising(
         title=f"{failing.app.name} is stuck waiting for its container {name}",
         containers=(name,),
         fix=f"Find out what {name} is waiting for.",
-        command=on(failing.pod, "logs", "-c", name),
+        command=format_object_command(failing.pod, "logs", "-c", name),
     )
-    return with_cause(defect, failing, container, line, cluster)
+    return add_error_cause(defect, failing, container, line, cluster)
 
 
 def _stuck_unready(failing: FailingPods, waited: timedelta) -> DetectedDefect:
@@ -173,7 +182,7 @@ def _stuck_unready(failing: FailingPods, waited: timedelta) -> DetectedDefect:
             _stuck(failing, waited), title=f"a sidecar keeps the job {app.name} from finishing", what=what, fix=fix
         )
     if gate := _failing_gate(pod):
-        detail = f", because its readiness gate {gate.type} reports {quote_fully(gate.message or gate.reason)}"
+        detail = f", because its readiness gate {gate.type} reports {quote_full_message(gate.message or gate.reason)}"
         defect = _stuck(failing, waited, detail)
         fix = f"Correct the health check that the gate reports on, or make {app.name} pass it."
         return replace(
@@ -183,12 +192,12 @@ def _stuck_unready(failing: FailingPods, waited: timedelta) -> DetectedDefect:
             certainty=CERTAIN if waited >= _STUCK_AFTER else defect.certainty,
         )
     if failing.is_creating and (message := failing.warning("FailedCreatePodSandBox", "FailedCreatePodContainer")):
-        return _stuck(failing, waited, f", because its sandbox cannot be created: {quote(message)}")
+        return _stuck(failing, waited, f", because its sandbox cannot be created: {quote_message(message)}")
     unready = pod.status.condition("Ready", "False")
-    return _stuck(failing, waited, f": {quote(unready.message)}" if unready and unready.message else "")
+    return _stuck(failing, waited, f": {quote_message(unready.message)}" if unready and unready.message else "")
 
 
-def _failing_gate(pod: Pod) -> Condition | None:
+def _failing_gate(pod: Pod) -> StatusCondition | None:
     """Return the readiness gate that keeps a pod unready, if the gate gives a reason."""
     unready = pod.status.condition("Ready", "False")
     if unready is None:
@@ -197,13 +206,13 @@ def _failing_gate(pod: Pod) -> Condition | None:
     return next((gate for gate in gates if gate.message or gate.reason), None)
 
 
-def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> DetectedDefect:
+def _job_failure(app: App, job: Job, condition: StatusCondition, cluster: InspectedCluster) -> DetectedDefect:
     pods = (pod for pod in app.pods if pod.owner and pod.owner.name == job.name)
     ends = (status.ended for pod in pods for status in pod.statuses)
     crashes = [ended for ended in ends if ended and ended.exit_code]
-    line = last_words(cluster.output(app, job.created))
+    line = find_exit_line(cluster.output(app, job.created))
     fault = _fault(line)
-    title = title_with_error(f"the job {app.name} failed", line)
+    title = add_error_to_title(f"the job {app.name} failed", line)
     what = f"Job {job.name} has failed ({condition.reason})"
     if any(crash.reason == "OOMKilled" for crash in crashes):
         fault = "out_of_memory"
@@ -213,7 +222,9 @@ def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> 
         what += f" with exit code {crashes[-1].exit_code}"
     what += f", and its last output was {quote_line(line)}." if line else "."
     fix = f"Read the logs of Job {job.name}, correct the cause, and run the Job again."
-    command = on(job, "logs" if crashes else "describe")  # a Job that runs out of time deletes its pods
+    command = format_object_command(
+        job, "logs" if crashes else "describe"
+    )  # a Job that runs out of time deletes its pods
     return DetectedDefect(
         app=app,
         fault=fault,
@@ -228,7 +239,7 @@ def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> 
     )
 
 
-def _prepared_by(job: App, cluster: Cluster) -> tuple[ServiceName, ...]:
+def _prepared_by(job: App, cluster: InspectedCluster) -> tuple[ServiceName, ...]:
     """Return the service that a Job is named after. A Job such as orders-migrate prepares something for it."""
     app = cluster.apps_inside(job.namespace).get(job.name.rpartition("-")[0])
     return (app.service,) if app else ()
@@ -238,8 +249,12 @@ def _outliving(pod: Pod) -> str:
     """Return the names of the containers that still run after the main container has succeeded."""
     states = {each.name: each.state for each in pod.status.container_statuses}
     ended = states[pod.main.name].terminated if pod.main.name in states else None
-    return listed([name for name, state in states.items() if state.running]) if ended and not ended.exit_code else ""
+    return (
+        join_with_and([name for name, state in states.items() if state.running])
+        if ended and not ended.exit_code
+        else ""
+    )
 
 
 def _fault(line: str) -> FaultKind:
-    return fault_of(line) or "service_down"
+    return classify_error_fault(line) or "service_down"

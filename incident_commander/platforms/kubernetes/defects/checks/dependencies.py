@@ -4,22 +4,28 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.kubernetes import Service, Template, Workload
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.kubernetes import KubernetesService, PodTemplate, Workload
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 
 from ..apps import App
 from ..failing_pods import SETTLED
-from ..kubectl import change, kubectl, on, patch, patch_pods
-from ..names import core
+from ..kubectl import (
+    format_kubectl,
+    format_object_command,
+    format_patch_command,
+    format_pod_patch,
+    format_workload_command,
+)
+from ..names import normalise_object_name
 from ..output import is_error
-from ..ports import served_by
-from ..quotas import full_quota
-from ..view import Call, Cluster
-from .services import misrouted
+from ..ports import list_served_ports
+from ..quotas import find_full_quota
+from ..view import InspectedCluster, ServiceCall
+from .services import build_routing_defect
 
 
-def wrong_address(cluster: Cluster) -> Iterator[DetectedDefect]:
+def wrong_address(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find addresses that refer to a missing Service, the wrong Service or the wrong port.
 
     Also find pods that cannot resolve addresses.
@@ -27,14 +33,14 @@ def wrong_address(cluster: Cluster) -> Iterator[DetectedDefect]:
     for app in cluster.apps:
         if app.desired_pods and cluster.dependencies.get(app.service):
             yield from _without_cluster_dns(app)
-    by_caller: defaultdict[App, list[Call]] = defaultdict(list)
+    by_caller: defaultdict[App, list[ServiceCall]] = defaultdict(list)
     for call in cluster.calls:
         by_caller[call.caller].append(call)
     for calls in by_caller.values():
         yield from _wrong_addresses(calls, cluster)
 
 
-def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[DetectedDefect]:
+def _wrong_addresses(calls: list[ServiceCall], cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Check the addresses of one workload. A defect is proven if the workload logs errors about its address."""
     called = {call.service.name for call in calls if call.service}
     for call in calls:
@@ -46,7 +52,7 @@ def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[DetectedDe
             yield replace(defect, certainty=PROVEN) if _is_in_errors(call, cluster) else defect
 
 
-def _no_service(call: Call, called: set[str], cluster: Cluster) -> DetectedDefect | None:
+def _no_service(call: ServiceCall, called: set[str], cluster: InspectedCluster) -> DetectedDefect | None:
     """Check an address that matches no Service. `called` names the Services in the caller's other addresses."""
     app = call.caller
     excluded = called | {app.name}
@@ -57,14 +63,14 @@ def _no_service(call: Call, called: set[str], cluster: Cluster) -> DetectedDefec
     namespace, name = call.address.service(app.namespace)
     server = cluster.apps_inside(namespace).get(name)
     if server and server is not app and isinstance(server.owner, Workload) and not cluster.services_of(server):
-        return None if full_quota(cluster, namespace, "services") else _unexposed(call, server)
+        return None if find_full_quota(cluster, namespace, "services") else _build_unexposed_defect(call, server)
     return _misnamed_service(call, excluded, cluster)
 
 
-def _localhost(call: Call, excluded: set[str], cluster: Cluster) -> DetectedDefect | None:
+def _localhost(call: ServiceCall, excluded: set[str], cluster: InspectedCluster) -> DetectedDefect | None:
     """Report a variable that is named after a Service but points to the caller's own pod."""
     template = call.caller.template
-    if len(template.spec.containers) > 1 or call.address.port in served_by(template):
+    if len(template.spec.containers) > 1 or call.address.port in list_served_ports(template):
         return None
     for name in cluster.service_names(call.caller.namespace).same(call.address.variable):
         if name not in excluded:
@@ -73,17 +79,20 @@ def _localhost(call: Call, excluded: set[str], cluster: Cluster) -> DetectedDefe
     return None
 
 
-def _should_match_service(call: Call, cluster: Cluster) -> bool:
+def _should_match_service(call: ServiceCall, cluster: InspectedCluster) -> bool:
     """Return whether an address is inside the cluster, and enough Services were read to know that it is wrong."""
     host = call.address.host
     namespace, name = call.address.service(call.caller.namespace)
     is_inside = ".svc" in host or "." not in host or ("." not in name and cluster.apps_inside(namespace))
     if not is_inside:
         return False
-    return cluster.state.lists_all(Service, namespace) or cluster.find(Service, call.caller.namespace, name) is not None
+    return (
+        cluster.state.lists_all(KubernetesService, namespace)
+        or cluster.find(KubernetesService, call.caller.namespace, name) is not None
+    )
 
 
-def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> DetectedDefect:
+def _misnamed_service(call: ServiceCall, excluded: set[str], cluster: InspectedCluster) -> DetectedDefect:
     app = call.caller
     namespace, name = call.address.service(app.namespace)
     missing = f"but there is no Service {name} in namespace {namespace}"
@@ -100,7 +109,7 @@ def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> Detec
     return _readdress(call, missing, host="", certainty=CERTAIN if is_needed else LATENT)
 
 
-def _unexposed(call: Call, server: App) -> DetectedDefect:
+def _build_unexposed_defect(call: ServiceCall, server: App) -> DetectedDefect:
     what = f"{server.name} has no Service, so {call.caller.name} cannot resolve its address {call.address}."
     ports = [f"--port={call.address.port}"] if call.address.port else []
     ports += [f"--target-port={each.container_port}" for each in server.template.main.ports[:1]]
@@ -110,7 +119,7 @@ def _unexposed(call: Call, server: App) -> DetectedDefect:
         title=f"{server.name} has no Service, so {call.caller.name} cannot reach it",
         what=what,
         fix=f"Create the Service {server.name} again.",
-        command=on(server.owner, "expose", *ports),
+        command=format_object_command(server.owner, "expose", *ports),
         since=server.owner.created,
         certainty=CERTAIN,
         is_dated=False,
@@ -119,10 +128,12 @@ def _unexposed(call: Call, server: App) -> DetectedDefect:
     )
 
 
-def _other_service(call: Call, service: Service, called: set[str], cluster: Cluster) -> DetectedDefect | None:
+def _other_service(
+    call: ServiceCall, service: KubernetesService, called: set[str], cluster: InspectedCluster
+) -> DetectedDefect | None:
     """Report a variable that is named after one Service but contains the address of an unrelated Service."""
-    intended = core(call.address.variable)
-    if intended in core(service.name) or core(service.name) in intended:
+    intended = normalise_object_name(call.address.variable)
+    if intended in normalise_object_name(service.name) or normalise_object_name(service.name) in intended:
         return None
     candidates = cluster.service_names(call.caller.namespace).same(call.address.variable)
     name = next((each for each in candidates if each not in called), None)
@@ -131,21 +142,23 @@ def _other_service(call: Call, service: Service, called: set[str], cluster: Clus
     return _readdress(call, f"although the variable's name suggests Service {name}", host=name, certainty=POSSIBLE)
 
 
-def _wrong_port(call: Call, service: Service, cluster: Cluster) -> DetectedDefect | None:
+def _wrong_port(call: ServiceCall, service: KubernetesService, cluster: InspectedCluster) -> DetectedDefect | None:
     app, address = call.caller, call.address
     ports = [each.port for each in service.spec.ports]
     if not address.port or not ports or address.port in ports or service.spec.type == "ExternalName":
         return None
     servers = cluster.behind(service)
-    pod_ports = {port for server in servers for port in served_by(server.template)}
+    pod_ports = {port for server in servers for port in list_served_ports(server.template)}
     if service.spec.cluster_ip == "None" and (address.port in pod_ports or not pod_ports):
         return None  # the callers of a headless Service connect to its pods directly
-    offered = f"Service {service.name} serves port {listed([str(port) for port in ports])}"
+    offered = f"Service {service.name} serves port {join_with_and([str(port) for port in ports])}"
     if servers and _has_service_changed(call, cluster.calls_to(service), pod_ports):
         what = f"{offered}, but {app.name} calls it on port {address.port}."
         fix = f"Change the port of Service {service.name} to {address.port}."
-        command = patch(service, [{"op": "replace", "path": "/spec/ports/0/port", "value": address.port}], "json")
-        defect = misrouted(
+        command = format_patch_command(
+            service, [{"op": "replace", "path": "/spec/ports/0/port", "value": address.port}], "json"
+        )
+        defect = build_routing_defect(
             servers[0],
             service,
             title=f"the Service {service.name} does not serve the port that {app.name} calls",
@@ -159,10 +172,12 @@ def _wrong_port(call: Call, service: Service, cluster: Cluster) -> DetectedDefec
     value = str(ports[0]) if has_port_variable else address.value.replace(str(address), f"{address.host}:{ports[0]}")
     what = f"The environment variable {address.port_variable} of {app.name} points to {address}, but {offered}."
     title = f"{app.name} calls {service.name} on the wrong port"
-    return _misconfigured(call, what, title=title, variable=address.port_variable, value=value, certainty=CERTAIN)
+    return _build_variable_defect(
+        call, what, title=title, variable=address.port_variable, value=value, certainty=CERTAIN
+    )
 
 
-def _has_service_changed(call: Call, all_calls: list[Call], pod_ports: set[int]) -> bool:
+def _has_service_changed(call: ServiceCall, all_calls: list[ServiceCall], pod_ports: set[int]) -> bool:
     """Return whether the port of a Service is wrong, rather than the address that a caller has for it."""
     if any(other.address.port != call.address.port for other in all_calls):
         return False
@@ -183,35 +198,39 @@ def _without_cluster_dns(app: App) -> Iterator[DetectedDefect]:
             title=f"the DNS policy of {app.name} bypasses the cluster's DNS",
             what=what,
             fix=f"Set the dnsPolicy of {app.name} to {policy}.",
-            command=patch_pods(app, {"dnsPolicy": policy, "dnsConfig": None}),
+            command=format_pod_patch(app, {"dnsPolicy": policy, "dnsConfig": None}),
             since=app.rolled_out,
             certainty=PROBABLE if spec.dns_policy == "None" else CERTAIN,
             aspect=lambda pods: (pods.spec.dns_policy, pods.spec.host_network),
         )
 
 
-def _readdress(call: Call, reason: str, *, host: str, certainty: float) -> DetectedDefect:
+def _readdress(call: ServiceCall, reason: str, *, host: str, certainty: float) -> DetectedDefect:
     address = call.address
     what = f"The environment variable {address.variable} of {call.caller.name} points to {address}, {reason}."
     value = address.value.replace(address.host, host) if host else ""
     title = f"{call.caller.name} calls a Service that does not exist"
     if host:
         title = f"{call.caller.name} has the wrong address for {host}"
-    return _misconfigured(call, what, title=title, variable=address.variable, value=value, certainty=certainty)
+    return _build_variable_defect(call, what, title=title, variable=address.variable, value=value, certainty=certainty)
 
 
-def _misconfigured(call: Call, what: str, *, title: str, variable: str, value: str, certainty: float) -> DetectedDefect:
+def _build_variable_defect(
+    call: ServiceCall, what: str, *, title: str, variable: str, value: str, certainty: float
+) -> DetectedDefect:
     """Return a defect about a wrong variable. `value` is the correct value, or an empty string if it is unknown."""
     app = call.caller
     if not value:
         fix = f"Correct {variable} in {app.name}, or create the Service."
-        command = kubectl(app.namespace, "get", "services")
+        command = format_kubectl(app.namespace, "get", "services")
     elif "/" in value or "@" in value:  # of a URL, only the host and the port were read
         fix = f"Correct the address in the variable {variable} of {app.name}."
-        command = change(app, "edit")
+        command = format_workload_command(app, "edit")
     else:
         fix = f"Set {variable} to {value} in {app.name}."
-        command = change(app, "set env", f"--containers={call.address.container}", f"{variable}={value}")
+        command = format_workload_command(
+            app, "set env", f"--containers={call.address.container}", f"{variable}={value}"
+        )
     return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
@@ -226,14 +245,14 @@ def _misconfigured(call: Call, what: str, *, title: str, variable: str, value: s
     )
 
 
-def _is_new(call: Call) -> bool:
+def _is_new(call: ServiceCall) -> bool:
     """Return whether this variable had a different value in an earlier revision of the caller."""
     variable = call.address.port_variable
     values = (_value(each.spec.pod, variable) for each in call.caller.stored)
     return any(each and each != _value(call.caller.template, variable) for each in values)
 
 
-def _is_in_errors(call: Call, cluster: Cluster) -> bool:
+def _is_in_errors(call: ServiceCall, cluster: InspectedCluster) -> bool:
     """Return whether the caller has recently logged an error that mentions this host."""
     host = call.address.host_pattern
     is_unknown_host = call.service is None and call.address.host != "localhost"
@@ -245,5 +264,5 @@ def _is_in_errors(call: Call, cluster: Cluster) -> bool:
     )
 
 
-def _value(pods: Template, variable: str) -> list[str]:
+def _value(pods: PodTemplate, variable: str) -> list[str]:
     return [each.value for container in pods.spec.every for each in container.env if each.name == variable]

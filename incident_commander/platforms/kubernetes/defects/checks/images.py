@@ -6,15 +6,15 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from incident_commander.core.kubernetes import Container, Template
-from incident_commander.diagnosis.defects.detected import DetectedDefect, of_pods
-from incident_commander.diagnosis.defects.explanation import Explanation
+from incident_commander.core.kubernetes import Container, PodTemplate
+from incident_commander.diagnosis.defects.detected import DetectedDefect, build_pod_defect
+from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
 from ..apps import App
 from ..failing_pods import FailingPods
-from ..kubectl import change, kubectl, on, patch_container
-from ..output import quote
-from ..view import Cluster
+from ..kubectl import format_container_patch, format_kubectl, format_object_command, format_workload_command
+from ..output import quote_message
+from ..view import InspectedCluster
 
 _FAILURES = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
 _LIMITED = re.compile(r"toomanyrequests|429 Too Many|rate limit|QPS exceeded", re.IGNORECASE)
@@ -27,7 +27,7 @@ _UNKNOWN = re.compile(r"not found|NotFound|manifest unknown|name unknown|does no
 _MISSING_SECRET = re.compile(r"image pull secrets \(([^)]+)\)")
 
 
-def unavailable_image(cluster: Cluster) -> Iterator[DetectedDefect]:
+def unavailable_image(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find containers that are waiting for an image that the kubelet cannot pull."""
     for failing in cluster.failing_pods:
         for container, status in failing.containers:
@@ -54,9 +54,9 @@ def _pull_failure(failing: FailingPods, container: Container, *, state: str, mes
     return _defect(failing, container, title, _rejection(failing, registry, state, message))
 
 
-def _defect(failing: FailingPods, container: Container, title: str, explanation: Explanation) -> DetectedDefect:
+def _defect(failing: FailingPods, container: Container, title: str, explanation: DefectExplanation) -> DetectedDefect:
     what = f"The image {container.image} of {failing.app.name} cannot be pulled, because {explanation.reason}."
-    return of_pods(
+    return build_pod_defect(
         failing,
         fault="image_pull_failure",
         title=title,
@@ -75,24 +75,24 @@ def _registry_of(image: str) -> str:
     return host if "/" in image and is_host else "docker.io"
 
 
-def _not_attempted(app: App, container: Container, state: str) -> Explanation | None:
+def _not_attempted(app: App, container: Container, state: str) -> DefectExplanation | None:
     """Explain why the kubelet does not even try to pull an image."""
     if state == "InvalidImageName":
-        return Explanation(
+        return DefectExplanation(
             reason="its reference is not a valid image name and tag",
             fix=f"Correct the image reference in {app.name}.",
-            command=change(app, "edit"),
+            command=format_workload_command(app, "edit"),
         )
     if state == "ErrImageNeverPull":
-        return Explanation(
+        return DefectExplanation(
             reason="it is not on the node and its pull policy is Never",
             fix="Change the imagePullPolicy so that the image can be pulled.",
-            command=patch_container(app, container, {"imagePullPolicy": "IfNotPresent"}),
+            command=format_container_patch(app, container, {"imagePullPolicy": "IfNotPresent"}),
         )
     return None
 
 
-def _registry_problem(failing: FailingPods, registry: str, message: str) -> Explanation | None:
+def _registry_problem(failing: FailingPods, registry: str, message: str) -> DefectExplanation | None:
     """Explain a failure that affects every image in a registry."""
     if _LIMITED.search(message):
         reason = f"the rate limit of the registry {registry} has been reached"
@@ -109,63 +109,73 @@ def _registry_problem(failing: FailingPods, registry: str, message: str) -> Expl
     else:
         return None
     error = message.rpartition('": ')[2]  # what follows the address of the request
-    return Explanation(reason=f"{reason}: {quote(error)}", fix=fix, command=on(failing.pod, "describe"))
+    return DefectExplanation(
+        reason=f"{reason}: {quote_message(error)}", fix=fix, command=format_object_command(failing.pod, "describe")
+    )
 
 
-def _rejection(failing: FailingPods, registry: str, state: str, message: str) -> Explanation:
+def _rejection(failing: FailingPods, registry: str, state: str, message: str) -> DefectExplanation:
     """Explain why a registry that works does not deliver an image."""
     app = failing.app
     correct = f"Correct the image reference in {app.name}"
     if _DENIED.search(message):
-        return _denied(failing, registry, message)
+        return _explain_denied_pull(failing, registry, message)
     if _PLATFORM.search(message):
-        return Explanation(
+        return DefectExplanation(
             reason="it was not built for the node's platform",
             fix=f"{correct}, or build it for that platform.",
-            command=change(app, "edit"),
+            command=format_workload_command(app, "edit"),
         )
     if _UNKNOWN.search(message):
-        return Explanation(
+        return DefectExplanation(
             reason="that name and tag were not found in the registry",
             fix=f"{correct}, or push the image.",
-            command=change(app, "edit"),
+            command=format_workload_command(app, "edit"),
         )
     fix = f"Check the image name, the pull secret and the registry of {app.name}."
-    return Explanation(
-        reason=f"the kubelet reports {quote(message or state)}", fix=fix, command=on(failing.pod, "describe")
+    return DefectExplanation(
+        reason=f"the kubelet reports {quote_message(message or state)}",
+        fix=fix,
+        command=format_object_command(failing.pod, "describe"),
     )
 
 
-def _denied(failing: FailingPods, registry: str, message: str) -> Explanation:
+def _explain_denied_pull(failing: FailingPods, registry: str, message: str) -> DefectExplanation:
     app = failing.app
     denied = f"the registry {registry} denied access"
     if missing := _MISSING_SECRET.search(failing.warning("FailedToRetrieveImagePullSecret")):
         name = missing[1].partition(",")[0]
         create = ("create", "secret", "docker-registry", name, f"--docker-server={registry}")
-        command = kubectl(app.namespace, *create, "--docker-username=USER", "--docker-password=PASSWORD")
-        return Explanation(
+        command = format_kubectl(app.namespace, *create, "--docker-username=USER", "--docker-password=PASSWORD")
+        return DefectExplanation(
             reason=f"{denied} and the pull secret {name} does not exist",
             fix=f"Create the pull secret {name}.",
             command=command,
         )
     if secrets := failing.pod.spec.image_pull_secrets:
         fix = f"Renew the credentials in the pull secret {secrets[0].name}, and check the name of the repository."
-        return Explanation(
+        return DefectExplanation(
             reason=f"{denied} to the credentials in the pull secret {secrets[0].name}",
             fix=fix,
-            command=on(failing.pod, "describe"),
+            command=format_object_command(failing.pod, "describe"),
         )
     if ".ecr." in registry:
         fix = "Allow the IAM role of the nodes to pull from this ECR repository."
-        return Explanation(reason=f"{denied} to the node's credentials", fix=fix, command=on(failing.pod, "describe"))
+        return DefectExplanation(
+            reason=f"{denied} to the node's credentials",
+            fix=fix,
+            command=format_object_command(failing.pod, "describe"),
+        )
     hint = " (it returns the same error if the repository does not exist)" if "not exist" in message else ""
     fix = f"Add a pull secret for {registry} to {app.name}, or correct the name of the repository."
-    return Explanation(reason=f"{denied}{hint} and the pod has no pull secret", fix=fix, command=change(app, "edit"))
+    return DefectExplanation(
+        reason=f"{denied}{hint} and the pod has no pull secret", fix=fix, command=format_workload_command(app, "edit")
+    )
 
 
-def _images(pods: Template) -> object:
+def _images(pods: PodTemplate) -> object:
     return [(each.image, each.image_pull_policy) for each in pods.spec.every], pods.spec.image_pull_secrets
 
 
-def _registries(pods: Template) -> object:
+def _registries(pods: PodTemplate) -> object:
     return [each.image.rpartition("/")[0] for each in pods.spec.every]

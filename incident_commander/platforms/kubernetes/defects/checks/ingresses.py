@@ -4,16 +4,16 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import NamedTuple
 
-from incident_commander.core.kubernetes import Event, Ingress, Service
+from incident_commander.core.kubernetes import Ingress, KubernetesEvent, KubernetesService
 from incident_commander.core.kubernetes.network import BackendService
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import CERTAIN, PROBABLE, DetectedDefect
-from incident_commander.diagnosis.defects.explanation import Explanation
+from incident_commander.diagnosis.defects.explanation import DefectExplanation
 
-from ..kubectl import on, patch
+from ..kubectl import format_object_command, format_patch_command
 from ..operator_reports import is_routine
-from ..output import quote
-from ..view import Cluster
+from ..output import quote_message
+from ..view import InspectedCluster
 
 _FAILED = ("FailedLoadGroupID", "FailedBuildModel", "FailedDeployModel", "SyncLoadBalancerFailed")
 _SUCCEEDED = ("SuccessfullyReconciled", "EnsuredLoadBalancer")
@@ -33,17 +33,19 @@ class _Route(NamedTuple):
     backend: BackendService
 
     def replace_command(self, field: str, value: object) -> str:
-        return patch(self.ingress, [{"op": "replace", "path": f"{self.pointer}/{field}", "value": value}], "json")
+        return format_patch_command(
+            self.ingress, [{"op": "replace", "path": f"{self.pointer}/{field}", "value": value}], "json"
+        )
 
 
-def broken_ingress(cluster: Cluster) -> Iterator[DetectedDefect]:
+def broken_ingress(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find routes to a missing Service or port, and load balancers that could not be set up."""
     for ingress in cluster.state.of(Ingress):
         for route in _routes(ingress):
             if defect := _missing_service(route, cluster) or _missing_port(route, cluster):
                 yield defect
         yield from _load_balancer(ingress, cluster)
-    for service in cluster.state.of(Service):
+    for service in cluster.state.of(KubernetesService):
         yield from _load_balancer(service, cluster)
 
 
@@ -58,16 +60,16 @@ def _routes(ingress: Ingress) -> list[_Route]:
     return [route for route in routes if route.backend.name and route.backend.port.name != "use-annotation"]
 
 
-def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _load_balancer(entry: Ingress | KubernetesService, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Report a load balancer that could not be set up, according to its controller's latest event."""
     latest = _latest_failure(entry, cluster)
     if latest is None:
         return
-    services: list[Service | None] = [entry] if isinstance(entry, Service) else []
+    services: list[KubernetesService | None] = [entry] if isinstance(entry, KubernetesService) else []
     if isinstance(entry, Ingress):
-        services = [cluster.find(Service, entry.namespace, name) for name in entry.services]
+        services = [cluster.find(KubernetesService, entry.namespace, name) for name in entry.services]
     apps = [app for service in filter(None, services) for app in cluster.behind(service)]
-    what = f"The load balancer of {entry.kind} {entry.name} cannot be set up: {quote(latest.message)}."
+    what = f"The load balancer of {entry.kind} {entry.name} cannot be set up: {quote_message(latest.message)}."
     if _lacks_address(entry):
         what += f" As a result, {entry.kind} {entry.name} has no external address."
     fix = f"Correct the problem that the error describes, in {entry.kind} {entry.name} or at its load balancer."
@@ -77,7 +79,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Detec
         title=f"the load balancer of {entry.name} cannot be set up",
         what=what,
         fix=fix,
-        command=on(entry, "describe"),
+        command=format_object_command(entry, "describe"),
         since=latest.first,
         certainty=PROBABLE,
         name=entry.name,
@@ -87,7 +89,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Detec
     )
 
 
-def _latest_failure(entry: Ingress | Service, cluster: Cluster) -> Event | None:
+def _latest_failure(entry: Ingress | KubernetesService, cluster: InspectedCluster) -> KubernetesEvent | None:
     """Return the warning that says why a load balancer is not set up, if that is still so."""
     events = cluster.events(entry)
     if _lacks_address(entry):  # the failure lasts, so the warning of any controller applies, however old it is
@@ -98,38 +100,40 @@ def _latest_failure(entry: Ingress | Service, cluster: Cluster) -> Event | None:
     return latest
 
 
-def _lacks_address(entry: Ingress | Service) -> bool:
-    return isinstance(entry, Service) and entry.waits_for_address
+def _lacks_address(entry: Ingress | KubernetesService) -> bool:
+    return isinstance(entry, KubernetesService) and entry.waits_for_address
 
 
-def _missing_service(route: _Route, cluster: Cluster) -> DetectedDefect | None:
+def _missing_service(route: _Route, cluster: InspectedCluster) -> DetectedDefect | None:
     namespace, name = route.ingress.namespace, route.backend.name
-    if not cluster.lacks(Service, namespace, name):
+    if not cluster.lacks(KubernetesService, namespace, name):
         return None
     reason = f"the backend Service {name}, which does not exist"
     if similar := cluster.service_names(namespace).like(name):
-        explanation = Explanation(
+        explanation = DefectExplanation(
             reason=reason,
             fix=f"Route {route.path} to Service {similar[0]}.",
             command=route.replace_command("name", similar[0]),
         )
         return _broken_route(
-            route, cluster.find(Service, namespace, similar[0]), explanation, cluster, missing="Service"
+            route, cluster.find(KubernetesService, namespace, similar[0]), explanation, cluster, missing="Service"
         )
-    explanation = Explanation(
-        reason=reason, fix=f"Create the Service {name}, or correct the route.", command=on(route.ingress, "edit")
+    explanation = DefectExplanation(
+        reason=reason,
+        fix=f"Create the Service {name}, or correct the route.",
+        command=format_object_command(route.ingress, "edit"),
     )
     return _broken_route(route, None, explanation, cluster, missing="Service")
 
 
-def _missing_port(route: _Route, cluster: Cluster) -> DetectedDefect | None:
-    service = cluster.find(Service, route.ingress.namespace, route.backend.name)
+def _missing_port(route: _Route, cluster: InspectedCluster) -> DetectedDefect | None:
+    service = cluster.find(KubernetesService, route.ingress.namespace, route.backend.name)
     port = route.backend.port.name or route.backend.port.number
     if not service or not service.spec.ports or any(port in (each.port, each.name) for each in service.spec.ports):
         return None
     ports = [each.port for each in service.spec.ports]
-    explanation = Explanation(
-        reason=f"port {port} of the backend Service {service.name}, which only has port {listed([*map(str, ports)])}",
+    explanation = DefectExplanation(
+        reason=f"port {port} of the backend Service {service.name}, which only has port {join_with_and([*map(str, ports)])}",
         fix=f"Route {route.path} to port {ports[0]} of Service {service.name}.",
         command=route.replace_command("port", {"number": ports[0]}),
     )
@@ -137,7 +141,12 @@ def _missing_port(route: _Route, cluster: Cluster) -> DetectedDefect | None:
 
 
 def _broken_route(
-    route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster, *, missing: str
+    route: _Route,
+    intended: KubernetesService | None,
+    explanation: DefectExplanation,
+    cluster: InspectedCluster,
+    *,
+    missing: str,
 ) -> DetectedDefect:
     ingress = route.ingress
     if intended:

@@ -9,9 +9,9 @@ from incident_commander.core.kubernetes.network import Peer, PolicyRule
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, DetectedDefect
 
 from ..apps import App
-from ..kubectl import on
-from ..ports import number_of, served_by
-from ..view import Cluster
+from ..kubectl import format_object_command
+from ..ports import list_served_ports, resolve_port_number
+from ..view import InspectedCluster
 
 _NAME_LABEL = "kubernetes.io/metadata.name"
 _DNS_PORT = 53
@@ -20,7 +20,7 @@ _Policies = defaultdict[tuple[App, str], list[NetworkPolicy]]
 """The policies that apply to a workload in a direction, which is `Ingress` or `Egress`."""
 
 
-def blocking_policy(cluster: Cluster) -> Iterator[DetectedDefect]:
+def blocking_policy(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find network policies that block a workload's required traffic."""
     policies = _policies_by_app(cluster)
     if not policies:
@@ -34,10 +34,10 @@ def blocking_policy(cluster: Cluster) -> Iterator[DetectedDefect]:
         for callee in _callees(caller, by_service, cluster):
             yield from _blocked_call(caller, callee, policies, cluster)
     for app in running:
-        yield from _isolated(app, policies[app, "Ingress"], cluster)
+        yield from _find_isolated_server(app, policies[app, "Ingress"], cluster)
 
 
-def _policies_by_app(cluster: Cluster) -> _Policies:
+def _policies_by_app(cluster: InspectedCluster) -> _Policies:
     policies: _Policies = defaultdict(list)
     for policy in cluster.state.of(NetworkPolicy):
         for app in cluster.selected(policy.namespace, policy.spec.pod_selector):
@@ -48,7 +48,7 @@ def _policies_by_app(cluster: Cluster) -> _Policies:
     return policies
 
 
-def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], cluster: Cluster) -> Iterator[App]:
+def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], cluster: InspectedCluster) -> Iterator[App]:
     """Yield the workloads that a workload calls, except where several workloads could be meant."""
     for name in sorted(cluster.dependencies.get(caller.service, ())):
         candidates = [app for app in by_service[name] if app.namespace == caller.namespace] or by_service[name]
@@ -56,11 +56,11 @@ def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], clust
             yield candidates[0]
 
 
-def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[DetectedDefect]:
+def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     if not policies or not cluster.dependencies.get(app.service):
         return
     if not any(_allows_dns(rule, app, cluster) for policy in policies for rule in policy.spec.egress):
-        yield _blocked(
+        yield _build_policy_defect(
             app,
             policies,
             f"the egress traffic of {app.name} to DNS (port 53)",
@@ -69,31 +69,33 @@ def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> I
         )
 
 
-def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     inbound = policies[callee, "Ingress"]
     outbound = policies[caller, "Egress"]
-    ports = served_by(callee.template)
+    ports = list_served_ports(callee.template)
     blocked = f"{caller.name} from reaching {callee.name}"
     ingress_rules = (rule for policy in inbound for rule in policy.spec.ingress if _opens(rule, ports, callee))
     egress_rules = (rule for policy in outbound for rule in policy.spec.egress if _opens(rule, ports, callee))
     if inbound and not any(_admits(rule.sources, callee, caller, cluster) for rule in ingress_rules):
-        yield _blocked(
+        yield _build_policy_defect(
             callee, inbound, f"the ingress traffic from {caller.name} to {callee.name}", blocked=blocked, victim=caller
         )
     elif outbound and not any(_admits(rule.to, caller, callee, cluster) for rule in egress_rules):
-        yield _blocked(
+        yield _build_policy_defect(
             caller, outbound, f"the egress traffic from {caller.name} to {callee.name}", blocked=blocked, victim=caller
         )
 
 
-def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[DetectedDefect]:
+def _find_isolated_server(
+    app: App, policies: list[NetworkPolicy], cluster: InspectedCluster
+) -> Iterator[DetectedDefect]:
     """Report a server that accepts no traffic. A namespace's default policy counts only if the server has an alert."""
-    if not policies or not served_by(app.template) or any(policy.spec.ingress for policy in policies):
+    if not policies or not list_served_ports(app.template) or any(policy.spec.ingress for policy in policies):
         return
     is_targeted = any(str(policy.spec.pod_selector) for policy in policies)
     if is_targeted or app.service in cluster.alerting:
         certainty = CERTAIN if app.service in cluster.needed else POSSIBLE
-        yield _blocked(
+        yield _build_policy_defect(
             app,
             policies,
             f"all ingress traffic to {app.name}",
@@ -103,7 +105,7 @@ def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iter
         )
 
 
-def _allows_dns(rule: PolicyRule, caller: App, cluster: Cluster) -> bool:
+def _allows_dns(rule: PolicyRule, caller: App, cluster: InspectedCluster) -> bool:
     """Return whether an egress rule may allow a workload to reach the cluster's DNS in kube-system."""
     reaches = (peer.ip_block or _is_inside(peer, caller.namespace, "kube-system", cluster) for peer in rule.to)
     return _opens(rule, {_DNS_PORT}, None) and (not rule.to or any(reaches))
@@ -116,13 +118,13 @@ def _opens(rule: PolicyRule, ports: set[int], server: App | None) -> bool:
     for each in rule.ports:
         if each.port is None or (isinstance(each.port, str) and server is None):
             return True
-        first = number_of(each.port, server.template) if server else int(each.port)
+        first = resolve_port_number(each.port, server.template) if server else int(each.port)
         if first is not None and any(first <= port <= max(first, each.end_port) for port in ports):
             return True
     return False
 
 
-def _admits(peers: Sequence[Peer], subject: App, other: App, cluster: Cluster) -> bool:
+def _admits(peers: Sequence[Peer], subject: App, other: App, cluster: InspectedCluster) -> bool:
     """Return whether the workload `other` is among the peers of a rule that applies to the workload `subject`.
 
     A peer is assumed to match if it is an IP block or refers to a namespace that was not read.
@@ -134,7 +136,7 @@ def _admits(peers: Sequence[Peer], subject: App, other: App, cluster: Cluster) -
     return not peers
 
 
-def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: Cluster) -> bool:
+def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: InspectedCluster) -> bool:
     """Return whether a peer of a policy in `policy_namespace` covers the namespace `other`."""
     selector = peer.namespace_selector
     namespace = cluster.find(Namespace, "", other)
@@ -144,7 +146,7 @@ def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: Cluster) 
     return selector.matches(labels) or (namespace is None and _NAME_LABEL not in str(selector))
 
 
-def _blocked(
+def _build_policy_defect(
     app: App, policies: list[NetworkPolicy], traffic: str, *, blocked: str, victim: App, certainty: float = CERTAIN
 ) -> DetectedDefect:
     """Return the defect of the latest policy. `traffic` completes its description, and `blocked` its title."""
@@ -158,7 +160,7 @@ def _blocked(
         title=f"a network policy blocks {blocked}",
         what=f"NetworkPolicy {policy.name} blocks {traffic}.",
         fix=fix,
-        command=on(policy, "edit"),
+        command=format_object_command(policy, "edit"),
         since=policy.written,
         certainty=certainty,
         about=policy,

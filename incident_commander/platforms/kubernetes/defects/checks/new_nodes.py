@@ -4,15 +4,15 @@ import re
 from dataclasses import replace
 from datetime import timedelta
 
-from incident_commander.core.kubernetes import Event, Node
-from incident_commander.core.texts.wording import duration
-from incident_commander.diagnosis.defects.detected import LATENT, PROBABLE, DetectedDefect, of_pods
+from incident_commander.core.kubernetes import KubernetesEvent, Node
+from incident_commander.core.texts.wording import format_duration
+from incident_commander.diagnosis.defects.detected import LATENT, PROBABLE, DetectedDefect, build_pod_defect
 
 from ..failing_pods import FailingPods
-from ..kubectl import kubectl, on
-from ..node_agents import reported_on
-from ..output import quote_fully
-from ..view import Cluster
+from ..kubectl import format_kubectl, format_object_command
+from ..node_agents import describe_node_reports
+from ..output import quote_full_message
+from ..view import InspectedCluster
 
 MAX_NEW_NODE_TIME = timedelta(minutes=5)
 """How long it may take to add a node."""
@@ -33,16 +33,16 @@ _LAUNCH_FAILED = ("ScaleUpFailed", "FailedToScaleUpGroup", "ScaleUpTimedOut")
 _OVERHEAD = re.compile(r"daemonset overhead=\{[^}]*\}, ")
 
 
-def on_fargate(failing: FailingPods, cluster: Cluster) -> DetectedDefect:
+def explain_fargate_wait(failing: FailingPods, cluster: InspectedCluster) -> DetectedDefect:
     """Explain a pod that is waiting for Fargate. It is a defect only if Fargate reports a failure or takes too long."""
     app = failing.app
     waited = cluster.now - failing.pod.created
     fix = f"Check the Fargate profile that selects {app.name}, including its subnets and its pod execution role."
-    command = on(failing.pod, "describe")
+    command = format_object_command(failing.pod, "describe")
     if message := failing.warning("FailedScheduling"):
-        what = f"Fargate cannot start the pods of {app.name}: {quote_fully(message)}."
+        what = f"Fargate cannot start the pods of {app.name}: {quote_full_message(message)}."
         fix = f"Change {app.name} so that Fargate supports it, or run it on EC2." if "not supported" in message else fix
-        return of_pods(
+        return build_pod_defect(
             failing,
             fault="unschedulable",
             title=f"Fargate cannot start the pods of {app.name}",
@@ -51,8 +51,8 @@ def on_fargate(failing: FailingPods, cluster: Cluster) -> DetectedDefect:
             command=command,
             aspect=lambda pods: pods.spec,
         )
-    what = f"A pod of {app.name} has been waiting for Fargate for {duration(waited.total_seconds())}."
-    return of_pods(
+    what = f"A pod of {app.name} has been waiting for Fargate for {format_duration(waited.total_seconds())}."
+    return build_pod_defect(
         failing,
         fault="unschedulable",
         title=f"a pod of {app.name} is waiting for Fargate",
@@ -63,15 +63,15 @@ def on_fargate(failing: FailingPods, cluster: Cluster) -> DetectedDefect:
     )
 
 
-def overdue(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> DetectedDefect:
+def mark_node_overdue(defect: DetectedDefect, failing: FailingPods, cluster: InspectedCluster) -> DetectedDefect:
     """Restate a defect about a pod whose new node was announced long ago."""
     announced = next(each.message for each in cluster.events(failing.pod) if each.reason in SCALING_UP)
     nodes = (cluster.find(Node, "", name) for name in _NODE.findall(announced))
     node = next((each for each in nodes if each), None)
-    what = f"The pods of {failing.app.name} have been waiting too long for a new node: {quote_fully(announced)}."
-    what = f"{what} {reported_on(node, cluster) if node else _failed_launch(cluster)}".strip()
+    what = f"The pods of {failing.app.name} have been waiting too long for a new node: {quote_full_message(announced)}."
+    what = f"{what} {describe_node_reports(node, cluster) if node else _failed_launch(cluster)}".strip()
     fix = "Find out why the new node does not become usable."
-    command = on(node or failing.pod, "describe")
+    command = format_object_command(node or failing.pod, "describe")
     return replace(
         defect,
         title=f"{failing.app.name} has waited too long for a new node",
@@ -84,8 +84,8 @@ def overdue(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> D
     )
 
 
-def with_refusal(
-    defect: DetectedDefect, failing: FailingPods, cluster: Cluster, *, is_about_volume: bool
+def add_autoscaler_refusal(
+    defect: DetectedDefect, failing: FailingPods, cluster: InspectedCluster, *, is_about_volume: bool
 ) -> DetectedDefect | None:
     """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
     latest = next((each for each in cluster.events(failing.pod) if each.reason in SCALING_UP or _refuses(each)), None)
@@ -95,8 +95,12 @@ def with_refusal(
     autoscaler, pool_kind = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
     message = _OVERHEAD.sub("", latest.message)
     launch = _failed_launch(cluster) if "backoff" in message else ""
-    refusal = f"{autoscaler} cannot add a node: {quote_fully(message)}. {launch}".strip()
-    command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(failing.pod, "describe")
+    refusal = f"{autoscaler} cannot add a node: {quote_full_message(message)}. {launch}".strip()
+    command = (
+        format_kubectl("", "describe", "nodepools.karpenter.sh")
+        if is_karpenter
+        else format_object_command(failing.pod, "describe")
+    )
     if not (_AT_LIMIT.search(message) or _NOT_THE_POD.search(message)):
         fix = f"Make the requirements of {failing.app.name} match a {pool_kind}, or add a {pool_kind} that meets them."
         return replace(defect, what=f"{defect.what} {refusal}", fix=fix, command=command)
@@ -124,13 +128,13 @@ def with_refusal(
     )
 
 
-def _refuses(event: Event) -> bool:
+def _refuses(event: KubernetesEvent) -> bool:
     is_karpenters = event.reason == "FailedScheduling" and event.message.startswith("Failed to schedule pod")
     return is_karpenters or event.reason in ("NotTriggerScaleUp", "FailedScaleUp")
 
 
-def _failed_launch(cluster: Cluster) -> str:
+def _failed_launch(cluster: InspectedCluster) -> str:
     """Return a sentence about Cluster Autoscaler's last failure, which it does not report on the pods."""
-    failures = (each for each in cluster.state.of(Event) if each.reason in _LAUNCH_FAILED)
+    failures = (each for each in cluster.state.of(KubernetesEvent) if each.reason in _LAUNCH_FAILED)
     last = max(failures, key=lambda each: each.last, default=None)
-    return f"Its last attempt failed with {quote_fully(last.message)}." if last else ""
+    return f"Its last attempt failed with {quote_full_message(last.message)}." if last else ""

@@ -7,18 +7,18 @@ from dataclasses import replace
 from datetime import timedelta
 
 from incident_commander.core.diagnosis.findings import FaultKind
-from incident_commander.core.kubernetes import Condition, DaemonSet, Node
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.kubernetes import DaemonSet, Node, StatusCondition
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
 
 from ..apps import App
-from ..contrast import label_of
+from ..contrast import get_node_label
 from ..failing_pods import FailingPods
-from ..kubectl import kubectl, on
-from ..node_agents import reported_on
-from ..output import quote
+from ..kubectl import format_kubectl, format_object_command
+from ..node_agents import describe_node_reports
+from ..output import quote_message
 from ..provisioning import ZONE, is_leaving
-from ..view import Cluster
+from ..view import InspectedCluster
 
 _MAX_JOIN_TIME = timedelta(minutes=3)
 """How long a new node may stay unready while its network plugin starts."""
@@ -33,7 +33,7 @@ _NETWORK = re.compile(r"\bcni\b|network ?plugin|setup network|network (is )?not 
 _PRESSURES = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPressure": "process IDs"}
 
 
-def failed_node(cluster: Cluster) -> Iterator[DetectedDefect]:
+def failed_node(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find nodes that cannot run pods. All failing pods on a node are reported as one defect."""
     by_node: defaultdict[str, list[FailingPods]] = defaultdict(list)
     for failing in cluster.failing_pods:
@@ -46,30 +46,30 @@ def failed_node(cluster: Cluster) -> Iterator[DetectedDefect]:
     yield from _with_shared_subnets(sandbox_failures, cluster)
 
 
-def _is_retired(node: Node, cluster: Cluster) -> bool:
+def _is_retired(node: Node, cluster: InspectedCluster) -> bool:
     """Return whether a node is being removed on purpose, and runs nothing but DaemonSets any more."""
     pods = (pod for app, pod in cluster.placed.get(node.name, ()) if not isinstance(app.owner, DaemonSet))
     return is_leaving(node) and not any(pod.is_active for pod in pods)
 
 
-def _with_shared_subnets(defects: list[DetectedDefect], cluster: Cluster) -> list[DetectedDefect]:
+def _with_shared_subnets(defects: list[DetectedDefect], cluster: InspectedCluster) -> list[DetectedDefect]:
     """Give the nodes that have no free IP address one shared cause, because they take them from the same subnets."""
     exhausted = [defect for defect in defects if defect.fault == "network_fault"]
     nodes = {defect.name for defect in exhausted}
     if len(nodes) <= 1:
         return defects
-    zones = sorted({label_of(defect.explains[0].pod, ZONE, cluster) for defect in exhausted} - {""})
-    where = f" in {listed(zones)}" if zones else ""
+    zones = sorted({get_node_label(defect.explains[0].pod, ZONE, cluster) for defect in exhausted} - {""})
+    where = f" in {join_with_and(zones)}" if zones else ""
 
     def as_shared(defect: DetectedDefect) -> DetectedDefect:
-        quotation = quote(_sandbox_error(defect.explains[0]))
+        quotation = quote_message(_sandbox_error(defect.explains[0]))
         return replace(
             defect,
             title=f"{len(nodes)} nodes have no free IP addresses for pods",
             what=f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: {quotation}.",
             name=zones[0] if len(zones) == 1 else "pod-network",
             fix=f"Add IP addresses to the subnets or pod ranges of the nodes{where}.",
-            command=kubectl("", "get", "nodes", "-L", ZONE),
+            command=format_kubectl("", "get", "nodes", "-L", ZONE),
             shared="pod addresses",
             about=None,
         )
@@ -77,22 +77,26 @@ def _with_shared_subnets(defects: list[DetectedDefect], cluster: Cluster) -> lis
     return [as_shared(defect) if defect in exhausted else defect for defect in defects]
 
 
-def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods], cluster: Cluster) -> DetectedDefect:
+def _by_condition(
+    node: Node, problem: StatusCondition, failing_pods: list[FailingPods], cluster: InspectedCluster
+) -> DetectedDefect:
     is_down = problem.type not in _PRESSURES
     affected = [
         app
         for app, pod in cluster.placed.get(node.name, ())
         if pod.status.reason == "Evicted" or (is_down and pod.status.phase not in ("Succeeded", "Failed"))
     ]
-    title, what, fix = _described(node, problem)
-    what = f"{what} {reported_on(node, cluster)}".strip()
+    title, what, fix = _describe_node_problem(node, problem)
+    what = f"{what} {describe_node_reports(node, cluster)}".strip()
     return DetectedDefect(
         app=None,
         fault="node_failure",
         title=title,
         what=what,
         fix=fix,
-        command=on(node, "drain", "--ignore-daemonsets") if is_down else on(node, "describe"),
+        command=format_object_command(node, "drain", "--ignore-daemonsets")
+        if is_down
+        else format_object_command(node, "describe"),
         since=problem.last_transition_time or node.created,
         certainty=_certainty(node, affected, cluster),
         name=node.name,
@@ -103,17 +107,17 @@ def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods
     )
 
 
-def _certainty(node: Node, affected: list[App], cluster: Cluster) -> float:
+def _certainty(node: Node, affected: list[App], cluster: InspectedCluster) -> float:
     if not all(isinstance(app.owner, DaemonSet) for app in affected):
         return PROVEN
     is_expected = node.spec.unschedulable or cluster.now - node.created < _MAX_JOIN_TIME
     return LATENT if is_expected else POSSIBLE
 
 
-def _described(node: Node, problem: Condition) -> tuple[str, str, str]:
+def _describe_node_problem(node: Node, problem: StatusCondition) -> tuple[str, str, str]:
     """Return the title, the description and the fix for a node's condition."""
     name = node.name
-    message = quote(problem.message or problem.reason)
+    message = quote_message(problem.message or problem.reason)
     if resource := _PRESSURES.get(problem.type):
         return (
             f"node {name} is low on {resource}",
@@ -145,7 +149,7 @@ def _described(node: Node, problem: Condition) -> tuple[str, str, str]:
     )
 
 
-def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) -> Iterator[DetectedDefect]:
+def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Report a node whose container runtime or network plugin fails for new pods.
 
     This can happen even while the node is ready.
@@ -170,14 +174,14 @@ def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) 
             fix = f"Check the pod of the network plugin on {name}, and keep new pods off the node until it works."
         else:
             continue
-        what = f"Node {name} cannot start pods, because {reason}: {quote(message)}."
+        what = f"Node {name} cannot start pods, because {reason}: {quote_message(message)}."
         yield DetectedDefect(
             app=None,
             fault=fault,
             title=title,
             what=what,
             fix=fix,
-            command=kubectl("", "cordon", name),
+            command=format_kubectl("", "cordon", name),
             since=failing.since,
             name=name,
             shared=f"Node {name}",

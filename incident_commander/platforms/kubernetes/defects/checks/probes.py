@@ -6,8 +6,15 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 
-from incident_commander.core.kubernetes import Container, ContainerStatus, Event, Pod, Probe, Template
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.kubernetes import (
+    Container,
+    ContainerProbe,
+    ContainerStatus,
+    KubernetesEvent,
+    Pod,
+    PodTemplate,
+)
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.defects.detected import (
     CERTAIN,
     LATENT,
@@ -15,18 +22,25 @@ from incident_commander.diagnosis.defects.detected import (
     PROBABLE,
     PROVEN,
     DetectedDefect,
-    anything,
-    of_pods,
+    build_pod_defect,
+    select_whole_template,
 )
 
 from ..apps import App
-from ..contrast import healthy_pods, twins_of, was_ready
-from ..errors import fault_of, title_with_error, with_cause
-from ..failing_pods import FailingPods, keeps_ending
-from ..kubectl import change, on, patch_container
-from ..output import is_error, kind_of, last_words, quote, quote_fully, recent_output
-from ..ports import number_of, served_by
-from ..view import Cluster
+from ..contrast import find_matching_containers, list_healthy_pods, was_ready
+from ..errors import add_error_cause, add_error_to_title, classify_error_fault
+from ..failing_pods import FailingPods, is_down_or_crash_looping
+from ..kubectl import format_container_patch, format_object_command, format_workload_command
+from ..output import (
+    classify_error_message,
+    find_exit_line,
+    is_error,
+    list_recent_output,
+    quote_full_message,
+    quote_message,
+)
+from ..ports import list_served_ports, resolve_port_number
+from ..view import InspectedCluster
 
 _STARTING = timedelta(seconds=60)
 """The grace period after a readiness probe's initial delay, during which the container may still be starting."""
@@ -64,7 +78,7 @@ class _Failure:
     container: Container
     status: ContainerStatus
     name: str
-    probe: Probe
+    probe: ContainerProbe
     message: str
     works: bool
     works_in_image: bool
@@ -80,8 +94,12 @@ class _Failure:
         effect = "the pod receives no requests" if self.name == "readiness" else "the container is restarted"
         where = f"the container {self.container.name} of " if app.is_injected(self.container) else ""
         what = f"The {self.name} probe of {where}{app.name} {how}, so {effect}."
-        command = patch_container(app, self.container, {f"{self.name}Probe": fields}) if fields else change(app, "edit")
-        return of_pods(
+        command = (
+            format_container_patch(app, self.container, {f"{self.name}Probe": fields})
+            if fields
+            else format_workload_command(app, "edit")
+        )
+        return build_pod_defect(
             self.failing,
             fault="probe_failure",
             title=f"the {self.name} probe of {app.name} {problem}",
@@ -104,16 +122,16 @@ class _Failure:
     @property
     def cannot_connect(self) -> bool:
         """Whether the probe fails before it has a connection to the container."""
-        return kind_of(self.message) == "refused" or _WHILE_CONNECTING.search(self.message) is not None
+        return classify_error_message(self.message) == "refused" or _WHILE_CONNECTING.search(self.message) is not None
 
     @property
     def logs_command(self) -> str:
-        return on(self.failing.pod, "logs", "-c", self.container.name)
+        return format_object_command(self.failing.pod, "logs", "-c", self.container.name)
 
 
-def failing_probe(cluster: Cluster) -> Iterator[DetectedDefect]:
+def failing_probe(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find probes that keep a container unready or restart it, and identify why each probe fails."""
-    healthy_pods_of = cache(partial(healthy_pods, cluster=cluster))
+    healthy_pods_of = cache(partial(list_healthy_pods, cluster=cluster))
     for failing in cluster.failing_pods:
         for failure in _failures(failing, healthy_pods_of, cluster.now):
             if defect := _misconfiguration(failure) or _by_symptom(failure, cluster):
@@ -152,14 +170,14 @@ def _works(failing: FailingPods, container: Container, name: str, healthy: list[
     """Return whether a probe is known to be able to pass, and whether that is known for the container's image."""
     probe = container.probes[name]
     readiness = container.readiness_probe
-    same = [each for each in twins_of(container, healthy) if each.probes.get(name) == probe]
+    same = [each for each in find_matching_containers(container, healthy) if each.probes.get(name) == probe]
     has_passed = readiness is not None and readiness.target == probe.target and was_ready(failing.pod)
     # An injector writes the probe together with the container, for every pod in the cluster.
     is_known = (has_passed and name == "readiness") or failing.app.is_injected(container)
     return is_known or has_passed or bool(same), is_known or any(each.image == container.image for each in same)
 
 
-def _latest_failure(failing: FailingPods, name: str, container: Container) -> Event | None:
+def _latest_failure(failing: FailingPods, name: str, container: Container) -> KubernetesEvent | None:
     for event in failing.warnings:
         path = event.involved_object.field_path
         is_of_container = not path or path.endswith(f"{{{container.name}}}")
@@ -168,30 +186,30 @@ def _latest_failure(failing: FailingPods, name: str, container: Container) -> Ev
     return None
 
 
-def _fails(name: str, status: ContainerStatus, event: Event | None, now: datetime) -> bool:
+def _fails(name: str, status: ContainerStatus, event: KubernetesEvent | None, now: datetime) -> bool:
     """Return whether the probe is keeping the container unready or restarting it.
 
     Containers that exit by themselves are excluded.
     """
     ended = status.ended
     if name == "readiness":
-        return status.state.running is not None and not status.ready and not keeps_ending(status, now)
+        return status.state.running is not None and not status.ready and not is_down_or_crash_looping(status, now)
     if ended is None or event is None:
         return False
     was_killed = event.last >= (ended.finished_at or now) - _STARTING or ended.exit_code in _KILLED_EXIT_CODES
     fails_again = status.state.running is not None and event.last > (ended.finished_at or now)
-    return was_killed and (keeps_ending(status, now) or (fails_again and now - event.last < _STARTING))
+    return was_killed and (is_down_or_crash_looping(status, now) or (fails_again and now - event.last < _STARTING))
 
 
 def _port(failure: _Failure) -> DetectedDefect | None:
     target = failure.probe.target
-    served = served_by(failure.failing.pod)
+    served = list_served_ports(failure.failing.pod)
     if target is None or not served or (failure.message and not failure.cannot_connect):
         return None
-    if number_of(target.port, failure.failing.pod) in served:
+    if resolve_port_number(target.port, failure.failing.pod) in served:
         return None
     ports = [each.container_port for each in failure.container.ports] or sorted(served)
-    how = f"checks port {target.port}, but its container serves port {listed([str(each) for each in ports])}"
+    how = f"checks port {target.port}, but its container serves port {join_with_and([str(each) for each in ports])}"
     fix = f"Point the {failure.name} probe of {failure.failing.app.name} at port {ports[0]}."
     return failure.defect(how, fix, {failure.handler: {"port": ports[0]}}, problem="checks the wrong port")
 
@@ -234,7 +252,7 @@ def _http_on_other_protocol(failure: _Failure, *, port: int | str, scheme: str, 
     return None
 
 
-def _probes_on(port: int | str, container: Container) -> list[Probe]:
+def _probes_on(port: int | str, container: Container) -> list[ContainerProbe]:
     return [probe for probe in container.probes.values() if probe.target and probe.target.port == port]
 
 
@@ -250,7 +268,7 @@ def _path(failure: _Failure) -> DetectedDefect | None:
     if request is None and failure.probe.target is None and re.search(r"not found|no such file", failure.message):
         fix = f"Correct the command of the {failure.name} probe of {name}."
         return failure.defect(
-            f"runs a command that fails ({quote(failure.message)})", fix, problem="runs a command that fails"
+            f"runs a command that fails ({quote_message(failure.message)})", fix, problem="runs a command that fails"
         )
     if request is None or status is None or not status[1].startswith("4") or status[1] == "429":
         return None
@@ -261,7 +279,7 @@ def _path(failure: _Failure) -> DetectedDefect | None:
     return failure.defect(how, fix, {"httpGet": {"path": other}} if other else None, problem="requests the wrong path")
 
 
-def _by_symptom(failure: _Failure, cluster: Cluster) -> DetectedDefect | None:
+def _by_symptom(failure: _Failure, cluster: InspectedCluster) -> DetectedDefect | None:
     """Explain a probe whose target looks right, from its timing, the kubelet's message and the container's errors."""
     running = failure.status.state.running
     uptime = cluster.now - ((running and running.started_at) or failure.failing.since)
@@ -270,11 +288,13 @@ def _by_symptom(failure: _Failure, cluster: Cluster) -> DetectedDefect | None:
         return _excessive_delay(failure) if delay > _SLOW_START and uptime >= _STARTING else None
     if not failure.message:
         return None
-    errors = [record for record in recent_output(failure.failing, cluster, failure.container.name) if is_error(record)]
+    errors = [
+        record for record in list_recent_output(failure.failing, cluster, failure.container.name) if is_error(record)
+    ]
     defect = _too_early(failure) or _too_slow(failure) or _unhealthy(failure, uptime, has_errors=bool(errors))
     if errors:
-        defect = _with_last_error(defect, failure, last_words(errors), cluster)
-    aspect = anything if defect.app is failure.failing.app else None
+        defect = _with_last_error(defect, failure, find_exit_line(errors), cluster)
+    aspect = select_whole_template if defect.app is failure.failing.app else None
     return replace(defect, is_symptom=bool(errors) or defect.certainty < CERTAIN, aspect=aspect)
 
 
@@ -309,7 +329,7 @@ def _too_early(failure: _Failure) -> DetectedDefect | None:
 
 
 def _too_slow(failure: _Failure) -> DetectedDefect | None:
-    if kind_of(failure.message) != "timed_out" or failure.cannot_connect:
+    if classify_error_message(failure.message) != "timed_out" or failure.cannot_connect:
         return None
     timeout_seconds = failure.probe.timeout_seconds
     how = f"gets no response within its timeout of {timeout_seconds} s"
@@ -330,20 +350,20 @@ def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> Det
     if may_be_starting:
         certainty = LATENT if app.ready_pods else POSSIBLE
     fix = f"Read the logs of {app.name} to find out why it is unhealthy."
-    defect = failure.defect(f"fails with {quote(failure.message)}", fix, certainty=certainty, problem="fails")
+    defect = failure.defect(f"fails with {quote_message(failure.message)}", fix, certainty=certainty, problem="fails")
     return replace(defect, command=failure.logs_command)
 
 
-def _with_last_error(defect: DetectedDefect, failure: _Failure, line: str, cluster: Cluster) -> DetectedDefect:
-    defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
-    if fault_of(line):
-        defect = replace(defect, title=title_with_error(f"{failure.failing.app.name} is unhealthy", line))
-    defect = with_cause(defect, failure.failing, failure.container, line, cluster)
-    fault = fault_of(line) or ("dependency_failure" if defect.unreachable else None)
+def _with_last_error(defect: DetectedDefect, failure: _Failure, line: str, cluster: InspectedCluster) -> DetectedDefect:
+    defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_full_message(line)}.")
+    if classify_error_fault(line):
+        defect = replace(defect, title=add_error_to_title(f"{failure.failing.app.name} is unhealthy", line))
+    defect = add_error_cause(defect, failure.failing, failure.container, line, cluster)
+    fault = classify_error_fault(line) or ("dependency_failure" if defect.unreachable else None)
     if not fault:
         return defect
     return replace(defect, fault=fault, command=defect.command if defect.shared else failure.logs_command)
 
 
-def _probes(pods: Template) -> object:
+def _probes(pods: PodTemplate) -> object:
     return [(each.probes, each.ports, each.image) for each in pods.spec.every]

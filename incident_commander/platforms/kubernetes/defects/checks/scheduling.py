@@ -6,19 +6,25 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import DaemonSet, Node, Template, quantity, quantity_text
-from incident_commander.core.texts.wording import counted, listed
-from incident_commander.diagnosis.defects.detected import LATENT, Aspect, DetectedDefect, PodValue, of_pods
+from incident_commander.core.kubernetes import (
+    DaemonSet,
+    Node,
+    PodTemplate,
+    format_kubernetes_quantity,
+    parse_kubernetes_quantity,
+)
+from incident_commander.core.texts.wording import format_count, join_with_and
+from incident_commander.diagnosis.defects.detected import LATENT, Aspect, DetectedDefect, PodValue, build_pod_defect
 
 from ..apps import App
 from ..failing_pods import FailingPods
-from ..kubectl import change, kubectl, on, patch_pods
+from ..kubectl import format_kubectl, format_object_command, format_pod_patch, format_workload_command
 from ..output import quote_line
-from ..placement import Obstacle, Placement, untolerated
-from ..provisioning import FARGATE_TAINT, is_leaving, is_of_platform, is_on_fargate, pool_of
-from ..quotas import amount, requested
-from ..view import Cluster
-from .new_nodes import MAX_NEW_NODE_TIME, SCALING_UP, on_fargate, overdue, with_refusal
+from ..placement import PodPlacement, SchedulingObstacle, find_untolerated_taints
+from ..provisioning import FARGATE_TAINT, find_node_pool, is_leaving, is_of_platform, is_on_fargate
+from ..quotas import compute_pod_requests, format_resource_amount
+from ..view import InspectedCluster
+from .new_nodes import MAX_NEW_NODE_TIME, SCALING_UP, add_autoscaler_refusal, explain_fargate_wait, mark_node_overdue
 
 _INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
 _RESOURCE_NAMES = {"cpu": "CPU", "memory": "memory", "ephemeral-storage": "disk space", "nvidia.com/gpu": "GPUs"}
@@ -31,31 +37,31 @@ _SCHEDULING_GRACE_PERIOD = timedelta(seconds=30)
 """How long a pod may wait for a volume, a scheduling gate or the first reaction of a node autoscaler."""
 
 
-def unschedulable_pods(cluster: Cluster) -> Iterator[DetectedDefect]:
+def unschedulable_pods(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find pods that the scheduler has rejected, and the constraint that excluded the last remaining nodes."""
-    placement = Placement(cluster)
+    placement = PodPlacement(cluster)
     for failing in cluster.failing_pods:
         pod = failing.pod
         if pod.spec.node_name:
             continue
         if is_on_fargate(pod):
-            yield on_fargate(failing, cluster)
+            yield explain_fargate_wait(failing, cluster)
         elif rejection := pod.status.condition("PodScheduled", "False"):
-            yield _rejected(failing, rejection.message.partition(" preemption:")[0], placement)
+            yield _explain_rejection(failing, rejection.message.partition(" preemption:")[0], placement)
 
 
-def _rejected(failing: FailingPods, message: str, placement: Placement) -> DetectedDefect:
+def _explain_rejection(failing: FailingPods, message: str, placement: PodPlacement) -> DetectedDefect:
     """Explain a rejection, and add what the node autoscaler does about it."""
     cluster, pod = placement.cluster, failing.pod
     obstacle = None if pod.spec.scheduling_gates else placement.obstacle(pod)
     defect = _by_obstacle(failing, obstacle, placement) if obstacle else _as_reported(failing, message)
     is_about_volume = defect.fault == "volume_failure" or bool(obstacle and obstacle.volume)
-    refusal = with_refusal(defect, failing, cluster, is_about_volume=is_about_volume)
+    refusal = add_autoscaler_refusal(defect, failing, cluster, is_about_volume=is_about_volume)
     waited = cluster.now - failing.since
     if not refusal and any(event.reason in SCALING_UP for event in cluster.events(pod)):
         may_resolve = waited < MAX_NEW_NODE_TIME
         if not may_resolve:
-            defect = overdue(defect, failing, cluster)
+            defect = mark_node_overdue(defect, failing, cluster)
     else:
         is_waiting = bool(pod.spec.scheduling_gates) or "unbound immediate" in message
         may_resolve = waited < _SCHEDULING_GRACE_PERIOD and (is_waiting or cluster.index(_has_node_pools))
@@ -65,19 +71,19 @@ def _rejected(failing: FailingPods, message: str, placement: Placement) -> Detec
     return defect
 
 
-def _has_node_pools(cluster: Cluster) -> bool:
-    return any(pool_of(node) for node in cluster.nodes)
+def _has_node_pools(cluster: InspectedCluster) -> bool:
+    return any(find_node_pool(node) for node in cluster.nodes)
 
 
-def _is_placeholder(failing: FailingPods, cluster: Cluster) -> bool:
+def _is_placeholder(failing: FailingPods, cluster: InspectedCluster) -> bool:
     """Return whether pods only reserve spare capacity, and are meant to be displaced by all other pods."""
     pod = failing.pod
     return pod.spec.priority < 0 and ("pause" in pod.main.image or failing.app.service not in cluster.needed)
 
 
-def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> DetectedDefect:
+def _by_obstacle(failing: FailingPods, obstacle: SchedulingObstacle, placement: PodPlacement) -> DetectedDefect:
     """Explain an obstacle, together with the failed nodes or the volume that narrowed the choice before it."""
-    defect = _explained(failing, obstacle, placement)
+    defect = _explain_obstacle(failing, obstacle, placement)
     if obstacle.failed:
         defect = replace(defect, shared=f"Node {obstacle.failed[0].name}")
     if obstacle.volume:
@@ -87,10 +93,10 @@ def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement)
     return defect
 
 
-def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> DetectedDefect:
+def _explain_obstacle(failing: FailingPods, obstacle: SchedulingObstacle, placement: PodPlacement) -> DetectedDefect:
     app = failing.app
     subject, nodes = obstacle.subject, obstacle.nodes
-    edit = change(app, "edit")
+    edit = format_workload_command(app, "edit")
     match obstacle.rule:
         case "selector":
             return _unmatched_selector(failing, subject, nodes, placement.cluster)
@@ -103,26 +109,26 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
                 failing,
                 reason,
                 fix,
-                kubectl("", "get", "nodes", "--show-labels"),
+                format_kubectl("", "get", "nodes", "--show-labels"),
                 because="no node can attach its volume",
             )
             return replace(defect, fault="volume_failure")
         case "taint":
-            return _tainted(failing, nodes, placement.cluster)
+            return _explain_taint(failing, nodes, placement.cluster)
         case "failed":
-            reason = f"every node that could run them has failed: {_named(nodes)}"
+            reason = f"every node that could run them has failed: {_join_node_names(nodes)}"
             return _defect(
                 failing,
                 reason,
-                f"Repair or replace {_named(nodes)}.",
-                on(nodes[0], "describe"),
+                f"Repair or replace {_join_node_names(nodes)}.",
+                format_object_command(nodes[0], "describe"),
                 because="its nodes have failed",
                 aspect=None,
             )
         case "cordon":
-            reason = f"every node that could run them is cordoned: {_named(nodes)}"
+            reason = f"every node that could run them is cordoned: {_join_node_names(nodes)}"
             fix = "Uncordon each node once its maintenance is finished, or add a node."
-            command = kubectl("", "uncordon", *(node.name for node in nodes[:_MAX_NAMED_NODES]))
+            command = format_kubectl("", "uncordon", *(node.name for node in nodes[:_MAX_NAMED_NODES]))
             defect = _defect(failing, reason, fix, command, aspect=None, because="its nodes are cordoned")
             return replace(defect, shared="cordon", about=nodes[0], made_at=_last_cordoned(nodes, placement.cluster))
         case "port":
@@ -143,7 +149,7 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
                 failing,
                 reason,
                 fix,
-                patch_pods(app, {"affinity": {"podAntiAffinity": None}}),
+                format_pod_patch(app, {"affinity": {"podAntiAffinity": None}}),
                 because="of its pod anti-affinity",
                 pod_values=("affinity",),
             )
@@ -154,7 +160,7 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
                 failing,
                 reason,
                 fix,
-                patch_pods(app, {"affinity": {"podAffinity": None}}),
+                format_pod_patch(app, {"affinity": {"podAffinity": None}}),
                 because="of its pod affinity",
                 pod_values=("affinity",),
             )
@@ -164,35 +170,37 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
             return _defect(failing, reason, fix, edit, because="of its topology spread constraint")
 
 
-def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node], cluster: Cluster) -> DetectedDefect:
+def _unmatched_selector(
+    failing: FailingPods, label: str, nodes: Sequence[Node], cluster: InspectedCluster
+) -> DetectedDefect:
     app = failing.app
     key = label.partition("=")[0]
     values = sorted({node.metadata.labels[key] for node in nodes if key in node.metadata.labels})
     reason = f"no available node matches their node selector {label}"
     if values:
         labels = [f"{key}={value}" for value in values[:_MAX_NAMED_LABELS]]
-        reason += f" (the nodes have {listed(labels)})"
+        reason += f" (the nodes have {join_with_and(labels)})"
     needs_node = (is_of_platform(key) and not values) or _is_intended(failing, cluster)
     if needs_node:
         fix = f"Add a node with the label {label}, or correct the node selector of {app.name} if it is wrong."
-        command = kubectl("", "get", "nodes", "-L", key)
+        command = format_kubectl("", "get", "nodes", "-L", key)
     else:
         fix = f"Correct or remove the node selector of {app.name}, or give a node the label {label}."
-        command = patch_pods(app, {"nodeSelector": {key: None}})
+        command = format_pod_patch(app, {"nodeSelector": {key: None}})
     defect = _defect(
         failing, reason, fix, command, because="no node matches its node selector", pod_values=("node selector",)
     )
     return replace(defect, needs_node=needs_node)
 
 
-def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -> DetectedDefect:
+def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: InspectedCluster) -> DetectedDefect:
     app = failing.app
     if _is_intended(failing, cluster):
         fix = f"Add a node with the labels that {app.name} requires, or correct its node affinity if it is wrong."
-        command = kubectl("", "get", "nodes", "--show-labels")
+        command = format_kubectl("", "get", "nodes", "--show-labels")
     else:
         fix = f"Correct or remove the node affinity of {app.name}, or give a node the labels that it requires."
-        command = patch_pods(app, {"affinity": {"nodeAffinity": None}})
+        command = format_pod_patch(app, {"affinity": {"nodeAffinity": None}})
     return _defect(
         failing,
         f"no available node matches their required node affinity {affinity}",
@@ -203,14 +211,14 @@ def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -
     )
 
 
-def _last_cordoned(nodes: Sequence[Node], cluster: Cluster) -> datetime | None:
+def _last_cordoned(nodes: Sequence[Node], cluster: InspectedCluster) -> datetime | None:
     """Return when the last of some nodes was cordoned, or None if no event or taint says so."""
     events = (each.last for node in nodes for each in cluster.events(node) if each.reason == "NodeNotSchedulable")
     taints = (each.time_added for node in nodes for each in node.spec.taints if each.key.endswith("/unschedulable"))
     return max((time for time in (*events, *taints) if time), default=None)
 
 
-def _is_intended(failing: FailingPods, cluster: Cluster) -> bool:
+def _is_intended(failing: FailingPods, cluster: InspectedCluster) -> bool:
     """Return whether the pods may be right to ask for nodes that do not exist.
 
     This is so if node pools create nodes on demand, or if the previous revision had the same requirements.
@@ -224,14 +232,16 @@ def _is_intended(failing: FailingPods, cluster: Cluster) -> bool:
     return previous.node_selector == current.node_selector and previous.affinity == current.affinity
 
 
-def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> DetectedDefect:
+def _explain_taint(failing: FailingPods, nodes: Sequence[Node], cluster: InspectedCluster) -> DetectedDefect:
     app = failing.app
-    taints = {str(each): each for node in nodes for each in untolerated(node, failing.pod)}
-    name = Counter(str(each) for node in nodes for each in untolerated(node, failing.pod)).most_common(1)[0][0]
+    taints = {str(each): each for node in nodes for each in find_untolerated_taints(node, failing.pod)}
+    name = Counter(str(each) for node in nodes for each in find_untolerated_taints(node, failing.pod)).most_common(1)[
+        0
+    ][0]
     taint = taints[name]
     tainted = [node for node in nodes if name in map(str, node.spec.taints)]
-    reason = f"they do not tolerate the taint {name} of {_named(tainted)}"
-    command = on(tainted[0], "describe")
+    reason = f"they do not tolerate the taint {name} of {_join_node_names(tainted)}"
+    command = format_object_command(tainted[0], "describe")
     because = "it does not tolerate a taint"
     running = (pod for node in tainted for _, pod in cluster.placed.get(node.name, ()))
     is_used = any(each.key == taint.key for pod in running for each in pod.spec.tolerations)
@@ -241,17 +251,19 @@ def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> D
         fix = f"Add a Fargate profile for the namespace and labels of {app.name}, and then recreate its pods."
     elif all(map(is_leaving, tainted)):
         because = "its nodes are being removed"
-        reason = f"every node that could run them is being removed: {_named(tainted)}"
+        reason = f"every node that could run them is being removed: {_join_node_names(tainted)}"
         fix = "Add a node, or find out why the node autoscaler does not add one."
     elif taint.key.endswith(("not-ready", "unregistered", "uninitialized")):
-        fix = f"Find out why the agent that removes the taint {taint.key} has not started on {_named(tainted)}."
-    elif is_of_platform(taint.key) or is_used or pool_of(tainted[0]):
+        fix = (
+            f"Find out why the agent that removes the taint {taint.key} has not started on {_join_node_names(tainted)}."
+        )
+    elif is_of_platform(taint.key) or is_used or find_node_pool(tainted[0]):
         fix = (
             f"Add a node without the taint {taint.key}, or add a toleration to {app.name} if it belongs on these nodes."
         )
     else:
         fix = f"Remove the taint {name} if it is not intended, or add a toleration for it to {app.name}."
-        command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_MAX_NAMED_NODES]), f"{name}-")
+        command = format_kubectl("", "taint", "nodes", *(node.name for node in tainted[:_MAX_NAMED_NODES]), f"{name}-")
     return replace(
         _defect(failing, reason, fix, command, because=because),
         shared=f"taint {name}",
@@ -259,7 +271,7 @@ def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> D
     )
 
 
-def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: Placement) -> DetectedDefect:
+def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: PodPlacement) -> DetectedDefect:
     app = failing.app
     if resource == "pods":
         reason = "every available node already runs its maximum number of pods"
@@ -267,35 +279,33 @@ def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], place
             failing,
             reason,
             "Add a node, or use larger ones.",
-            on(nodes[0], "describe"),
+            format_object_command(nodes[0], "describe"),
             aspect=None,
             because="every node is full of pods",
         )
         return replace(defect, shared="pods per node")
-    request = requested(failing.pod.spec)[resource]
+    request = compute_pod_requests(failing.pod.spec)[resource]
     free = max(0.0, *(placement.free(node, resource) for node in nodes))
-    largest = max(quantity(node.status.allocatable.get(resource, "0")) for node in nodes)
-    request_text = f"they request {amount(resource, quantity_text(resource, request))}"
+    largest = max(parse_kubernetes_quantity(node.status.allocatable.get(resource, "0")) for node in nodes)
+    request_text = f"they request {format_resource_amount(resource, format_kubernetes_quantity(resource, request))}"
     if not largest and "/" in resource:
         fix = f"Add a node with such a device, or repair the device plugin that registers {resource}."
         defect = _defect(
             failing,
             f"{request_text}, but no available node offers any",
             fix,
-            on(nodes[0], "describe"),
+            format_object_command(nodes[0], "describe"),
             because="no node offers its device",
             aspect=None,
         )
         return replace(defect, needs_node=True, waits_for=_failing_device_plugin(nodes, placement.cluster))
     if request > largest:
-        reason = (
-            f"{request_text}, but the largest available node has only {quantity_text(resource, largest)} allocatable"
-        )
+        reason = f"{request_text}, but the largest available node has only {format_kubernetes_quantity(resource, largest)} allocatable"
         fix = f"Lower the {resource} request of {app.name}, or add a larger node."
-        return _short_of(failing, resource, reason, fix, change(app, "edit"))
-    reason = f"{request_text}, but no available node has more than {quantity_text(resource, free)} left"
+        return _short_of(failing, resource, reason, fix, format_workload_command(app, "edit"))
+    reason = f"{request_text}, but no available node has more than {format_kubernetes_quantity(resource, free)} left"
     fix = f"Add a node, or lower the {resource} requests of {app.name} or of other workloads."
-    defect = _short_of(failing, resource, reason, fix, on(nodes[0], "describe"))
+    defect = _short_of(failing, resource, reason, fix, format_object_command(nodes[0], "describe"))
     return replace(defect, shared=f"room for {resource}", needs_node=True)
 
 
@@ -304,7 +314,7 @@ def _short_of(failing: FailingPods, resource: str, reason: str, fix: str, comman
     return _defect(failing, reason, fix, command, because=because, pod_values=_REQUESTS.get(resource, ()))
 
 
-def _failing_device_plugin(nodes: Sequence[Node], cluster: Cluster) -> App | None:
+def _failing_device_plugin(nodes: Sequence[Node], cluster: InspectedCluster) -> App | None:
     names = {node.name for node in nodes}
     for failing in cluster.failing_pods:
         is_agent = isinstance(failing.app.owner, DaemonSet) and failing.pod.spec.node_name in names
@@ -316,7 +326,7 @@ def _failing_device_plugin(nodes: Sequence[Node], cluster: Cluster) -> App | Non
 def _as_reported(failing: FailingPods, message: str) -> DetectedDefect:
     """Report the scheduler's own reason when the collected cluster objects do not explain the rejection."""
     app = failing.app
-    describe = on(failing.pod, "describe")
+    describe = format_object_command(failing.pod, "describe")
     if gates := failing.pod.spec.scheduling_gates:
         fix = "Find out why the controller that owns the scheduling gate has not removed it."
         return _defect(
@@ -326,8 +336,10 @@ def _as_reported(failing: FailingPods, message: str) -> DetectedDefect:
             describe,
             because="of a scheduling gate",
         )
-    if (shortage := _INSUFFICIENT.search(message)) and (request := requested(failing.pod.spec).get(shortage[1])):
-        request_text = amount(shortage[1], quantity_text(shortage[1], request))
+    if (shortage := _INSUFFICIENT.search(message)) and (
+        request := compute_pod_requests(failing.pod.spec).get(shortage[1])
+    ):
+        request_text = format_resource_amount(shortage[1], format_kubernetes_quantity(shortage[1], request))
         reason = f"they request {request_text}, but no available node has that much left"
         fix = f"Add a node, or lower the {shortage[1]} requests of {app.name} or of other workloads."
         return replace(
@@ -344,11 +356,11 @@ def _as_reported(failing: FailingPods, message: str) -> DetectedDefect:
     return replace(defect, fault="volume_failure") if "volume" in message.lower() else defect
 
 
-def _requirements(pods: Template) -> object:
+def _requirements(pods: PodTemplate) -> object:
     spec = pods.spec
     ports = [port.host_port for container in spec.containers for port in container.ports if port.host_port]
     rules = spec.node_selector, spec.affinity, spec.tolerations, spec.topology_spread_constraints, spec.scheduling_gates
-    return rules, ports, spec.claims, requested(spec)
+    return rules, ports, spec.claims, compute_pod_requests(spec)
 
 
 def _defect(
@@ -363,7 +375,7 @@ def _defect(
 ) -> DetectedDefect:
     """Return the defect of pods without a node. `reason` completes its description, and `because` its title."""
     what = f"The pods of {failing.app.name} cannot be scheduled, because {reason}."
-    return of_pods(
+    return build_pod_defect(
         failing,
         fault="unschedulable",
         title=f"{failing.app.name} cannot be scheduled because {because}",
@@ -375,7 +387,7 @@ def _defect(
     )
 
 
-def _named(nodes: Sequence[Node]) -> str:
+def _join_node_names(nodes: Sequence[Node]) -> str:
     if len(nodes) > _MAX_NAMED_NODES:
-        return f"{nodes[0].name} and {counted(len(nodes) - 1, 'other node')}"
-    return listed([node.name for node in nodes])
+        return f"{nodes[0].name} and {format_count(len(nodes) - 1, 'other node')}"
+    return join_with_and([node.name for node in nodes])

@@ -2,12 +2,12 @@
 
 from dataclasses import dataclass
 
-from incident_commander.core.kubernetes import Service, ServicePort
-from incident_commander.core.texts.wording import listed
+from incident_commander.core.kubernetes import KubernetesService, ServicePort
+from incident_commander.core.texts.wording import join_with_and
 
 from ..apps import App
-from ..kubectl import patch
-from ..ports import number_of, served_by
+from ..kubectl import format_patch_command
+from ..ports import list_served_ports, resolve_port_number
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,24 +26,26 @@ class PortMismatch:
     value: str
     is_certain: bool
 
-    def command(self, service: Service, index: int) -> str:
+    def command(self, service: KubernetesService, index: int) -> str:
         """Return the command that corrects the port, which has this index in the Service."""
         value = int(self.value) if self.value.isdecimal() else self.value
-        return patch(service, [{"op": "replace", "path": f"/spec/ports/{index}/{self.field}", "value": value}], "json")
+        return format_patch_command(
+            service, [{"op": "replace", "path": f"/spec/ports/{index}/{self.field}", "value": value}], "json"
+        )
 
 
-def port_mismatch(service: Service, port: ServicePort, app: App) -> PortMismatch | None:
+def find_port_mismatch(service: KubernetesService, port: ServicePort, app: App) -> PortMismatch | None:
     """Return how a port of a Service fails to match a workload's pods, or None if it matches."""
     return _wrong_protocol(service, port, app) or _wrong_target(service, port, app)
 
 
-def target_number(port: ServicePort, app: App) -> int | None:
+def resolve_target_port(port: ServicePort, app: App) -> int | None:
     """Return the port of a workload's pods that a Service's port leads to, or None if its name is not declared."""
-    return number_of(port.target_port or port.port, app.template)
+    return resolve_port_number(port.target_port or port.port, app.template)
 
 
-def _wrong_protocol(service: Service, port: ServicePort, app: App) -> PortMismatch | None:
-    number = target_number(port, app)
+def _wrong_protocol(service: KubernetesService, port: ServicePort, app: App) -> PortMismatch | None:
+    number = resolve_target_port(port, app)
     declared = (each for container in app.template.spec.every for each in container.ports)
     protocols = {each.protocol for each in declared if each.container_port == number}
     if not protocols or port.protocol in protocols:
@@ -57,13 +59,13 @@ def _wrong_protocol(service: Service, port: ServicePort, app: App) -> PortMismat
     return PortMismatch(port=port, what=what, field="protocol", value=protocol, is_certain=is_certain)
 
 
-def _wrong_target(service: Service, port: ServicePort, app: App) -> PortMismatch | None:
-    number = target_number(port, app)
+def _wrong_target(service: KubernetesService, port: ServicePort, app: App) -> PortMismatch | None:
+    number = resolve_target_port(port, app)
     if number is not None and _may_listen_on(number, app):
         return None
     declared = [each for container in app.template.spec.every for each in container.ports]
     ports = [f"{each.container_port} ({each.name})" if each.name else str(each.container_port) for each in declared]
-    offered = f"serves port {listed(ports)}" if ports else "declares no port of that name"
+    offered = f"serves port {join_with_and(ports)}" if ports else "declares no port of that name"
     what = (
         f"Service {service.name} forwards port {port.port} to the target port {port.target_port or port.port}, "
         f"but {app.name} {offered}."
@@ -78,12 +80,12 @@ def _wrong_target(service: Service, port: ServicePort, app: App) -> PortMismatch
 
 def _may_listen_on(number: int, app: App) -> bool:
     pods = app.template
-    if not pods.main.ports or number in served_by(pods):
+    if not pods.main.ports or number in list_served_ports(pods):
         return True
     probes = (probe for container in pods.spec.containers for probe in container.probes.values())
-    return any(probe.target and number_of(probe.target.port, pods) == number for probe in probes)
+    return any(probe.target and resolve_port_number(probe.target.port, pods) == number for probe in probes)
 
 
-def _targets(service: Service, app: App) -> set[tuple[int | None, str]]:
+def _targets(service: KubernetesService, app: App) -> set[tuple[int | None, str]]:
     """Return the ports of a workload's pods that a Service leads to, with their protocols."""
-    return {(target_number(port, app), port.protocol) for port in service.spec.ports}
+    return {(resolve_target_port(port, app), port.protocol) for port in service.spec.ports}

@@ -7,17 +7,23 @@ from datetime import datetime
 from functools import cache
 from typing import NamedTuple
 
-from incident_commander.core.kubernetes import Job, Pod, Service, Template, Workload
-from incident_commander.diagnosis.defects.detected import CERTAIN, LATENT, PROBABLE, DetectedDefect, anything
+from incident_commander.core.kubernetes import Job, KubernetesService, Pod, PodTemplate, Workload
+from incident_commander.diagnosis.defects.detected import (
+    CERTAIN,
+    LATENT,
+    PROBABLE,
+    DetectedDefect,
+    select_whole_template,
+)
 
 from ..apps import App
 from ..failing_pods import SETTLED
-from ..kubectl import change, kubectl, on, patch
-from ..names import Names
-from ..output import kind_of
-from ..quotas import full_quota, usage
-from ..view import Cluster
-from .service_ports import PortMismatch, port_mismatch, target_number
+from ..kubectl import format_kubectl, format_object_command, format_patch_command, format_workload_command
+from ..names import SimilarNameIndex
+from ..output import classify_error_message
+from ..quotas import describe_quota_usage, find_full_quota
+from ..view import InspectedCluster
+from .service_ports import PortMismatch, find_port_mismatch, resolve_target_port
 from .workloads import unreachable_workloads
 
 _LISTENS = re.compile(r"(?:listen|running|serving|bound)\D{0,40}(\d+\.\d+\.\d+\.\d+):(\d+)", re.IGNORECASE)
@@ -29,14 +35,16 @@ class _Listener(NamedTuple):
     logged_at: datetime
 
 
-def broken_service(cluster: Cluster) -> Iterator[DetectedDefect]:
+def broken_service(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find Services that select no pod or use the wrong port, and workloads that have no Service or no replicas."""
 
     @cache
-    def workload_names(namespace: str) -> Names:
-        return Names(name for name, app in cluster.apps_inside(namespace).items() if not isinstance(app.owner, Job))
+    def workload_names(namespace: str) -> SimilarNameIndex:
+        return SimilarNameIndex(
+            name for name, app in cluster.apps_inside(namespace).items() if not isinstance(app.owner, Job)
+        )
 
-    for service in cluster.state.of(Service):
+    for service in cluster.state.of(KubernetesService):
         if not service.spec.selector or service.spec.type == "ExternalName":
             continue
         callers = [call.caller for call in cluster.calls_to(service)]
@@ -51,8 +59,8 @@ def broken_service(cluster: Cluster) -> Iterator[DetectedDefect]:
     yield from unreachable_workloads(cluster)
 
 
-def misrouted(
-    app: App | None, about: Service, *, title: str, what: str, fix: str, command: str, certainty: float
+def build_routing_defect(
+    app: App | None, about: KubernetesService, *, title: str, what: str, fix: str, command: str, certainty: float
 ) -> DetectedDefect:
     """Return a defect about a misconfigured Service.
 
@@ -73,7 +81,9 @@ def misrouted(
     )
 
 
-def _wrong_selector(service: Service, names: Names, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
+def _wrong_selector(
+    service: KubernetesService, names: SimilarNameIndex, callers: list[App], cluster: InspectedCluster
+) -> DetectedDefect | None:
     if cluster.behind(service):
         return _selects_other_workload(service, cluster)
     if cluster.has_endpoints(service) or (service.owner and not callers):
@@ -86,7 +96,7 @@ def _wrong_selector(service: Service, names: Names, callers: list[App], cluster:
     return None
 
 
-def _selects_other_workload(service: Service, cluster: Cluster) -> DetectedDefect | None:
+def _selects_other_workload(service: KubernetesService, cluster: InspectedCluster) -> DetectedDefect | None:
     """Report a Service that misses the workload of its own name, and selects ones that have their own Services."""
     app = cluster.apps_inside(service.namespace).get(service.name)
     if app is None or cluster.services_of(app) or not app.desired_pods:
@@ -101,7 +111,7 @@ def _selects_other_workload(service: Service, cluster: Cluster) -> DetectedDefec
     return _reselect(service, app, what, PROBABLE)
 
 
-def _label_mismatch(service: Service, app: App) -> str:
+def _label_mismatch(service: KubernetesService, app: App) -> str:
     selector = service.spec.selector
     labels = app.template.metadata.labels
     differing = {key: labels[key] for key, value in selector.items() if labels.get(key, value) != value}
@@ -113,16 +123,16 @@ def _label_mismatch(service: Service, app: App) -> str:
     )
 
 
-def _without_workload(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect:
+def _without_workload(service: KubernetesService, callers: list[App], cluster: InspectedCluster) -> DetectedDefect:
     selector = _pairs(service.spec.selector)
     what = (
         f"Service {service.name} selects {selector}, but no pod or workload has these labels, so it has no endpoints."
     )
     fix = f"Deploy the workload behind Service {service.name}, or correct the selector of the Service."
-    command = kubectl(service.namespace, "get", "pods", "--show-labels")
+    command = format_kubectl(service.namespace, "get", "pods", "--show-labels")
     certainty = CERTAIN if callers or service.name in cluster.needed else LATENT
     defect = replace(
-        misrouted(
+        build_routing_defect(
             None,
             service,
             title=f"the Service {service.name} has no workload behind it",
@@ -133,8 +143,8 @@ def _without_workload(service: Service, callers: list[App], cluster: Cluster) ->
         ),
         is_dated=False,
     )
-    if full := full_quota(cluster, service.namespace, "deployments.apps", "statefulsets.apps"):
-        what = f"The workload behind Service {service.name} does not exist and cannot be created: {usage(*full)}."
+    if full := find_full_quota(cluster, service.namespace, "deployments.apps", "statefulsets.apps"):
+        what = f"The workload behind Service {service.name} does not exist and cannot be created: {describe_quota_usage(*full)}."
         fix = f"Raise the limit on {full.resource} in ResourceQuota {full.quota.name}, and deploy the workload again."
         return replace(
             defect,
@@ -142,12 +152,12 @@ def _without_workload(service: Service, callers: list[App], cluster: Cluster) ->
             title=f"a quota blocks the workload behind the Service {service.name}",
             what=what,
             fix=fix,
-            command=on(full.quota, "edit"),
+            command=format_object_command(full.quota, "edit"),
         )
     return defect
 
 
-def _meant_for(service: Service, names: Names, cluster: Cluster) -> App | None:
+def _meant_for(service: KubernetesService, names: SimilarNameIndex, cluster: InspectedCluster) -> App | None:
     """Guess which workload a Service without pods should select, from the Service's name or its selector values."""
     apps = cluster.apps_inside(service.namespace)
     if same := names.same(service.name):
@@ -157,36 +167,36 @@ def _meant_for(service: Service, names: Names, cluster: Cluster) -> App | None:
     return next((app for app in similar if not cluster.services_of(app)), None)
 
 
-def _reselect(service: Service, app: App, what: str, certainty: float) -> DetectedDefect:
+def _reselect(service: KubernetesService, app: App, what: str, certainty: float) -> DetectedDefect:
     labels = app.owner.spec.selector.match_labels if isinstance(app.owner, Workload) else app.template.metadata.labels
-    command = patch(service, [{"op": "replace", "path": "/spec/selector", "value": labels}], "json")
+    command = format_patch_command(service, [{"op": "replace", "path": "/spec/selector", "value": labels}], "json")
     fix = f"Change the selector of Service {service.name} to {_pairs(labels)}."
     pods = "its pods" if service.name == app.name else f"the pods of {app.name}"
     title = f"the Service {service.name} does not select {pods}"
-    defect = misrouted(app, service, title=title, what=what, fix=fix, command=command, certainty=certainty)
+    defect = build_routing_defect(app, service, title=title, what=what, fix=fix, command=command, certainty=certainty)
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=lambda pods: pods.metadata.labels)
 
 
-def _wrong_port(service: Service, cluster: Cluster) -> DetectedDefect | None:
+def _wrong_port(service: KubernetesService, cluster: InspectedCluster) -> DetectedDefect | None:
     """Report the most certain of the Service's ports that match none of the workloads behind it."""
     apps = [app for app in cluster.behind(service) if app.desired_pods]
     if not apps:
         return None
     defects = []
     for index, port in enumerate(service.spec.ports):
-        mismatch = port_mismatch(service, port, apps[0])
-        if mismatch and all(port_mismatch(service, port, other) for other in apps[1:]):
+        mismatch = find_port_mismatch(service, port, apps[0])
+        if mismatch and all(find_port_mismatch(service, port, other) for other in apps[1:]):
             defects.append(_port_defect(service, index, mismatch, apps[0]))
     return max(defects, key=lambda defect: defect.certainty, default=None)
 
 
-def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App) -> DetectedDefect:
+def _port_defect(service: KubernetesService, index: int, mismatch: PortMismatch, app: App) -> DetectedDefect:
     fix = f"Change the {mismatch.field} of port {mismatch.port.port} in Service {service.name} to {mismatch.value}."
     # The callers of a headless Service connect to its pods directly.
-    is_bypassed = service.spec.cluster_ip == "None" and target_number(mismatch.port, app) is not None
+    is_bypassed = service.spec.cluster_ip == "None" and resolve_target_port(mismatch.port, app) is not None
     certainty = CERTAIN if mismatch.is_certain and not is_bypassed else LATENT
     wrong = "with the wrong protocol" if mismatch.field == "protocol" else "to the wrong port"
-    defect = misrouted(
+    defect = build_routing_defect(
         app,
         service,
         title=f"the Service {service.name} forwards requests {wrong}",
@@ -198,7 +208,7 @@ def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App)
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=_container_ports)
 
 
-def _only_local(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
+def _only_local(service: KubernetesService, callers: list[App], cluster: InspectedCluster) -> DetectedDefect | None:
     """Report a Service with node-local routing if a caller runs on a node that has none of the Service's pods."""
     if service.spec.internal_traffic_policy != "Local":
         return None
@@ -214,8 +224,8 @@ def _only_local(service: Service, callers: list[App], cluster: Cluster) -> Detec
                 f"drops the requests of {caller.name}."
             )
             fix = f"Set the internalTrafficPolicy of Service {service.name} to Cluster, or run a pod on every node."
-            command = patch(service, {"spec": {"internalTrafficPolicy": "Cluster"}})
-            return misrouted(
+            command = format_patch_command(service, {"spec": {"internalTrafficPolicy": "Cluster"}})
+            return build_routing_defect(
                 servers[0],
                 service,
                 title=f"the traffic policy of {service.name} drops requests from {caller.name}",
@@ -227,10 +237,10 @@ def _only_local(service: Service, callers: list[App], cluster: Cluster) -> Detec
     return None
 
 
-def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
+def _on_loopback(service: KubernetesService, callers: list[App], cluster: InspectedCluster) -> DetectedDefect | None:
     """Report a server if its logs show that it listens only on 127.0.0.1 and its callers' connections are refused."""
     lines = (record.message for caller in callers for record in cluster.output(caller, cluster.now - SETTLED))
-    if not any(service.name in line and kind_of(line) == "refused" for line in lines):
+    if not any(service.name in line and classify_error_message(line) == "refused" for line in lines):
         return None
     for app in cluster.behind(service):
         if len(app.template.spec.containers) != 1:  # a sidecar may forward the requests
@@ -247,17 +257,17 @@ def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> Dete
                 title=f"{app.name} listens only on localhost",
                 what=what,
                 fix=fix,
-                command=change(app, "edit"),
+                command=format_workload_command(app, "edit"),
                 since=listeners[-1].logged_at,
                 certainty=CERTAIN,
-                aspect=anything,
+                aspect=select_whole_template,
             )
     return None
 
 
-def _listeners(app: App, service: Service, cluster: Cluster) -> list[_Listener]:
+def _listeners(app: App, service: KubernetesService, cluster: InspectedCluster) -> list[_Listener]:
     """Return the addresses on which a workload has logged that it serves a Service's target ports, latest first."""
-    ports = {str(target_number(port, app)) for port in service.spec.ports}
+    ports = {str(resolve_target_port(port, app)) for port in service.spec.ports}
     listeners = []
     for record in cluster.output(app, app.rolled_out):
         match = _LISTENS.search(record.message)
@@ -266,7 +276,7 @@ def _listeners(app: App, service: Service, cluster: Cluster) -> list[_Listener]:
     return listeners
 
 
-def _container_ports(pods: Template) -> object:
+def _container_ports(pods: PodTemplate) -> object:
     return [container.ports for container in pods.spec.every]
 
 

@@ -5,17 +5,17 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from incident_commander.core.kubernetes import Container, PodSpec, Template
-from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect, of_pods
-from incident_commander.diagnosis.defects.explanation import Explanation
+from incident_commander.core.kubernetes import Container, PodSpec, PodTemplate
+from incident_commander.diagnosis.defects.detected import PROBABLE, DetectedDefect, build_pod_defect
+from incident_commander.diagnosis.defects.explanation import DefectExplanation
 from incident_commander.diagnosis.meaning.errors import parse_error
 
 from ..apps import App
 from ..failing_pods import FailingPods
-from ..kubectl import change, kubectl, on, patch_pods
-from ..output import kind_of, quote, quote_line, recent_output
-from ..view import Cluster
-from .claims import unusable_claim, volumes_of
+from ..kubectl import format_kubectl, format_object_command, format_pod_patch, format_workload_command
+from ..output import classify_error_message, list_recent_output, quote_line, quote_message
+from ..view import InspectedCluster
+from .claims import find_claim_defect, get_volume_aspect
 from .memory import lacks_any_memory
 from .runtime import MISSING_SOURCE
 
@@ -28,7 +28,7 @@ _BY_KERNEL = re.compile(r"permission denied(?! for )|operation not permitted|\bE
 """Matches the system's error codes, which tell a denial by the kernel from one by a database or an API."""
 
 
-def unusable_volume(cluster: Cluster) -> Iterator[DetectedDefect]:
+def unusable_volume(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     """Find pods that are waiting for a volume, or that fail because they cannot write to it."""
     for failing in cluster.failing_pods:
         if not failing.pod.spec.node_name:
@@ -43,35 +43,39 @@ def unusable_volume(cluster: Cluster) -> Iterator[DetectedDefect]:
             yield from _denied_while_ready(app, cluster)
 
 
-def _unusable_claims(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _unusable_claims(failing: FailingPods, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     for name in failing.pod.spec.claims:
-        if defect := unusable_claim(failing, name, cluster):
+        if defect := find_claim_defect(failing, name, cluster):
             yield defect
 
 
-def _mount(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _mount(failing: FailingPods, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     app = failing.app
     message = failing.warning("FailedAttachVolume") or failing.warning("FailedMount", "FailedMapVolume")
     if not message or MISSING_SOURCE.search(message) or cluster.now - failing.since < _MOUNT_GRACE_PERIOD:
         return
     if "Multi-Attach" in message:
         title = f"the volume of {app.name} is still attached to another node"
-        what = f"{app.name} cannot start, because its volume is still attached to another node: {quote(message)}."
+        what = (
+            f"{app.name} cannot start, because its volume is still attached to another node: {quote_message(message)}."
+        )
         fix = f"Stop the pod that holds the volume, and use the Recreate strategy or a single replica for {app.name}."
-        command = kubectl("", "get", "volumeattachments")
+        command = format_kubectl("", "get", "volumeattachments")
     elif "failed to sync" in message:  # the kubelet's cache was not filled yet; this clears by itself
         return
     else:
         title = f"{app.name} cannot mount its volume"
-        what = f"{app.name} cannot start, because a volume cannot be mounted: {quote(message)}."
+        what = f"{app.name} cannot start, because a volume cannot be mounted: {quote_message(message)}."
         fix = f"Fix the volume of {app.name} that is named in the mount error."
-        command = on(failing.pod, "describe")
-    yield of_pods(failing, fault="volume_failure", title=title, what=what, fix=fix, command=command, aspect=volumes_of)
+        command = format_object_command(failing.pod, "describe")
+    yield build_pod_defect(
+        failing, fault="volume_failure", title=title, what=what, fix=fix, command=command, aspect=get_volume_aspect
+    )
 
 
-def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _denied_while_failing(failing: FailingPods, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     states = (state for status in failing.pod.statuses for state in (status.state.waiting, status.ended) if state)
-    logged = (record.message for record in recent_output(failing, cluster))
+    logged = (record.message for record in list_recent_output(failing, cluster))
     message = next((state.message for state in states if _file_denial(state.message)), "")
     line = message or next(filter(None, map(_file_denial, logged)), "")
     if not line:
@@ -82,7 +86,7 @@ def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[De
         yield replace(defect, explains=(failing,))
 
 
-def _denied_while_ready(app: App, cluster: Cluster) -> Iterator[DetectedDefect]:
+def _denied_while_ready(app: App, cluster: InspectedCluster) -> Iterator[DetectedDefect]:
     denials = [record for record in cluster.output(app, cluster.now - _MAX_DENIAL_AGE) if _file_denial(record.message)]
     line = _file_denial(denials[0].message) if denials else ""
     if not _FILES.search(line):
@@ -114,7 +118,7 @@ def _permissions(
         if not mounts:
             continue
         mount = max(mounts, key=lambda each: (each.mount_path in line, len(each.mount_path)))
-        is_read_only = mount.read_only or kind_of(line) == "read_only_disk"
+        is_read_only = mount.read_only or classify_error_message(line) == "read_only_disk"
         if is_read_only:
             title = f"{app.name} cannot write to its read-only volume"
             reason, fix, command = _read_only(app, mount.name)
@@ -138,21 +142,23 @@ def _permissions(
     return None
 
 
-def _read_only(app: App, volume: str) -> Explanation:
-    return Explanation(
+def _read_only(app: App, volume: str) -> DefectExplanation:
+    return DefectExplanation(
         reason="the mount is read-only",
         fix=f"Mount the volume {volume} of {app.name} as writable.",
-        command=change(app, "edit"),
+        command=format_workload_command(app, "edit"),
     )
 
 
-def _wrong_owner(app: App, spec: PodSpec, container: Container, volume: str) -> Explanation:
+def _wrong_owner(app: App, spec: PodSpec, container: Container, volume: str) -> DefectExplanation:
     user = _user_of(container, spec)
     can_set_group = user and spec.security_context.fs_group is None and spec.claims
-    return Explanation(
+    return DefectExplanation(
         reason=f"user {user} lacks permission" if user else "it lacks permission",
         fix=f"Set an fsGroup for {app.name}, or change the owner of the volume {volume} to the container's user.",
-        command=patch_pods(app, {"securityContext": {"fsGroup": user}}) if can_set_group else change(app, "edit"),
+        command=format_pod_patch(app, {"securityContext": {"fsGroup": user}})
+        if can_set_group
+        else format_workload_command(app, "edit"),
     )
 
 
@@ -161,6 +167,6 @@ def _user_of(container: Container, spec: PodSpec) -> int | None:
     return spec.security_context.run_as_user if user is None else user
 
 
-def _access(pods: Template) -> object:
+def _access(pods: PodTemplate) -> object:
     containers = [(each.image, each.security_context, each.volume_mounts) for each in pods.spec.every]
     return pods.spec.security_context, pods.spec.volumes, containers

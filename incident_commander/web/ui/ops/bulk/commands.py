@@ -8,32 +8,32 @@ from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
-from incident_commander.core.access import Operator, reason_of
+from incident_commander.core.access import Operator, validate_reason
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
-from incident_commander.core.texts.wording import counted
+from incident_commander.core.texts.wording import format_count
 from incident_commander.incidents.people import assignment
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
 from incident_commander.oncall.decisions.teams import Responder
-from incident_commander.oncall.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
+from incident_commander.oncall.silences import IncidentSilenceAsked, end_silence, list_silences, silence_incident
 from incident_commander.web.views.operations import Operations
 
 from ..incident.commands import DURATIONS, Form
 
-MOST_INCIDENTS = 50
+MAX_INCIDENTS_PER_COMMAND = 50
 """The maximum number of incidents in one command.
 
 The number is limited because each incident needs its own transaction, and at most 200 silences can exist.
 """
-_MOST_NAMED = 5
+_MAX_NAMED_FAILURES = 5
 
 _Change = Callable[[Incident], Awaitable[object]]
 
 
-class Result(NamedTuple):
+class BulkResult(NamedTuple):
     """The result of a bulk command.
 
     Attributes:
@@ -60,7 +60,7 @@ class _Command(NamedTuple):
     undo: str = ""
 
 
-async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[str, object]) -> Result:
+async def run_bulk_command(operations: Operations, who: Operator, fields: Mapping[str, object]) -> BulkResult:
     """Run the command in the form field `do` on each incident in the field `incidents`.
 
     The `incidents` field contains incident ids separated by spaces.
@@ -70,9 +70,9 @@ async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[s
         NotPossible: The command failed for every incident.
     """
     form = defaultdict(str, {name: str(value) for name, value in fields.items() if value is not None})
-    ids = form["incidents"].split(maxsplit=MOST_INCIDENTS)
-    if not 0 < len(ids) <= MOST_INCIDENTS:
-        raise ValueError(f"Select between 1 and {MOST_INCIDENTS} incidents.")
+    ids = form["incidents"].split(maxsplit=MAX_INCIDENTS_PER_COMMAND)
+    if not 0 < len(ids) <= MAX_INCIDENTS_PER_COMMAND:
+        raise ValueError(f"Select between 1 and {MAX_INCIDENTS_PER_COMMAND} incidents.")
     command, changed, failures = _command(operations, who, form), list[Incident](), list[str]()
     for key in dict.fromkeys(ids):
         name = key[:40]
@@ -106,18 +106,20 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
     async def acknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has already acknowledged it")
-        share = await assignment.acknowledge(database, routing, incident.id, Responder.person(routing, by, within))
+        share = await assignment.acknowledge_own_share(
+            database, routing, incident.id, Responder.person(routing, by, within)
+        )
         if share.only_answers:
             raise NotPossible("you have joined it as a responder, which does not acknowledge it")
 
     async def unacknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has taken it over")
-        await assignment.release(database, incident.id, by)
+        await assignment.withdraw_assignment(database, incident.id, by)
 
     async def unsilence(incident: Incident) -> None:
         async with database.read() as unit:
-            own = [each for each in await silences(unit, datetime.now(UTC)) if each.by == by]
+            own = [each for each in await list_silences(unit, datetime.now(UTC)) if each.by == by]
         if not (own := [each for each in own if each.incident and each.incident.id == incident.id]):
             raise NotPossible("its silence has already ended")
         await end_silence(database, by, own[-1].id)
@@ -156,21 +158,21 @@ def _why_closed(form: Form) -> tuple[Closure | None, str]:
     if not form["closure"]:
         raise ValueError("Choose why you are closing these incidents.")
     closure = None if form["closure"] == "other" else TypeAdapter[Closure](Closure).validate_python(form["closure"])
-    return closure, reason_of(form["reason"], required=closure is None)
+    return closure, validate_reason(form["reason"], required=closure is None)
 
 
-def _result(command: _Command, changed: list[Incident], failures: list[str], by: str) -> Result:
-    skipped = failures[:_MOST_NAMED]
-    if len(failures) > _MOST_NAMED:
-        skipped.append(f"{len(failures) - _MOST_NAMED} more could not be changed either.")
+def _result(command: _Command, changed: list[Incident], failures: list[str], by: str) -> BulkResult:
+    skipped = failures[:_MAX_NAMED_FAILURES]
+    if len(failures) > _MAX_NAMED_FAILURES:
+        skipped.append(f"{len(failures) - _MAX_NAMED_FAILURES} more could not be changed either.")
     if not changed:
         raise NotPossible(" ".join(skipped))
-    total = counted(len(changed) + len(failures), "incident")
+    total = format_count(len(changed) + len(failures), "incident")
     # Undo must not remove an acknowledgement that the person had given before.
     undone = [each.id for each in changed if not (command.undo == "unacknowledge" and each.taken_by == by)]
-    return Result(
+    return BulkResult(
         notice=" ".join((command.said.format(f"{len(changed)} of {total}" if failures else total), *skipped)),
-        about="; ".join(each.title for each in changed[:_MOST_NAMED]),
+        about="; ".join(each.title for each in changed[:_MAX_NAMED_FAILURES]),
         done=[each.id for each in changed],
         is_partial=bool(failures),
         undo={"do": command.undo, "incidents": " ".join(undone)} if command.undo and undone else {},

@@ -5,28 +5,28 @@ from typing import cast
 import reflex as rx
 
 from incident_commander.core.base import Value
-from incident_commander.web.ui.components.dialogs import dialog, opener
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.dialogs import render_dialog, render_dialog_button
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
-    choice,
-    control_form,
-    for_operators,
-    hidden,
-    option,
-    problem,
-    reason,
-    submit,
+    render_choice_field,
+    render_choice_option,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
 )
-from incident_commander.web.ui.components.panels import event_button, muted
+from incident_commander.web.ui.components.panels import render_event_button, render_muted_text
 
 from ..incident.commands import DURATIONS
-from ..list_hooks import hook
-from .commands import MOST_INCIDENTS
+from ..list_hooks import create_hook_var
+from .commands import MAX_INCIDENTS_PER_COMMAND
 from .state import BULK, BulkState
 
 
-class Selection(Value):
+class IncidentSelection(Value):
     """The selected incidents, as assets/incident-list.js describes them. `ids` are separated by spaces."""
 
     ids: str
@@ -35,24 +35,26 @@ class Selection(Value):
     firing: int
 
 
-_SELECTED = cast(Selection, hook("useSelection", Selection, BulkState.finished, BulkState.commands))
+_SELECTED = cast(
+    IncidentSelection, create_hook_var("useSelection", IncidentSelection, BulkState.finished, BulkState.commands)
+)
 
 
-def selection_controls() -> rx.Component:
+def render_selection_controls() -> rx.Component:
     """Render the bar that appears when incidents are selected, and its dialogs."""
-    return rx.fragment(_bar(), silence_incidents(_SELECTED.ids, _names()), _close())
+    return rx.fragment(_bar(), render_bulk_silence_dialog(_SELECTED.ids, _names()), _close())
 
 
-def silence_incidents(ids: str, names: rx.Component) -> rx.Component:
+def render_bulk_silence_dialog(ids: str, names: rx.Component) -> rx.Component:
     """Render the dialog `bulk-silence`, which silences whole incidents."""
     return _dialog(
         "silence",
         "Silence",
         ids,
         names,
-        choice("For", "lasts", zip(DURATIONS, DURATIONS, strict=True)),
-        reason(),
-        muted(
+        render_choice_field("For", "lasts", zip(DURATIONS, DURATIONS, strict=True)),
+        render_reason_field(),
+        render_muted_text(
             "While an incident is silenced, no notifications are sent and the agents do not act on it. You are "
             "notified again if it becomes more severe, spreads to another service or has a new critical or high alert."
         ),
@@ -62,19 +64,23 @@ def silence_incidents(ids: str, names: rx.Component) -> rx.Component:
 def _bar() -> rx.Component:
     acknowledge = BulkState.run({"do": "acknowledge", "incidents": _SELECTED.ids})  # type: ignore[misc]
     buttons = rx.fragment(
-        event_button(icon("check"), "Acknowledge", on_click=acknowledge),
-        opener(rx.fragment(icon("bell-off"), "Silence"), "bulk-silence"),
-        opener(rx.fragment(icon("circle-x"), "Close"), "bulk-close"),
+        render_event_button(render_icon("check"), "Acknowledge", on_click=acknowledge),
+        render_dialog_button(rx.fragment(render_icon("bell-off"), "Silence"), "bulk-silence"),
+        render_dialog_button(rx.fragment(render_icon("circle-x"), "Close"), "bulk-close"),
     )
     return rx.el.div(
         rx.el.strong(_SELECTED.size, " selected", role="status"),
         rx.cond(
-            _SELECTED.size > MOST_INCIDENTS,
-            rx.el.span(f"Select at most {MOST_INCIDENTS} incidents.", class_name="problem", role="alert"),
-            rx.cond(SIGNED_IN, buttons, opener("Sign in to change them", "operator")),
+            _SELECTED.size > MAX_INCIDENTS_PER_COMMAND,
+            rx.el.span(f"Select at most {MAX_INCIDENTS_PER_COMMAND} incidents.", class_name="problem", role="alert"),
+            rx.cond(SIGNED_IN, buttons, render_dialog_button("Sign in to change them", "operator")),
         ),
         rx.el.button(
-            icon("x"), type="button", class_name="icon-button", aria_label="Clear the selection", data_deselects=""
+            render_icon("x"),
+            type="button",
+            class_name="icon-button",
+            aria_label="Clear the selection",
+            data_deselects="",
         ),
         id="selection",
         role="group",
@@ -92,10 +98,12 @@ def _close() -> rx.Component:
     )
     reasons = rx.el.fieldset(
         rx.el.legend("Why are you closing them?"),
-        option("closure", "false_alarm", "False alarm", rx.el.small("Nothing was wrong.")),
-        option("closure", "fixed_by_hand", "Fixed by hand", rx.el.small("They count as resolved.")),
-        option("closure", "duplicate", "Duplicate", rx.el.small("Another incident covers the same problem.")),
-        option("closure", "other", "Another reason", rx.el.small("Describe it below.")),
+        render_choice_option("closure", "false_alarm", "False alarm", rx.el.small("Nothing was wrong.")),
+        render_choice_option("closure", "fixed_by_hand", "Fixed by hand", rx.el.small("They count as resolved.")),
+        render_choice_option(
+            "closure", "duplicate", "Duplicate", rx.el.small("Another incident covers the same problem.")
+        ),
+        render_choice_option("closure", "other", "Another reason", rx.el.small("Describe it below.")),
         class_name="options",
     )
     return _dialog(
@@ -105,10 +113,10 @@ def _close() -> rx.Component:
         _names(),
         rx.cond(
             _SELECTED.firing > 0,
-            rx.el.div(icon("triangle-alert"), warning, class_name="callout wide", data_tone="warn"),
+            rx.el.div(render_icon("triangle-alert"), warning, class_name="callout wide", data_tone="warn"),
         ),
         reasons,
-        reason("Details", required=False),
+        render_reason_field("Details", required=False),
     )
 
 
@@ -118,12 +126,12 @@ def _names() -> rx.Component:
 
 
 def _dialog(do: str, title: str, ids: str, *fields: rx.Component) -> rx.Component:
-    form = control_form(
-        hidden("do", do),
-        hidden("incidents", ids),
+    form = render_control_form(
+        render_hidden_field("do", do),
+        render_hidden_field("incidents", ids),
         *fields,
-        for_operators(submit(title, BULK + do), to="do this"),
+        render_operator_controls(render_submit_button(title, BULK + do), to="do this"),
         on_submit=BulkState.run,
         reset=False,
     )
-    return dialog(f"bulk-{do}", title, form, problem(BULK + do))
+    return render_dialog(f"bulk-{do}", title, form, render_control_error(BULK + do))

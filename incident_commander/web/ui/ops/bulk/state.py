@@ -3,11 +3,11 @@
 import reflex as rx
 from reflex.event import EventSpec
 
-from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
 from incident_commander.web.views.operations import Operations
 
 from ..incident.commands import Form
-from .commands import carry_out_all
+from .commands import run_bulk_command
 
 BULK = f"{TOAST}bulk-"
 """The name prefix of the controls for bulk commands. The command's name is appended to the prefix."""
@@ -34,7 +34,7 @@ class BulkState(OperatorState):
         """Run the submitted command on each incident that the form lists."""
 
         async def work(operations: Operations, by: str) -> str:
-            result = await carry_out_all(operations, CALLER.get(), form)
+            result = await run_bulk_command(operations, CALLER.get(), form)
             async with self:
                 self.about, self.finished, self._undo = result.about, result.done, result.undo
                 self.commands += 1
@@ -42,7 +42,7 @@ class BulkState(OperatorState):
                 self.partial = self.done + 1 if result.is_partial else -1
             return result.notice
 
-        await act(self, BULK + str(form.get("do"))[:40], work)
+        await run_control(self, BULK + str(form.get("do"))[:40], work)
 
     @rx.event()
     def undo(self, number: int) -> EventSpec | None:

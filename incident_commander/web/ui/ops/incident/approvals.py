@@ -3,30 +3,30 @@
 import reflex as rx
 
 from incident_commander.web.ui.components.browser import WhenShown
-from incident_commander.web.ui.components.dialogs import dialog, opener
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.dialogs import render_dialog, render_dialog_button
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
-    checkbox,
-    control_form,
-    for_operators,
-    hidden,
-    may,
-    problem,
-    reason,
-    submit,
+    has_viewer_right,
+    render_checkbox,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
 )
-from incident_commander.web.ui.components.panels import expandable, fact, muted, rows
+from incident_commander.web.ui.components.panels import render_expandable, render_fact, render_muted_text, render_rows
 from incident_commander.web.views.operator import ApprovalRow, ArgumentRow
 
 from ..controls_state import APPROVALS, ARGUMENT, ControlState
 from ..state import LiveState
 from .approvers_state import ApproversState
-from .file_diffs import DiffsState, undone_by
+from .file_diffs import DiffsState, render_plan_file_changes
 from .people import IS_REAL
 
 
-def approvals() -> rx.Component:
+def render_approval_request() -> rx.Component:
     """Render the incident's approval request, with a section for each of its options.
 
     If the plan changes or a model disagrees, the dialogs are replaced so that nobody approves what they have not read.
@@ -37,24 +37,26 @@ def approvals() -> rx.Component:
 def _approval(row: ApprovalRow, position: int) -> rx.Component:
     """Render one option. Only the oldest has the primary button, so that nothing changes when another one arrives."""
     answers = rx.fragment(
-        opener("Deny", "deny", "danger"),
-        rx.cond(IS_REAL, opener("Fix it myself", "by-hand")),
-        opener("Approve", "approve", rx.cond(position == 0, "primary", "secondary")),
+        render_dialog_button("Deny", "deny", "danger"),
+        rx.cond(IS_REAL, render_dialog_button("Fix it myself", "by-hand")),
+        render_dialog_button("Approve", "approve", rx.cond(position == 0, "primary", "secondary")),
     )
     return rx.el.section(
         rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row), _objections(row), _refusal(row)),
-        rx.el.div(rx.cond(_is_refused(row), opener("See the plan", "approve"), answers), class_name="buttons"),
+        rx.el.div(
+            rx.cond(_is_refused(row), render_dialog_button("See the plan", "approve"), answers), class_name="buttons"
+        ),
         WhenShown.create(on_shown=ApproversState.look),
         WhenShown.create(on_shown=DiffsState.look),
         _approve(row),
-        _deny(row, "deny", "Deny", reason("Why are you denying it?")),
+        _deny(row, "deny", "Deny", render_reason_field("Why are you denying it?")),
         _deny(
             row,
             "by-hand",
             "Fix it myself",
             rx.el.p("The agents will not run this plan. The incident will be acknowledged in your name."),
-            hidden("take", "yes"),
-            hidden("reason", "I will fix it myself."),
+            render_hidden_field("take", "yes"),
+            render_hidden_field("reason", "I will fix it myself."),
         ),
         key=row.plan + row.disagreement_key,
         class_name="approval",
@@ -75,18 +77,18 @@ def _has_refusal(row: ApprovalRow) -> rx.Var[bool]:
 
 def _is_refused(row: ApprovalRow) -> rx.Var[bool]:
     """Return whether the viewer cannot answer. Without the role, that is known before the approvers have loaded."""
-    return _has_refusal(row) | (SIGNED_IN & ~may("approve"))
+    return _has_refusal(row) | (SIGNED_IN & ~has_viewer_right("approve"))
 
 
 def _refusal(row: ApprovalRow) -> rx.Component:
     shown = rx.el.div(
-        icon("users"), rx.el.p(_of_option(ApproversState.refusals, row)), class_name="callout", data_tone="warn"
+        render_icon("users"), rx.el.p(_of_option(ApproversState.refusals, row)), class_name="callout", data_tone="warn"
     )
     return rx.cond(_has_refusal(row), shown)
 
 
 def _guards_note() -> rx.Component:
-    return muted(
+    return render_muted_text(
         "Some checks guard against making things worse. Their limits are recalculated just before the action runs."
     )
 
@@ -98,18 +100,18 @@ def _summary(row: ApprovalRow) -> rx.Component:
 
 
 def _objections(row: ApprovalRow) -> rx.Component:
-    listed = rows(row.objections, rx.el.li, class_name=None)
-    shown = rx.el.div(icon("triangle-alert"), listed, class_name="callout objections", data_tone="warn")
+    listed = render_rows(row.objections, rx.el.li, class_name=None)
+    shown = rx.el.div(render_icon("triangle-alert"), listed, class_name="callout objections", data_tone="warn")
     return rx.cond(row.objections, shown)
 
 
 def _disagreement(row: ApprovalRow) -> rx.Component:
-    shown = rx.el.div(icon("triangle-alert"), rx.el.p(row.disagreement), class_name="callout", data_tone="warn")
+    shown = rx.el.div(render_icon("triangle-alert"), rx.el.p(row.disagreement), class_name="callout", data_tone="warn")
     return rx.cond(row.disagreement != "", shown)
 
 
 def _approve(row: ApprovalRow) -> rx.Component:
-    return dialog(
+    return render_dialog(
         "approve",
         "Approve this plan",
         rx.el.h3(row.text, class_name="approval-what", tab_index=-1, data_first=""),
@@ -117,24 +119,27 @@ def _approve(row: ApprovalRow) -> rx.Component:
         _disagreement(row),
         _objections(row),
         _refusal(row),
-        undone_by(row.plan),
+        render_plan_file_changes(row.plan),
         rx.el.dl(
-            fact("Why", row.rationale),
-            rx.cond(row.model_cause != "", fact("Root cause", row.model_cause)),
-            fact("Also affected", row.blast_radius),
-            rx.cond(row.undo != "", fact("Undo", row.undo)),
+            render_fact("Why", row.rationale),
+            rx.cond(row.model_cause != "", render_fact("Root cause", row.model_cause)),
+            render_fact("Also affected", row.blast_radius),
+            rx.cond(row.undo != "", render_fact("Undo", row.undo)),
             rx.cond(
                 (_of_option(ApproversState.names, row) != "") & ~_has_refusal(row),
-                fact("Who may approve", _of_option(ApproversState.names, row)),
+                render_fact("Who may approve", _of_option(ApproversState.names, row)),
             ),
-            fact(
+            render_fact(
                 "Checks after the action",
-                rx.fragment(rows(row.checks, rx.el.li, class_name="approval-checks"), _guards_note()),
+                rx.fragment(render_rows(row.checks, rx.el.li, class_name="approval-checks"), _guards_note()),
             ),
-            rx.cond(row.denied_before, fact("Denied before", rows(row.denied_before, rx.el.li, class_name="problem"))),
+            rx.cond(
+                row.denied_before,
+                render_fact("Denied before", render_rows(row.denied_before, rx.el.li, class_name="problem")),
+            ),
             class_name="facts stacked",
         ),
-        expandable(
+        render_expandable(
             "Why this needs approval",
             rx.el.p(row.reason),
             rx.el.p(row.votes, ". Answer by ", row.expires, "."),
@@ -145,18 +150,18 @@ def _approve(row: ApprovalRow) -> rx.Component:
 
 
 def _approval_form(row: ApprovalRow) -> rx.Component:
-    return control_form(
+    return render_control_form(
         _about(row),
-        hidden("shown", row.disagreement_key),
-        expandable(
+        render_hidden_field("shown", row.disagreement_key),
+        render_expandable(
             rx.cond(row.is_proposal, "Add a reason", "Change the arguments, or add a reason"),
-            rx.cond(row.arguments, muted("If you change the plan, the agents vote on it again.")),
+            rx.cond(row.arguments, render_muted_text("If you change the plan, the agents vote on it again.")),
             rx.foreach(row.arguments, _argument),
-            reason("Reason (optional)", required=False),
+            render_reason_field("Reason (optional)", required=False),
         ),
         rx.cond(
             row.may_cover_class & (LiveState.about.kind != "fix"),
-            checkbox(
+            render_checkbox(
                 "Also approve later plans with the action ",
                 row.action,
                 " for this incident",
@@ -164,22 +169,26 @@ def _approval_form(row: ApprovalRow) -> rx.Component:
                 wide=True,
             ),
         ),
-        rx.cond(row.is_proposal, muted("The agents have not voted for this fix. It will run as your order.")),
-        problem(APPROVALS),
-        for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),
+        rx.cond(
+            row.is_proposal, render_muted_text("The agents have not voted for this fix. It will run as your order.")
+        ),
+        render_control_error(APPROVALS),
+        render_operator_controls(render_submit_button("Approve", APPROVALS), to="answer", right="approve"),
         on_submit=ControlState.approve,
         reset=False,
     )
 
 
 def _deny(row: ApprovalRow, name: str, title: str, *fields: rx.Component) -> rx.Component:
-    answer = for_operators(submit(title, APPROVALS, "danger"), to="answer", right="approve")
-    form = control_form(_about(row), *fields, answer, on_submit=ControlState.deny, reset=False)
-    return dialog(name, title, rx.el.p(row.text), _refusal(row), rx.cond(~_is_refused(row), form), problem(APPROVALS))
+    answer = render_operator_controls(render_submit_button(title, APPROVALS, "danger"), to="answer", right="approve")
+    form = render_control_form(_about(row), *fields, answer, on_submit=ControlState.deny, reset=False)
+    return render_dialog(
+        name, title, rx.el.p(row.text), _refusal(row), rx.cond(~_is_refused(row), form), render_control_error(APPROVALS)
+    )
 
 
 def _about(row: ApprovalRow) -> rx.Component:
-    return rx.fragment(hidden("incident", row.incident_id), hidden("plan", row.plan))
+    return rx.fragment(render_hidden_field("incident", row.incident_id), render_hidden_field("plan", row.plan))
 
 
 def _argument(row: ArgumentRow) -> rx.Component:

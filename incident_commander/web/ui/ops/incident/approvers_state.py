@@ -3,11 +3,11 @@
 import reflex as rx
 
 from incident_commander.core.base import IncidentId
-from incident_commander.incidents.fixing.approvers import approvers_for
+from incident_commander.incidents.fixing.approvers import list_option_approvers
 from incident_commander.web.ui.operator import CALLER
-from incident_commander.web.ui.services import access
+from incident_commander.web.ui.services import get_access_service
 from incident_commander.web.views.card.approval import CANNOT_APPROVE
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.views.pages.address import PageAddress
 
 
 class ApproversState(rx.State):
@@ -25,8 +25,8 @@ class ApproversState(rx.State):
     @rx.event()
     async def look(self) -> None:
         """Load the approvers. This runs when the page loads, after a sign-in, and when a request appears."""
-        incident = IncidentId(Address.of(self.router.url.path, {}).incident)
-        found = await approvers_for(access().identity.accounts, CALLER.get(), incident)
+        incident = IncidentId(PageAddress.of(self.router.url.path, {}).incident)
+        found = await list_option_approvers(get_access_service().identity.accounts, CALLER.get(), incident)
         options = {f"{incident} {each.plan}": each for each in found}
         self.names = {key: ", ".join(each.names) for key, each in options.items()}
         self.refusals = {key: f"{CANNOT_APPROVE} {each.advice}" for key, each in options.items() if not each.may_answer}

@@ -11,9 +11,9 @@ from incident_commander.core.store import DatabaseClosed, UnknownIncident
 from incident_commander.demo.replay.recording import UnreadableRecording
 from incident_commander.incidents.backtest.folder import UnknownBacktest
 from incident_commander.web.ui.operator import CALLER
-from incident_commander.web.ui.services import NotRunning, running
-from incident_commander.web.views.incident.conversations import MOST_REMEMBERED, Asker, in_reader_zone
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.ui.services import NotRunning, get_running_services
+from incident_commander.web.views.incident.conversations import MAX_STORED_QUESTIONS, Asker, localise_exchange
+from incident_commander.web.views.pages.address import PageAddress
 
 from .commands import Form
 
@@ -37,7 +37,7 @@ class AskState(rx.State):
     @rx.event()
     async def look(self) -> None:
         """Show the caller's conversation. This handler runs on page load, after navigation and after a reconnect."""
-        name, asker = Address.of(self.router.url.path, {}).incident, Asker.of(CALLER.get())
+        name, asker = PageAddress.of(self.router.url.path, {}).incident, Asker.of(CALLER.get())
         self._switch(name, asker)
         if asker.conversation(name):
             with contextlib.suppress(*_UNREADABLE, DatabaseClosed, SQLAlchemyError):  # the page reports these itself
@@ -54,13 +54,13 @@ class AskState(rx.State):
             self._switch(name, asker)
         asked = ""
         try:
-            data = await running().live.pages.incident(name, asker.within, is_signed_in=asker.is_signed_in)
-            answers = running().operations.conversations.ask(data, asker, str(form.get("question", "")))
+            data = await get_running_services().live.pages.incident(name, asker.within, is_signed_in=asker.is_signed_in)
+            answers = get_running_services().operations.conversations.ask(data, asker, str(form.get("question", "")))
             async with contextlib.aclosing(answers):
                 async for exchange in answers:
                     async with self:
                         if (self.about, self._key) == (name, asker.key):
-                            self._show(in_reader_zone(exchange, data), is_new=not asked)
+                            self._show(localise_exchange(exchange, data), is_new=not asked)
                     asked = exchange.id
         except _UNREADABLE as error:
             trouble = f"The question could not be answered: {error}"
@@ -76,7 +76,9 @@ class AskState(rx.State):
     async def clear(self, form: Form) -> None:
         """Delete the caller's conversation."""
         try:
-            await running().operations.conversations.clear(str(form.get("incident"))[:200], Asker.of(CALLER.get()))
+            await get_running_services().operations.conversations.clear(
+                str(form.get("incident"))[:200], Asker.of(CALLER.get())
+            )
         except (NotRunning, DatabaseClosed, SQLAlchemyError):
             self.trouble = "The conversation could not be cleared. Try again in a moment."
         else:
@@ -89,12 +91,12 @@ class AskState(rx.State):
 
     def _show(self, exchange: Exchange, *, is_new: bool) -> None:
         shown = [exchange if each.id == exchange.id else each for each in self.exchanges]
-        self.exchanges = [*shown, exchange][-MOST_REMEMBERED:] if is_new else shown
+        self.exchanges = [*shown, exchange][-MAX_STORED_QUESTIONS:] if is_new else shown
 
 
 async def _history(name: str, asker: Asker) -> list[Exchange]:
-    exchanges = await running().operations.conversations.history(name, asker)
+    exchanges = await get_running_services().operations.conversations.history(name, asker)
     if not exchanges:
         return []
-    data = await running().live.pages.incident(name, asker.within, is_signed_in=asker.is_signed_in)
-    return [in_reader_zone(each, data) for each in exchanges]
+    data = await get_running_services().live.pages.incident(name, asker.within, is_signed_in=asker.is_signed_in)
+    return [localise_exchange(each, data) for each in exchanges]

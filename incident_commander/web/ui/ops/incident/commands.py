@@ -8,31 +8,36 @@ from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
-from incident_commander.alerts import merge, move, split
-from incident_commander.core.access import reason_of
+from incident_commander.alerts import merge_into_incident, move_to_incident, split_off_incident
+from incident_commander.core.access import validate_reason
 from incident_commander.core.access.form_fields import Line
 from incident_commander.core.base import Fingerprint, IncidentId
 from incident_commander.core.fixes.manual import Closure
 from incident_commander.core.fixes.plan import Argument
 from incident_commander.core.incident import SILENCE_AFTER_RESOLVE
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.reader_zone import typed_time, zone_named
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.people import edits, pins, requests
-from incident_commander.incidents.people.assignment import assign, can_be_told, hand_over, release
-from incident_commander.incidents.people.hints import hint
-from incident_commander.incidents.people.permission import incident_named
+from incident_commander.incidents.people.assignment import (
+    assign_incident,
+    can_be_told,
+    record_handover,
+    withdraw_assignment,
+)
+from incident_commander.incidents.people.hints import record_hint
+from incident_commander.incidents.people.permission import parse_incident_reference
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
 from incident_commander.oncall.decisions.entitlement import Entitlement
-from incident_commander.oncall.decisions.teams import Responder, Share, share_of
+from incident_commander.oncall.decisions.teams import Responder, Share, load_responder_share
 from incident_commander.oncall.silences import SilenceAsked, end_silence, set_silence
-from incident_commander.web.views.incident.learning import label_notice
+from incident_commander.web.views.incident.learning import format_cause_label_notice
 from incident_commander.web.views.limited import Within
 from incident_commander.web.views.operations import Operations
 from incident_commander.web.views.pages.incident.data import IncidentData
 
-from ..memory_state import cause_of, link_of, second_cause_of
+from ..memory_state import read_faulty_link, read_form_cause, read_second_cause
 
 Form = dict[str, str]
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
@@ -50,7 +55,7 @@ class Done(NamedTuple):
     undo: Form | None = None
 
 
-async def carry_out(
+async def run_incident_command(
     operations: Operations,
     by: str,
     fields: Mapping[str, object],
@@ -81,7 +86,7 @@ async def carry_out(
             wanted = ResponderAsked(name=form["name"], message=form["message"])
             return Done((await add_responder(database, routing, key, by, wanted)).notice)
         case "note":
-            await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
+            await edits.add_incident_note(database, key, by, requests.NoteAsked(text=form["text"]))
             return Done("Added the note to the timeline.")
         case "pin" | "unpin":
             return await _pin(operations, key, by, form, readable)
@@ -91,29 +96,29 @@ async def carry_out(
             )
             async with database.read() as unit:
                 before = await unit.incidents.get(key)
-            await edits.check(entitlement, key, asked)
-            await edits.edit(database, key, by, asked)
+            await edits.check_edit_permission(entitlement, key, asked)
+            await edits.edit_incident(database, key, by, asked)
             return Done(
                 "Saved the changes.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)}
             )
         case "snooze":
-            until = after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
+            until = compute_end_time(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
             snooze = requests.SnoozeAsked(until=until)
-            await edits.check(entitlement, key, snooze)
-            await edits.snooze(database, key, by, snooze)
+            await edits.check_edit_permission(entitlement, key, snooze)
+            await edits.snooze_incident(database, key, by, snooze)
             return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("Ended the snooze.")
         case "close" | "resolve":
             await entitlement.to_close(key)
             return await _close(operations, key, by, form)
         case "reopen":
-            await operations.manual.reopen(key, by, reason_of(form["reason"]))
+            await operations.manual.reopen(key, by, validate_reason(form["reason"]))
             return Done("Reopened.", {"do": "close", "closure": "", "reason": "it was reopened by mistake"})
         case "investigate":
             await operations.manual.investigate(key, by, "on the incident's page")
             return Done("The agents will investigate again as soon as their current work is done.")
         case "hint":
             given = {"kind": form["kind"], "subject": form["subject"], "withdraw": bool(form["withdraw"])}
-            await hint(database, key, by, requests.HintAsked.model_validate(given))
+            await record_hint(database, key, by, requests.HintAsked.model_validate(given))
             return Done("The agents are investigating again.", {"withdraw": "" if form["withdraw"] else "yes"})
         case "postmortem":
             edited = {"markdown": form["markdown"], "revision": form["revision"]}
@@ -135,7 +140,7 @@ async def carry_out(
     raise ValueError(f"there is no command {form['do'][:40]!r}")
 
 
-def argument_field(action: str, argument: str) -> str:
+def format_argument_field_name(action: str, argument: str) -> str:
     """Return the name of the form's field for an argument of an action."""
     return f"argument:{action}:{argument}"
 
@@ -144,27 +149,31 @@ async def _pin(operations: Operations, key: IncidentId, by: str, form: Form, rea
     """Pin or unpin an item. The form has only its ID, which is looked up in the data that the person may read."""
     database = operations.database
     if form["do"] == "unpin":
-        await pins.unpin(database, key, by, form["item"], readable)
+        await pins.unpin_item(database, key, by, form["item"], readable)
         return Done("Removed the pin from the timeline and the postmortem.")
     data = await IncidentData.of_stored(key, database, operations.environments, readable, needs_summary=True)
     assert data.summary is not None
-    await pins.pin(database, key, by, data.summary, form["item"])
+    await pins.pin_item(database, key, by, data.summary, form["item"])
     return Done("Pinned to the timeline and the postmortem.")
 
 
 async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
-    learning, reason = operations.learning, reason_of(form["reason"], required=form["do"] == "reset-weights")
+    learning, reason = operations.learning, validate_reason(form["reason"], required=form["do"] == "reset-weights")
     number = form["model_investigation"]
     match form["do"]:
         case "confirm-cause" if number:
             if not number.isdecimal():
                 raise ValueError(f"{number[:40]!r} is not the number of an investigation")
-            return Done(label_notice(await learning.confirm_model(key, by, reason, int(number))))
+            return Done(format_cause_label_notice(await learning.confirm_model(key, by, reason, int(number))))
         case "confirm-cause":
-            return Done(label_notice(await learning.confirm(key, by, reason, form["diagnosis"])))
+            return Done(format_cause_label_notice(await learning.confirm(key, by, reason, form["diagnosis"])))
         case "correct-cause":
-            cause, link_to, second = cause_of(form), link_of(form), second_cause_of(form)
-            return Done(label_notice(await learning.correct(key, cause, by, reason, link_to=link_to, second=second)))
+            cause, link_to, second = read_form_cause(form), read_faulty_link(form), read_second_cause(form)
+            return Done(
+                format_cause_label_notice(
+                    await learning.correct(key, cause, by, reason, link_to=link_to, second=second)
+                )
+            )
         case "withdraw-label":
             await learning.withdraw(key, by, reason)
             return Done("Withdrew the label. This incident no longer affects future diagnoses.")
@@ -183,7 +192,7 @@ async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -
     closed = await manual.close(
         key,
         by,
-        reason_of(form["reason"], required=False),
+        validate_reason(form["reason"], required=False),
         closure,
         silence=min(manual.silence, SILENCE_AFTER_RESOLVE) if fixed else None,
         alerts_ended=bool(form["alerts_ended"]),
@@ -202,11 +211,11 @@ async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlem
     earlier = share.holder if share.holder == by or can_be_told(routing, share.holder) else ""
     undo = {"do": "hand-over", "to": earlier, "restore": "yes", "reason": ""}
     if not (name := by if form["do"] == "take" else TypeAdapter(Line).validate_python(form["to"])):
-        await release(database, key, by)
+        await withdraw_assignment(database, key, by)
         return Done("Removed the acknowledgement.", undo)
-    name, reason = await operations.assignees.find(name, key, by), reason_of(form["reason"], required=False)
+    name, reason = await operations.assignees.find(name, key, by), validate_reason(form["reason"], required=False)
     if name != by and not form["restore"]:
-        await hand_over(database, routing, key, name, by, reason, share=share)
+        await record_handover(database, routing, key, name, by, reason, share=share)
         paged = (
             "They are being paged."
             if routing.channels_of(name)
@@ -215,20 +224,20 @@ async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlem
         return Done(f"Handed over to {name}. {paged}", undo)
     if form["take_over"] or form["restore"]:
         share = share.taking_over()
-    await assign(database, routing, key, name, by, reason, share=share)
+    await assign_incident(database, routing, key, name, by, reason, share=share)
     if share.only_answers:
         return Done("You have joined as a responder. To take over the incident, select More, then Take over.")
     if share.others:
-        return Done(f"Acknowledged for your team. Paging continues for {some_of(share.others, 3)}.", undo)
+        return Done(f"Acknowledged for your team. Paging continues for {format_shortened_list(share.others, 3)}.", undo)
     return Done("Acknowledged." if name == by else f"The incident is assigned to {name} again.", undo)
 
 
 async def _share(entitlement: Entitlement, key: IncidentId, *, all_teams: bool) -> Share:
     database, routing = entitlement.database, entitlement.routing
-    own = await share_of(database, routing, key, entitlement.responder)
+    own = await load_responder_share(database, routing, key, entitlement.responder)
     if not all_teams:
         return own
-    whole = await share_of(database, routing, key, Responder())
+    whole = await load_responder_share(database, routing, key, Responder())
     await entitlement.to_take(key, whole)
     return replace(whole, answers=own.answers)
 
@@ -238,27 +247,29 @@ async def _regroup(operations: Operations, key: IncidentId, entitlement: Entitle
     database, context, other = (
         operations.database,
         await operations.intake.live_context(),
-        incident_named(form["other"]),
+        parse_incident_reference(form["other"]),
     )
-    reason = reason_of(form["reason"], required=False) or ("same problem" if other else "separate problem")
+    reason = validate_reason(form["reason"], required=False) or ("same problem" if other else "separate problem")
     if form["do"] == "merge":
         if not other:
             raise ValueError("Choose the incident to merge into this one.")
         async with database.read() as unit:
             title = (await unit.incidents.get(other)).title
         await entitlement.to_merge(other)
-        await merge(database, context, key, other, by, reason, learn=True)
+        await merge_into_incident(database, context, key, other, by, reason, learn=True)
         return Done(f"Merged “{title}” into this incident.")
     alert = Fingerprint(form["fingerprint"])
     await entitlement.to_move(key, alert)
     if other:
-        return Done(f"Moved the alert to “{(await move(database, context, key, alert, other, by, reason)).title}”.")
-    new = await split(database, context, key, [alert], by, reason)
+        return Done(
+            f"Moved the alert to “{(await move_to_incident(database, context, key, alert, other, by, reason)).title}”."
+        )
+    new = await split_off_incident(database, context, key, [alert], by, reason)
     undo = {"do": "merge", "other": new.id, "reason": "it was split off by mistake"}
     return Done(f"Moved the alert to the new incident “{new.title}”.", undo)
 
 
-def after(duration: str, start: datetime) -> datetime:
+def compute_end_time(duration: str, start: datetime) -> datetime:
     """Return the time at which one of the `DURATIONS` ends."""
     if duration not in DURATIONS:
         raise ValueError(f"choose one of {', '.join(DURATIONS)}")
@@ -266,8 +277,8 @@ def after(duration: str, start: datetime) -> datetime:
 
 
 def _silence(form: Form) -> SilenceAsked:
-    start, end = (typed_time(form[name], zone_named(form["zone"])) for name in ("from", "until"))
-    period = {"starts_at": start, "ends_at": end or after(form["lasts"], start or datetime.now(UTC))}
+    start, end = (parse_typed_time(form[name], find_time_zone(form["zone"])) for name in ("from", "until"))
+    period = {"starts_at": start, "ends_at": end or compute_end_time(form["lasts"], start or datetime.now(UTC))}
     return SilenceAsked.model_validate(
         {name: form[name] for name in ("alert", "service", "environment", "matchers", "reason")} | period
     )
@@ -285,7 +296,7 @@ def _order(form: Form) -> requests.OrderAsked:
     known = load_catalogue()[asked.action].arguments if asked.action else {}
     arguments = TypeAdapter(dict[str, Argument]).validate_json(form.get("arguments") or "{}")
     for name, spec in known.items():
-        if written := form[argument_field(form["action"], name)].strip():
+        if written := form[format_argument_field_name(form["action"], name)].strip():
             arguments[name] = _number(name, written) if spec.type == "number" else written
     shown = form.get("accepted", "")
     return requests.OrderAsked.model_validate({**dict(asked), "arguments": arguments, "shown": shown})
@@ -295,4 +306,4 @@ def _number(name: str, written: str) -> float:
     try:
         return float(written)
     except ValueError as error:
-        raise ValueError(f"{text.sentence(name)} must be a number such as 1.5, not {written[:40]!r}.") from error
+        raise ValueError(f"{text.format_as_label(name)} must be a number such as 1.5, not {written[:40]!r}.") from error

@@ -3,68 +3,82 @@
 import reflex as rx
 
 from incident_commander.web.ui.components import decision
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.help import help_link
-from incident_commander.web.ui.components.panels import empty, first_rows, folded_panel, panel, rows
-from incident_commander.web.ui.components.votes import vote, votes_panel
-from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.help import render_help_link
+from incident_commander.web.ui.components.panels import (
+    render_empty_state,
+    render_first_rows,
+    render_folded_panel,
+    render_panel,
+    render_rows,
+)
+from incident_commander.web.ui.components.votes import render_vote, render_vote_round
+from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.decision import PlanRow, UpdateRow
 
-from ..controls import advice
+from ..controls import render_plan_feedback_form
 from ..state import LiveState
 from .people import IS_OPEN, IS_STORED
 
 
-def ballots() -> rx.Component:
+def render_votes_panel() -> rx.Component:
     """Render the five votes and the number of votes required."""
     quorum, none = LiveState.quorum, "The agents have not voted yet. A fix runs only if 4 of 5 agents agree on it."
-    return votes_panel(quorum, rx.foreach(quorum.votes, lambda row: vote(row)), none=none)
+    return render_vote_round(quorum, rx.foreach(quorum.votes, lambda row: render_vote(row)), none=none)
 
 
-def action() -> rx.Component:
+def render_action_panel() -> rx.Component:
     """Render the action with its authorisation, certificate and checks."""
-    return panel(
+    return render_panel(
         "Action",
-        decision.action(
+        decision.render_action(
             LiveState.action, "No action has run. An action needs 4 of 5 votes, and the policy must allow it."
         ),
-        rx.cond(LiveState.action.told_only & IS_STORED, advice(LiveState.head.id)),
-        decision.checks(LiveState.checks),
+        rx.cond(LiveState.action.told_only & IS_STORED, render_plan_feedback_form(LiveState.head.id)),
+        decision.render_action_checks(LiveState.checks),
         name="action",
     )
 
 
-def plans() -> rx.Component:
+def render_plans_panel() -> rx.Component:
     """Render the candidate plans with their votes."""
-    return panel(
+    return render_panel(
         "Plans",
-        rows(LiveState.plans, _plan, empty("No fix has been proposed."), class_name="rows plans"),
+        render_rows(LiveState.plans, _plan, render_empty_state("No fix has been proposed."), class_name="rows plans"),
         name="plans",
-        aside=rx.cond(IS_OPEN, opener("Run another action", "order", "quiet-button", target=LiveState.about.service)),
+        aside=rx.cond(
+            IS_OPEN, render_dialog_button("Run another action", "order", "quiet-button", target=LiveState.about.service)
+        ),
     )
 
 
 def _plan(row: PlanRow) -> rx.Component:
-    run = opener("Run this plan", "plan", "quiet-button", plan=row.digest, shown=row.text)
-    return decision.plan(row, control=rx.cond(IS_OPEN & row.acts, run))
+    run = render_dialog_button("Run this plan", "plan", "quiet-button", plan=row.digest, shown=row.text)
+    return decision.render_plan(row, control=rx.cond(IS_OPEN & row.acts, run))
 
 
-def predictions() -> rx.Component:
+def render_predictions_panel() -> rx.Component:
     """Render the predictions, and whether they came true."""
-    return folded_panel(
+    return render_folded_panel(
         "What happens if nobody acts",
-        rows(LiveState.predictions, lambda row: decision.prediction(row), empty("No further failure is predicted.")),
+        render_rows(
+            LiveState.predictions,
+            lambda row: decision.render_prediction(row),
+            render_empty_state("No further failure is predicted."),
+        ),
         name="predictions",
     )
 
 
-def updates() -> rx.Component:
+def render_updates_panel() -> rx.Component:
     """Render the updates sent to people."""
-    return panel(
+    return render_panel(
         "Notifications",
-        first_rows(by_row(LiveState.updates), _update, 3, empty("No notification has been sent.")),
+        render_first_rows(
+            create_row_list_var(LiveState.updates), _update, 3, render_empty_state("No notification has been sent.")
+        ),
         name="updates",
-        aside=help_link("Troubleshoot paging", "not paged", "quiet-button"),
+        aside=render_help_link("Troubleshoot paging", "not paged", "quiet-button"),
     )
 
 

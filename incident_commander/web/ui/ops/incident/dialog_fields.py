@@ -4,72 +4,85 @@ import reflex as rx
 
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.operator import checkbox, choice, field, option, reason
-from incident_commander.web.ui.components.panels import muted
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.operator import (
+    render_checkbox,
+    render_choice_field,
+    render_choice_option,
+    render_reason_field,
+    render_text_field,
+)
+from incident_commander.web.ui.components.panels import render_muted_text
 from incident_commander.web.views.pages.incident.inaction import ACTIONS
 
 from ..state import LiveState
-from .commands import argument_field
+from .commands import format_argument_field_name
 
 
-def action_fields() -> rx.Component:
+def render_action_fields() -> rx.Component:
     """Render a selector for the configured actions. A field is shown for each argument of the selected action."""
     offered = rx.Var.create(LiveState.about.actions)
     actions = (rx.cond(offered.contains(name), _action(name, spec)) for name, spec in load_catalogue().actions.items())
     return rx.el.fieldset(rx.el.legend("Action"), *actions, class_name="options")
 
 
-def no_actions() -> rx.Component:
+def render_no_actions_message() -> rx.Component:
     """Render the message that the dialog shows when no action is available."""
     return rx.el.div(
         rx.el.p("No actions are set up for the services of this incident."),
-        muted("Connect a cluster or an AWS account, and choose which actions may run there."),
+        render_muted_text("Connect a cluster or an AWS account, and choose which actions may run there."),
         rx.el.a("Set up actions", href=ACTIONS, class_name="primary", data_closes=""),
         class_name="no-actions",
     )
 
 
 def _action(name: str, spec: ActionSpec) -> rx.Component:
-    chosen = option("action", name, text.sentence(spec.word), rx.el.small(text.as_sentence(spec.summary)))
-    fields = [_argument(argument_field(name, key), text.sentence(key), each) for key, each in spec.arguments.items()]
+    chosen = render_choice_option(
+        "action", name, text.format_as_label(spec.word), rx.el.small(text.format_clause_as_sentence(spec.summary))
+    )
+    fields = [
+        _argument(format_argument_field_name(name, key), text.format_as_label(key), each)
+        for key, each in spec.arguments.items()
+    ]
     return rx.fragment(chosen, *([rx.el.div(*fields, class_name="arguments")] if fields else []))
 
 
 def _argument(name: str, label: str, spec: NumberArgument | ChoiceArgument | TextArgument) -> rx.Component:
     # The browser would refuse to submit a form with a hidden invalid field, so only the server checks the bounds.
     if isinstance(spec, ChoiceArgument):
-        options = [(each, text.sentence(each)) for each in spec.choices]
-        shown = choice(label, name, options, default_value=spec.default or spec.choices[0])
+        options = [(each, text.format_as_label(each)) for each in spec.choices]
+        shown = render_choice_field(label, name, options, default_value=spec.default or spec.choices[0])
     elif isinstance(spec, NumberArgument):
         default = "" if spec.default is None else f"{spec.default:g}"
-        bounds = f"{label} ({text.number(spec.minimum)} to {text.number(spec.maximum)})"
-        shown = field(bounds, name, input_mode="decimal", default_value=default)
+        bounds = f"{label} ({text.format_number(spec.minimum)} to {text.format_number(spec.maximum)})"
+        shown = render_text_field(bounds, name, input_mode="decimal", default_value=default)
     else:
-        shown = field(label, name, max_length=spec.max_length)
-    return rx.el.div(shown, rx.el.small(text.as_sentence(spec.describe)))
+        shown = render_text_field(label, name, max_length=spec.max_length)
+    return rx.el.div(shown, rx.el.small(text.format_clause_as_sentence(spec.describe)))
 
 
 def resolve_fields() -> tuple[rx.Component, ...]:
     """Render the form fields for resolving an incident that a person has fixed."""
     return (
         _still_firing(LiveState.about.resolve_waits),
-        reason("What fixed it? (optional, for the postmortem)", required=False),
+        render_reason_field("What fixed it? (optional, for the postmortem)", required=False),
     )
 
 
-def close_fields() -> tuple[rx.Component, ...]:
+def render_close_fields() -> tuple[rx.Component, ...]:
     """Render the form fields for closing an incident that needs no fix. No reason is preselected."""
     reasons = rx.el.fieldset(
         rx.el.legend("Why are you closing it?"),
-        option(
+        render_choice_option(
             "closure", "false_alarm", "False alarm", rx.el.small("Nothing was wrong. It does not count as an outage.")
         ),
-        option("closure", "duplicate", "Duplicate", rx.el.small("Another incident covers the same problem.")),
-        option("closure", "", "Another reason", rx.el.small("Describe it below.")),
+        render_choice_option(
+            "closure", "duplicate", "Duplicate", rx.el.small("Another incident covers the same problem.")
+        ),
+        render_choice_option("closure", "", "Another reason", rx.el.small("Describe it below.")),
         class_name="options",
     )
-    return _still_firing(LiveState.about.close_waits), reasons, reason("Details", required=False)
+    return _still_firing(LiveState.about.close_waits), reasons, render_reason_field("Details", required=False)
 
 
 def _still_firing(waits: str) -> rx.Component:
@@ -85,10 +98,12 @@ def _still_firing(waits: str) -> rx.Component:
             "after that.",
         ),
     )
-    ended = checkbox(
+    ended = render_checkbox(
         "Mark the alerts as resolved (if your monitoring will not resolve them)", name="alerts_ended", wide=True
     )
     return rx.cond(
         count > 0,
-        rx.fragment(rx.el.div(icon("triangle-alert"), warning, class_name="callout wide", data_tone="warn"), ended),
+        rx.fragment(
+            rx.el.div(render_icon("triangle-alert"), warning, class_name="callout wide", data_tone="warn"), ended
+        ),
     )

@@ -3,15 +3,15 @@
 import reflex as rx
 
 from incident_commander.core.base import IncidentId
-from incident_commander.incidents.collecting.file_diffs import diffs_for
+from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.web.ui.components.browser import WhenShown
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import SIGNED_IN
-from incident_commander.web.ui.components.panels import expandable, muted
+from incident_commander.web.ui.components.panels import render_expandable, render_muted_text
 from incident_commander.web.ui.operator import CALLER
-from incident_commander.web.ui.services import access
-from incident_commander.web.views.incident.file_diffs import DiffLine, DiffRow, DiffView, diff_row
-from incident_commander.web.views.pages.address import Address
+from incident_commander.web.ui.services import get_access_service
+from incident_commander.web.views.incident.file_diffs import DiffLine, DiffRow, DiffView, build_diff_row
+from incident_commander.web.views.pages.address import PageAddress
 
 from ..state import LiveState
 
@@ -30,19 +30,19 @@ class DiffsState(rx.State):
     @rx.event()
     async def look(self) -> None:
         """Load the changes. This runs when the page loads, after a sign-in, and when the incident moves on."""
-        incident = IncidentId(Address.of(self.router.url.path, {}).incident)
-        found = await diffs_for(access().identity.accounts.database, CALLER.get(), incident)
-        self.rows = [diff_row(each) for each in found]
+        incident = IncidentId(PageAddress.of(self.router.url.path, {}).incident)
+        found = await read_file_diffs(get_access_service().identity.accounts.database, CALLER.get(), incident)
+        self.rows = [build_diff_row(each) for each in found]
 
 
-def changed_files() -> rx.Component:
+def render_changed_files() -> rx.Component:
     """Render the changed files of the incident, each of which opens to show its diff."""
-    files = rx.foreach(DiffsState.rows, lambda row: expandable(f"What changed in {row.title}", _diff(row)))
+    files = rx.foreach(DiffsState.rows, lambda row: render_expandable(f"What changed in {row.title}", _diff(row)))
     reload = WhenShown.create(on_shown=DiffsState.look, key=LiveState.head.state)
     return rx.cond(SIGNED_IN, rx.el.div(reload, files, class_name="changed-files"))
 
 
-def undone_by(plan: str) -> rx.Component:
+def render_plan_file_changes(plan: str) -> rx.Component:
     """Render what the plan with a digest will do to each file."""
 
     # Reflex names a loop's JavaScript variable after this parameter. `row` would hide the approval that has `plan`.
@@ -56,12 +56,12 @@ def undone_by(plan: str) -> rx.Component:
 
 
 def _diff(row: DiffView) -> rx.Component:
-    warning = rx.el.div(icon("triangle-alert"), rx.el.p(row.warning), class_name="callout", data_tone="warn")
+    warning = rx.el.div(render_icon("triangle-alert"), rx.el.p(row.warning), class_name="callout", data_tone="warn")
     lines = rx.el.pre(rx.foreach(row.lines, _line), class_name="diff", tab_index=0)
     return rx.el.div(
         rx.el.p(row.summary),
         rx.cond(row.warning != "", warning),
-        rx.cond(row.lines, rx.fragment(lines, muted(_LEGEND))),
+        rx.cond(row.lines, rx.fragment(lines, render_muted_text(_LEGEND))),
         class_name="file-change",
     )
 

@@ -5,33 +5,47 @@ The first tab groups the alerts by rule. The alerts are also listed individually
 
 import reflex as rx
 
-from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.browser import LongName
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.panels import empty, expandable, first_rows, line, muted, panel, rows
-from incident_commander.web.ui.hosting.links import server_link
-from incident_commander.web.ui.reflex_internals import by_row
-from incident_commander.web.views.incident.alerts import UNFOLDED_LABELS, AlertRow, InstanceRow, LinkRow, RuleRow
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.panels import (
+    render_empty_state,
+    render_expandable,
+    render_expandable_line,
+    render_first_rows,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
+from incident_commander.web.ui.hosting.links import render_server_link
+from incident_commander.web.ui.reflex_internals import create_row_list_var
+from incident_commander.web.views.incident.alerts import (
+    UNFOLDED_LABELS,
+    IncidentAlertRow,
+    InstanceRow,
+    LinkRow,
+    RuleRow,
+)
 
 from ..state import LiveState
 from .people import IS_OPEN
-from .picker import picker_opener
+from .picker import render_picker_button
 
 _UNFOLDED = 3
 
 
-def firing() -> rx.Component:
+def render_firing_alerts() -> rx.Component:
     """Render the panel that summarises the firing alerts."""
-    shown, rules = LiveState.firing, by_row(LiveState.rules)
+    shown, rules = LiveState.firing, create_row_list_var(LiveState.rules)
     count = rx.Var.create(LiveState.rules).length()
-    rest = expandable(f"Show more alert rules ({count - _UNFOLDED})", rows(rules[_UNFOLDED:], _rule))
+    rest = render_expandable(f"Show more alert rules ({count - _UNFOLDED})", render_rows(rules[_UNFOLDED:], _rule))
     return rx.cond(
         LiveState.rules,
-        panel(
+        render_panel(
             shown.title,
             rx.cond(shown.labels, _labels(shown.labels, "Shared labels")),
-            rows(rules[:_UNFOLDED], _rule),
+            render_rows(rules[:_UNFOLDED], _rule),
             rx.cond(count > _UNFOLDED, rest),
             rx.cond(shown.more != "", rx.el.p(rx.el.a(shown.more, href="?tab=evidence"))),
             name="firing",
@@ -40,18 +54,23 @@ def firing() -> rx.Component:
     )
 
 
-def links(found: tuple[LinkRow, ...]) -> rx.Component:
+def render_alert_links(found: tuple[LinkRow, ...]) -> rx.Component:
     """Render an alert's links, which open in a new tab."""
     return rx.cond(found, rx.el.div(rx.foreach(found, _link), class_name="alert-links"))
 
 
-def alerts() -> rx.Component:
+def render_incident_alerts() -> rx.Component:
     """Render every alert, with its source and the reason why it belongs to this incident."""
-    everything = server_link("Open the timeline as JSON", f"/api/incidents/{LiveState.head.id}/timeline")
-    return panel(
+    everything = render_server_link("Open the timeline as JSON", f"/api/incidents/{LiveState.head.id}/timeline")
+    return render_panel(
         "Alerts",
-        first_rows(by_row(LiveState.alerts), _alert, _UNFOLDED, empty("No alerts are stored with this incident.")),
-        rx.cond(LiveState.firing.more != "", muted(LiveState.firing.more, " ", everything)),
+        render_first_rows(
+            create_row_list_var(LiveState.alerts),
+            _alert,
+            _UNFOLDED,
+            render_empty_state("No alerts are stored with this incident."),
+        ),
+        rx.cond(LiveState.firing.more != "", render_muted_text(LiveState.firing.more, " ", everything)),
         name="alerts",
     )
 
@@ -61,11 +80,11 @@ def _rule(row: RuleRow) -> rx.Component:
         rx.el.div(
             rx.cond(
                 row.status == "firing",
-                chip(row.severity, row.severity, "severity"),
-                chip(row.status, row.status, "status"),
+                render_chip(row.severity, row.severity, "severity"),
+                render_chip(row.status, row.status, "status"),
             ),
             rx.el.h3(LongName.create(text=row.name)),
-            rx.cond(row.total > 1, chip(f"{row.total} alerts")),
+            rx.cond(row.total > 1, render_chip(f"{row.total} alerts")),
             rx.el.p(
                 rx.cond(row.service != "", rx.el.span(row.service)),
                 rx.el.time("since ", row.began),
@@ -74,13 +93,13 @@ def _rule(row: RuleRow) -> rx.Component:
             class_name="row-line",
         ),
         rx.cond(row.summary != "", rx.el.p(row.summary)),
-        expandable(
+        render_expandable(
             "Details",
             rx.cond(row.description != "", rx.el.p(row.description, class_name="alert-text")),
             rx.cond(row.labels, _labels(row.labels)),
-            rows(row.instances, _instance, class_name="instances"),
+            render_rows(row.instances, _instance, class_name="instances"),
             rx.cond(row.more > 0, rx.el.p(rx.el.a(row.more, " more of this rule", href="?tab=evidence"))),
-            links(row.links),
+            render_alert_links(row.links),
             open=rx.Var.create(LiveState.rules).length() == 1,
         ),
         key=row.key,
@@ -92,12 +111,12 @@ def _instance(row: InstanceRow) -> rx.Component:
     return rx.el.li(_labels(row.labels), rx.cond(row.text != "", rx.el.p(row.text, class_name="alert-text")))
 
 
-def _alert(row: AlertRow) -> rx.Component:
+def _alert(row: IncidentAlertRow) -> rx.Component:
     place = {"service": row.silenced_as, "environment": LiveState.head.environment}
     return rx.el.li(
-        line(
+        render_expandable_line(
             [
-                chip(row.status, row.status, "status"),
+                render_chip(row.status, row.status, "status"),
                 rx.el.strong(LongName.create(text=row.name)),
                 rx.el.span(row.service),
             ],
@@ -114,8 +133,8 @@ def _alert(row: AlertRow) -> rx.Component:
         rx.cond(
             IS_OPEN,
             rx.el.div(
-                opener("Silence", "silence", "quiet-button", alert=row.name, matchers="", **place),
-                picker_opener("Move", "move", "quiet-button", row.fingerprint, shown=row.name),
+                render_dialog_button("Silence", "silence", "quiet-button", alert=row.name, matchers="", **place),
+                render_picker_button("Move", "move", "quiet-button", row.fingerprint, shown=row.name),
                 class_name="buttons",
             ),
         ),
@@ -127,9 +146,9 @@ def _labels(labels: tuple[str, ...], name: str = "") -> rx.Component:
     first, rest = rx.foreach(labels[:UNFOLDED_LABELS], rx.el.code), rx.foreach(labels[UNFOLDED_LABELS:], rx.el.code)
     return rx.fragment(
         rx.el.p(*([rx.el.span(name)] if name else []), first, class_name="labels"),
-        rx.cond(labels[UNFOLDED_LABELS:], expandable("Show more labels", rx.el.p(rest, class_name="labels"))),
+        rx.cond(labels[UNFOLDED_LABELS:], render_expandable("Show more labels", rx.el.p(rest, class_name="labels"))),
     )
 
 
 def _link(link: LinkRow) -> rx.Component:
-    return rx.el.a(link.name, icon("external-link"), href=link.href, target="_blank", rel="noreferrer")
+    return rx.el.a(link.name, render_icon("external-link"), href=link.href, target="_blank", rel="noreferrer")

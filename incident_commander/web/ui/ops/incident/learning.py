@@ -2,23 +2,29 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.operator import SIGNED_IN, choice, field, may, reason
-from incident_commander.web.ui.components.panels import expandable, muted, panel, rows
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.operator import (
+    SIGNED_IN,
+    has_viewer_right,
+    render_choice_field,
+    render_reason_field,
+    render_text_field,
+)
+from incident_commander.web.ui.components.panels import render_expandable, render_muted_text, render_panel, render_rows
 from incident_commander.web.views.incident.learning import ConfirmButton, CorrectionForm, LabelRow, WeightRow
 
-from ..memory_state import CAUSES, KINDS, LONGEST_NAME
+from ..memory_state import CAUSES, KINDS, MAX_NAME_LENGTH
 from ..state import LiveState
-from .people import IS_REAL, command, command_dialog
+from .people import IS_REAL, render_command_button, render_command_dialog
 
-_OFFERED = (~SIGNED_IN | may("approve")) & ~rx.Var.create(LiveState.head.asks)
+_OFFERED = (~SIGNED_IN | has_viewer_right("approve")) & ~rx.Var.create(LiveState.head.asks)
 """Whether to show the controls for confirming or correcting the cause.
 
 They are hidden while a fix awaits approval, so that the page asks for only one decision at a time.
 """
 
 
-def cause_controls() -> rx.Component:
+def render_cause_controls() -> rx.Component:
     """Render a person's feedback on the cause of a real incident, or the feedback buttons."""
     label = LiveState.label
     correct = rx.match(
@@ -26,8 +32,10 @@ def cause_controls() -> rx.Component:
     )
     initial = {name: getattr(label.form, name) for name in CorrectionForm.model_fields}
     buttons = rx.el.div(
-        rx.cond(label.said != "", command("Withdraw", "withdraw-label"), rx.foreach(label.buttons, _confirm)),
-        opener(correct, "correct-cause", "quiet-button", **initial),
+        rx.cond(
+            label.said != "", render_command_button("Withdraw", "withdraw-label"), rx.foreach(label.buttons, _confirm)
+        ),
+        render_dialog_button(correct, "correct-cause", "quiet-button", **initial),
         role="group",
         aria_label="Root cause",
         class_name="buttons",
@@ -38,46 +46,46 @@ def cause_controls() -> rx.Component:
 
 def _confirm(button: ConfirmButton) -> rx.Component:
     fields = {"diagnosis": button.diagnosis, "model_investigation": button.model_investigation}
-    return command(button.text, "confirm-cause", **fields)
+    return render_command_button(button.text, "confirm-cause", **fields)
 
 
-def correction() -> rx.Component:
+def render_correct_cause_dialog() -> rx.Component:
     """Render the dialog in which a person enters the correct cause."""
     form = LiveState.label.form
-    link_or_second_fault = expandable(
+    link_or_second_fault = render_expandable(
         "A broken link, or a second fault",
-        field("Other end of the broken link", "link_to", max_length=LONGEST_NAME),
-        field("Service with a second fault", "second_service", max_length=LONGEST_NAME),
-        choice("Kind of the second fault", "second_fault", KINDS),
+        render_text_field("Other end of the broken link", "link_to", max_length=MAX_NAME_LENGTH),
+        render_text_field("Service with a second fault", "second_service", max_length=MAX_NAME_LENGTH),
+        render_choice_field("Kind of the second fault", "second_fault", KINDS),
         open=(form.link_to != "") | (form.second_service != ""),
     )
-    return command_dialog(
+    return render_command_dialog(
         "correct-cause",
         "Correct the cause",
-        field("Service at fault", "service", max_length=LONGEST_NAME),
-        choice("Kind of fault", "fault", CAUSES),
+        render_text_field("Service at fault", "service", max_length=MAX_NAME_LENGTH),
+        render_choice_field("Kind of fault", "fault", CAUSES),
         link_or_second_fault,
-        reason("Reason (optional)", required=False),
-        muted("The agents use your answer to improve future diagnoses. You can withdraw it at any time."),
+        render_reason_field("Reason (optional)", required=False),
+        render_muted_text("The agents use your answer to improve future diagnoses. You can withdraw it at any time."),
         button="Save",
         right="approve",
     )
 
 
-def learned_weights() -> rx.Component:
+def render_learned_weights() -> rx.Component:
     """Render the learned weights that differ from the defaults, and the confirmed causes that they are based on."""
     view = LiveState.learning
-    reset = command_dialog(
+    reset = render_command_dialog(
         "reset-weights",
         "Reset the weights",
-        reason(),
-        muted(
+        render_reason_field(),
+        render_muted_text(
             "This restores the default weights. The agents will learn only from causes that you confirm or correct "
             "from now on. This cannot be undone."
         ),
         right="administer",
     )
-    return panel(
+    return render_panel(
         "Learned weights",
         rx.el.p(view.summary),
         rx.el.p(
@@ -85,12 +93,13 @@ def learned_weights() -> rx.Component:
             "half and twice its default value. Learned weights alone cannot confirm a cause.",
             class_name="memory-meaning",
         ),
-        rows(view.weights, _weight),
-        rx.cond(view.labels, expandable("Labelled incidents", rows(view.labels, _label))),
+        render_rows(view.weights, _weight),
+        rx.cond(view.labels, render_expandable("Labelled incidents", render_rows(view.labels, _label))),
         reset,
         name="learned-weights",
         aside=rx.cond(
-            rx.Var.create(view.labels).bool() & may("administer"), opener("Reset", "reset-weights", "quiet-button")
+            rx.Var.create(view.labels).bool() & has_viewer_right("administer"),
+            render_dialog_button("Reset", "reset-weights", "quiet-button"),
         ),
     )
 
@@ -111,8 +120,10 @@ def _weight(row: WeightRow) -> rx.Component:
 
 
 def _label(row: LabelRow) -> rx.Component:
-    withdraw = command("Withdraw", "withdraw-label", incident=row.incident)
+    withdraw = render_command_button("Withdraw", "withdraw-label", incident=row.incident)
     return rx.el.li(
-        rx.el.div(rx.el.a(row.title, href=row.href), rx.cond(may("approve"), withdraw), class_name="row-line"),
-        muted(row.said),
+        rx.el.div(
+            rx.el.a(row.title, href=row.href), rx.cond(has_viewer_right("approve"), withdraw), class_name="row-line"
+        ),
+        render_muted_text(row.said),
     )

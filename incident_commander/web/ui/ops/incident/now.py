@@ -2,58 +2,67 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.badges import provenance
-from incident_commander.web.ui.components.charts import plot
-from incident_commander.web.ui.components.commands import command
-from incident_commander.web.ui.components.graph import graph_node, service_graph
-from incident_commander.web.ui.components.help import help_link
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.panels import expandable, fact, first_rows, muted, panel, rows
-from incident_commander.web.ui.components.timeline import event
-from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.ui.components.badges import render_provenance
+from incident_commander.web.ui.components.charts import render_plot
+from incident_commander.web.ui.components.commands import render_command
+from incident_commander.web.ui.components.graph import render_graph_node, render_service_graph
+from incident_commander.web.ui.components.help import render_help_link
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.panels import (
+    render_expandable,
+    render_fact,
+    render_first_rows,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
+from incident_commander.web.ui.components.timeline import render_timeline_event
+from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.findings import EvidenceRow, HypothesisRow, PredictionRow
-from incident_commander.web.views.pages.incident.inaction import Obstacle
+from incident_commander.web.views.pages.incident.inaction import InactionReason
 
-from ..investigate.clues import clues_panel
-from ..investigate.model_steps import model_at_work
+from ..investigate.clues import render_clues_panel
+from ..investigate.model_steps import render_model_progress
 from ..state import LiveState
-from ..trial_mode import withheld_pages
-from .ask import ask
-from .firing import firing, links
-from .learning import cause_controls
-from .panels import also_changed
+from ..trial_mode import render_withheld_pages
+from .ask import render_ask_panel
+from .firing import render_alert_links, render_firing_alerts
+from .learning import render_cause_controls
+from .panels import render_changed_metrics
 from .people import add_note
-from .responders import responders
-from .suggestions import suggestions
+from .responders import render_responders_panel
+from .suggestions import render_model_suggestions
 
 
-def now() -> rx.Component:
+def render_now_tab() -> rx.Component:
     """Render the first screen of an incident. Panels without data are left out."""
-    latest = panel(
+    latest = render_panel(
         "Latest",
-        rows(by_row(LiveState.timeline), event, ordered=True, class_name="timeline"),
+        render_rows(
+            create_row_list_var(LiveState.timeline), render_timeline_event, ordered=True, class_name="timeline"
+        ),
         name="latest",
         aside=add_note(),
     )
-    checking = rx.cond(LiveState.suggestions.running & ~LiveState.suggestions.leads, model_at_work())
-    also = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
-    changed = rx.cond(LiveState.clues, clues_panel(), also)
+    checking = rx.cond(LiveState.suggestions.running & ~LiveState.suggestions.leads, render_model_progress())
+    also = render_changed_metrics(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
+    changed = rx.cond(LiveState.clues, render_clues_panel(), also)
     return rx.el.div(
         rx.el.div(
             _answers(),
-            responders(),
-            suggestions(first_screen=True),
+            render_responders_panel(),
+            render_model_suggestions(first_screen=True),
             _plots(),
             _topology(),
-            firing(),
+            render_firing_alerts(),
             class_name="column",
         ),
         rx.el.div(
-            withheld_pages(),
+            render_withheld_pages(),
             _why(),
             changed,
             latest,
-            rx.cond(LiveState.about.kind != "fix", ask()),
+            rx.cond(LiveState.about.kind != "fix", render_ask_panel()),
             checking,
             class_name="column",
         ),
@@ -61,12 +70,12 @@ def now() -> rx.Component:
     )
 
 
-def explanation(found: Obstacle) -> rx.Component:
+def render_inaction_explanation(found: InactionReason) -> rx.Component:
     """Render the explanation of why the agents took no action and what the user can do about it."""
     return rx.cond(
         found.reason != "",
         rx.el.div(
-            icon("info"),
+            render_icon("info"),
             rx.el.p(
                 rx.el.strong(found.reason),
                 " ",
@@ -75,8 +84,8 @@ def explanation(found: Obstacle) -> rx.Component:
                 rx.cond(found.href != "", rx.el.a(found.link, href=found.href)),
                 rx.cond(
                     found.without_cause,
-                    help_link("Help: why is there no root cause?", "no cause", "help"),
-                    help_link("Help: why did no action run?", "no action", "help"),
+                    render_help_link("Help: why is there no root cause?", "no cause", "help"),
+                    render_help_link("Help: why did no action run?", "no action", "help"),
                 ),
             ),
             id="obstacle",
@@ -88,27 +97,32 @@ def explanation(found: Obstacle) -> rx.Component:
 def _answers() -> rx.Component:
     answers = LiveState.answers
     successor = rx.el.a("Open the incident that these alerts were moved to", href=answers.successor)
-    fix_command = rx.cond(answers.command != "", command(answers.command, label="Command for the fix"))
-    needed = rx.fragment(answers.needed, rx.cond(answers.fix == "", fix_command), _model_steps(), links(answers.links))
+    fix_command = rx.cond(answers.command != "", render_command(answers.command, label="Command for the fix"))
+    needed = rx.fragment(
+        answers.needed, rx.cond(answers.fix == "", fix_command), _model_steps(), render_alert_links(answers.links)
+    )
     return rx.el.section(
         rx.cond(
             answers.warning != "",
-            rx.el.div(icon("triangle-alert"), rx.el.p(answers.warning), class_name="callout", data_tone="warn"),
+            rx.el.div(render_icon("triangle-alert"), rx.el.p(answers.warning), class_name="callout", data_tone="warn"),
         ),
         rx.el.dl(
             rx.cond(
-                answers.declarations, fact("Declared", rx.foreach(answers.declarations, lambda each: rx.el.p(each)))
+                answers.declarations,
+                render_fact("Declared", rx.foreach(answers.declarations, lambda each: rx.el.p(each))),
             ),
-            rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
-            rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", _cause())),
-            fact("Started", answers.began),
-            fact("Affects", answers.affected),
-            fact("Response", answers.doing),
-            fact("Next step", rx.cond(answers.successor != "", successor, needed)),
-            rx.cond(answers.fix != "", fact("Manual fix", rx.fragment(answers.fix, fix_command))),
-            rx.cond(answers.checked != "", fact("Last checked", answers.checked)),
+            rx.cond(answers.firing != "", render_fact("Alerts", answers.firing)),
+            rx.cond(
+                LiveState.about.kind == "fix", render_fact("Risk", answers.what), render_fact("Root cause", _cause())
+            ),
+            render_fact("Started", answers.began),
+            render_fact("Affects", answers.affected),
+            render_fact("Response", answers.doing),
+            render_fact("Next step", rx.cond(answers.successor != "", successor, needed)),
+            rx.cond(answers.fix != "", render_fact("Manual fix", rx.fragment(answers.fix, fix_command))),
+            rx.cond(answers.checked != "", render_fact("Last checked", answers.checked)),
         ),
-        explanation(answers.obstacle),
+        render_inaction_explanation(answers.obstacle),
         id="answers",
         class_name="panel",
         aria_label="Summary",
@@ -131,7 +145,7 @@ def _cause() -> rx.Component:
     return rx.fragment(
         rx.cond(answers.headline != "", by_model, rx.fragment(rx.el.strong(answers.what), quotations, other_opinion)),
         rx.cond(answers.missing != "", rx.el.p(answers.missing, id="missing-data")),
-        cause_controls(),
+        render_cause_controls(),
     )
 
 
@@ -143,15 +157,18 @@ def _model_steps() -> rx.Component:
 
 
 def _plots() -> rx.Component:
-    about, plots = LiveState.about, by_row(LiveState.plots)
+    about, plots = LiveState.about, create_row_list_var(LiveState.plots)
     return rx.cond(
         LiveState.plots,
         rx.el.section(
             rx.el.h2("Abnormal metrics", class_name="sr-only"),
-            rx.el.div(rx.foreach(plots[:1], plot), class_name="plots"),
-            rx.cond(plots[1:], expandable("More plots", rx.el.div(rx.foreach(plots[1:], plot), class_name="plots"))),
+            rx.el.div(rx.foreach(plots[:1], render_plot), class_name="plots"),
+            rx.cond(
+                plots[1:],
+                render_expandable("More plots", rx.el.div(rx.foreach(plots[1:], render_plot), class_name="plots")),
+            ),
             rx.el.p(
-                provenance(about.source_kind, about.source),
+                render_provenance(about.source_kind, about.source),
                 "The plots end at the latest check.",
                 class_name="row-meta",
             ),
@@ -165,11 +182,11 @@ def _topology() -> rx.Component:
     graph = LiveState.topology
     return rx.cond(
         graph.nodes,
-        panel(
+        render_panel(
             "Affected services",
-            service_graph(graph),
-            rx.el.ol(rx.foreach(graph.path, graph_node), class_name="graph-path"),
-            rx.cond(graph.hidden > 0, muted(graph.hidden, " more affected services are not shown.")),
+            render_service_graph(graph),
+            rx.el.ol(rx.foreach(graph.path, render_graph_node), class_name="graph-path"),
+            rx.cond(graph.hidden > 0, render_muted_text(graph.hidden, " more affected services are not shown.")),
             name="topology",
             aside=rx.el.span("Callers first", class_name="muted"),
         ),
@@ -177,12 +194,12 @@ def _topology() -> rx.Component:
 
 
 def _why() -> rx.Component:
-    predicted = fact("If nobody acts", first_rows(LiveState.predictions, _prediction, 1))
-    why = panel(
+    predicted = render_fact("If nobody acts", render_first_rows(LiveState.predictions, _prediction, 1))
+    why = render_panel(
         "Key evidence",
         rx.el.dl(
-            rx.foreach(by_row(LiveState.hypotheses), _reasons),
-            rx.cond(LiveState.unseen != "", fact("Missing data", LiveState.unseen)),
+            rx.foreach(create_row_list_var(LiveState.hypotheses), _reasons),
+            rx.cond(LiveState.unseen != "", render_fact("Missing data", LiveState.unseen)),
             rx.cond(LiveState.predictions, predicted),
             class_name="facts stacked",
         ),
@@ -195,8 +212,8 @@ def _why() -> rx.Component:
 def _reasons(cause: HypothesisRow) -> rx.Component:
     none = rx.el.span("No evidence contradicts this cause.")
     return rx.fragment(
-        fact("For", first_rows(cause.evidence, _evidence, 1)),
-        fact("Against", first_rows(cause.against, _evidence, 1, none)),
+        render_fact("For", render_first_rows(cause.evidence, _evidence, 1)),
+        render_fact("Against", render_first_rows(cause.against, _evidence, 1, none)),
     )
 
 

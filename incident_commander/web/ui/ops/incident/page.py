@@ -2,55 +2,69 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.badges import chip
+from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.browser import LongName, TabTitle
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.model_trace import model_trace
-from incident_commander.web.ui.components.panels import columns, muted, placeholder, question, tabs
-from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.model_trace import render_model_trace
+from incident_commander.web.ui.components.panels import (
+    render_columns,
+    render_muted_text,
+    render_placeholder,
+    render_question,
+    render_tabs,
+)
+from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.pages.address import PATHS, TABS
 
-from ..ai import ai_of_incident
-from ..declaring import declaration_result
-from ..frame import hidden_notice, live_page, message
-from ..incident_list import when
+from ..ai import render_incident_ai_answers
+from ..declaring import render_declaration_result
+from ..frame import render_hidden_notice, render_live_page, render_page_message
+from ..incident_list import render_incident_time
 from ..investigate.browser import FirstTab, OpeningTab
-from ..investigate.tab import investigate
+from ..investigate.tab import render_investigate_tab
 from ..state import LiveState
 from . import decision, learning, panels, people, review
-from .approvals import approvals
-from .file_diffs import changed_files
-from .firing import alerts
-from .now import explanation, now
+from .approvals import render_approval_request
+from .file_diffs import render_changed_files
+from .firing import render_incident_alerts
+from .now import render_inaction_explanation, render_now_tab
 from .responders import VIEWER_IS_ASKED
-from .suggestions import order_dialog, suggestions
+from .suggestions import render_model_suggestions, render_order_dialog
 
 _NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
 
 
-def one_incident() -> rx.Component:
+def render_incident_page() -> rx.Component:
     """Render one live, practice or recorded incident."""
     tab = rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab)
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
         _head(),
-        declaration_result(),
-        approvals(),
-        changed_files(),
-        hidden_notice(),
+        render_declaration_result(),
+        render_approval_request(),
+        render_changed_files(),
+        render_hidden_notice(),
         _tabs(),
-        OpeningTab.create(tab, placeholder(6), precedence=LiveState.precedence, tab=LiveState.tab),
-        rx.cond(people.IS_STORED, people.note()),
-        rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs(), order_dialog(), learning.correction())),
+        OpeningTab.create(tab, render_placeholder(6), precedence=LiveState.precedence, tab=LiveState.tab),
+        rx.cond(people.IS_STORED, people.render_note_dialog()),
+        rx.cond(
+            people.IS_REAL,
+            rx.fragment(
+                people.render_command_menu(),
+                people.render_command_dialogs(),
+                render_order_dialog(),
+                learning.render_correct_cause_dialog(),
+            ),
+        ),
         class_name="incident-page",
     )
-    unknown = message(
+    unknown = render_page_message(
         rx.el.h1("Incident not found"),
         rx.el.p("The link may be incomplete, or from another installation."),
-        muted("Details: ", LiveState.missing, "."),
+        render_muted_text("Details: ", LiveState.missing, "."),
         rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
     )
-    return live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
+    return render_live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
 
 
 def _tabs() -> rx.Component:
@@ -58,7 +72,10 @@ def _tabs() -> rx.Component:
     only_if = dict.fromkeys(("investigate", "evidence", "postmortem", "what-if"), LiveState.about.kind != "fix")
     usual = TABS["incident"]
     orders = ({"investigate": usual["investigate"], **usual}, usual)
-    bars = (tabs(each, LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if) for each in orders)
+    bars = (
+        render_tabs(each, LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if)
+        for each in orders
+    )
     return FirstTab.create(*bars, precedence=LiveState.precedence)
 
 
@@ -66,23 +83,36 @@ def _head() -> rx.Component:
     head, about = LiveState.head, LiveState.about
     return rx.el.header(
         rx.el.div(
-            chip(head.severity, head.severity, "severity"),
-            chip(rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state), head.group, "status"),
+            render_chip(head.severity, head.severity, "severity"),
+            render_chip(
+                rx.cond(about.snoozed != "", f"Snoozed until {about.snoozed}", head.state), head.group, "status"
+            ),
             rx.cond(
                 about.kind != "real",
-                chip(rx.match(about.kind, *_NOT_REAL.items(), "Practice"), "simulated", "clock"),
+                render_chip(rx.match(about.kind, *_NOT_REAL.items(), "Practice"), "simulated", "clock"),
             ),
-            rx.cond(head.environment != "", chip(head.environment)),
-            when(head),
+            rx.cond(head.environment != "", render_chip(head.environment)),
+            render_incident_time(head),
             class_name="head-marks",
         ),
         rx.el.h1(LongName.create(text=head.title), id="incident-title"),
         rx.el.div(
             rx.el.button(
-                people.label("link", "Copy link"), type="button", class_name="secondary copy-link", data_copy=""
+                people.render_icon_label("link", "Copy link"),
+                type="button",
+                class_name="secondary copy-link",
+                data_copy="",
             ),
-            rx.cond(people.IS_REAL, opener(people.label("ellipsis", "More"), "more", "secondary more-button")),
-            rx.cond(people.IS_OPEN, opener(people.label("circle-check", "Resolve"), "resolve", "secondary resolve")),
+            rx.cond(
+                people.IS_REAL,
+                render_dialog_button(people.render_icon_label("ellipsis", "More"), "more", "secondary more-button"),
+            ),
+            rx.cond(
+                people.IS_OPEN,
+                render_dialog_button(
+                    people.render_icon_label("circle-check", "Resolve"), "resolve", "secondary resolve"
+                ),
+            ),
             rx.cond(people.IS_STORED & ~about.ended, _acknowledge()),
             class_name="buttons",
         ),
@@ -96,8 +126,8 @@ def _acknowledge() -> rx.Component:
     style = rx.cond(head.asks, "secondary acknowledge", "primary acknowledge")
     return rx.cond(
         (head.taken_by == "") | VIEWER_IS_ASKED,
-        people.command(people.label("hand", "Acknowledge"), "take", style),
-        rx.el.span(people.label("check", "Acknowledged"), class_name="acknowledge"),
+        people.render_command_button(people.render_icon_label("hand", "Acknowledge"), "take", style),
+        rx.el.span(people.render_icon_label("check", "Acknowledged"), class_name="acknowledge"),
     )
 
 
@@ -113,49 +143,64 @@ def _tab() -> rx.Component:
             "What points to the root cause, and which data is missing?",
             rx.cond(
                 sees,
-                columns(
+                render_columns(
                     [
-                        panels.hypotheses(),
-                        suggestions(),
-                        panels.also_changed(),
-                        decision.predictions(),
-                        ai_of_incident(),
+                        panels.render_hypotheses(),
+                        render_model_suggestions(),
+                        panels.render_changed_metrics(),
+                        decision.render_predictions_panel(),
+                        render_incident_ai_answers(),
                     ],
-                    [alerts(), panels.changes(), panels.gaps(), panels.side_notes()],
+                    [
+                        render_incident_alerts(),
+                        panels.render_changes_panel(),
+                        panels.render_telemetry_gaps(),
+                        panels.render_side_notes(),
+                    ],
                 ),
                 rx.fragment(
-                    explanation(blind),
-                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), panels.hypotheses()),
-                    suggestions(),
-                    rx.cond(LiveState.changes, panels.changes()),
-                    alerts(),
-                    panels.side_notes(),
-                    ai_of_incident(),
+                    render_inaction_explanation(blind),
+                    rx.cond(_any(LiveState.hypotheses) | _any(LiveState.hints), panels.render_hypotheses()),
+                    render_model_suggestions(),
+                    rx.cond(LiveState.changes, panels.render_changes_panel()),
+                    render_incident_alerts(),
+                    panels.render_side_notes(),
+                    render_incident_ai_answers(),
                 ),
             ),
         ),
         "model": (
             "What was the model asked, what did it read, and what did it answer?",
-            model_trace(by_row(LiveState.model_traces), LiveState.without_trace),
+            render_model_trace(create_row_list_var(LiveState.model_traces), LiveState.without_trace),
         ),
         "decision": (
             "Which fix was chosen, who chose it, and did it work?",
             rx.cond(
                 sees | _any(LiveState.plans) | (LiveState.action.text != ""),
-                rx.fragment(columns([decision.action(), decision.plans()], [decision.ballots()]), panels.stages()),
-                rx.fragment(rx.el.p("The agents proposed no fix and did not vote."), explanation(blind)),
+                rx.fragment(
+                    render_columns(
+                        [decision.render_action_panel(), decision.render_plans_panel()], [decision.render_votes_panel()]
+                    ),
+                    panels.render_stages_panel(),
+                ),
+                rx.fragment(
+                    rx.el.p("The agents proposed no fix and did not vote."), render_inaction_explanation(blind)
+                ),
             ),
         ),
-        "timeline": ("What happened when, and who was notified?", columns([panels.timeline()], [decision.updates()])),
+        "timeline": (
+            "What happened when, and who was notified?",
+            render_columns([panels.render_incident_timeline()], [decision.render_updates_panel()]),
+        ),
         "postmortem": (
             "What can we learn from this incident?",
             rx.el.div(
-                review.postmortem(),
-                rx.el.div(review.action_items(), review.versions(), class_name="column"),
+                review.render_postmortem_tab(),
+                rx.el.div(review.render_action_items(), review.render_postmortem_versions(), class_name="column"),
                 class_name="main-and-side",
             ),
         ),
-        "what-if": ("What did the decision depend on?", review.what_if()),
+        "what-if": ("What did the decision depend on?", review.render_incident_what_if()),
     }
-    cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
-    return rx.fragment(rx.match(LiveState.tab, *cases, ("investigate", investigate()), now()))
+    cases = ((tab, rx.fragment(render_question(asked), content)) for tab, (asked, content) in shown.items())
+    return rx.fragment(rx.match(LiveState.tab, *cases, ("investigate", render_investigate_tab()), render_now_tab()))

@@ -3,25 +3,33 @@
 import reflex as rx
 
 from incident_commander.web.ui.components import commands
-from incident_commander.web.ui.components.badges import provenance
-from incident_commander.web.ui.components.charts import sparkline
-from incident_commander.web.ui.components.decision import gap
-from incident_commander.web.ui.components.operator import checkbox
-from incident_commander.web.ui.components.panels import empty, first_rows, folded_panel, line, muted, panel, rows
-from incident_commander.web.ui.components.timeline import event
-from incident_commander.web.ui.hosting.links import server_link
-from incident_commander.web.ui.reflex_internals import by_row
+from incident_commander.web.ui.components.badges import render_provenance
+from incident_commander.web.ui.components.charts import render_sparkline
+from incident_commander.web.ui.components.decision import render_gap
+from incident_commander.web.ui.components.operator import render_checkbox
+from incident_commander.web.ui.components.panels import (
+    render_empty_state,
+    render_expandable_line,
+    render_first_rows,
+    render_folded_panel,
+    render_muted_text,
+    render_panel,
+    render_rows,
+)
+from incident_commander.web.ui.components.timeline import render_timeline_event
+from incident_commander.web.ui.hosting.links import render_server_link
+from incident_commander.web.ui.reflex_internals import create_row_list_var
 from incident_commander.web.views.incident.findings import ChangedRow, DefectRow, EvidenceRow, HypothesisRow
 from incident_commander.web.views.incident.stages import StageRow
-from incident_commander.web.views.ops import ChangeRow, HintRow
+from incident_commander.web.views.ops import HintRow, RecentChangeRow
 from incident_commander.web.views.pages.incident.inaction import METRICS
 
-from ..investigate.pins import pinned_row
+from ..investigate.pins import render_pinned_row
 from ..state import LiveState
-from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, command
+from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, render_command_button
 
 
-def stages() -> rx.Component:
+def render_stages_panel() -> rx.Component:
     """Render the ten stages of the newest investigation."""
     return rx.el.div(
         rx.el.ol(rx.foreach(LiveState.stages, _stage), class_name="stages", aria_label="Stages of the response"),
@@ -37,14 +45,14 @@ def _stage(row: StageRow) -> rx.Component:
     )
 
 
-def hypotheses() -> rx.Component:
+def render_hypotheses() -> rx.Component:
     """Render the ranked root causes, with evidence that can be expanded."""
-    return panel(
+    return render_panel(
         "Root cause",
-        rows(
-            by_row(LiveState.hypotheses),
+        render_rows(
+            create_row_list_var(LiveState.hypotheses),
             _hypothesis,
-            empty("No possible cause has been found."),
+            render_empty_state("No possible cause has been found."),
             ordered=True,
             class_name="hypotheses",
         ),
@@ -52,11 +60,11 @@ def hypotheses() -> rx.Component:
             LiveState.hypotheses,
             rx.el.p(
                 "The remaining probability covers other causes and a false alarm.",
-                rx.foreach(LiveState.evidence_sources, lambda source: provenance(source[0], source[1])),
+                rx.foreach(LiveState.evidence_sources, lambda source: render_provenance(source[0], source[1])),
                 class_name="row-meta",
             ),
         ),
-        rows(LiveState.hints, _hint, heading=rx.el.h3("Hints")),
+        render_rows(LiveState.hints, _hint, heading=rx.el.h3("Hints")),
         name="hypotheses",
         aside=rx.el.span(LiveState.about.verdict, class_name="verdict", data_state=LiveState.about.verdict),
     )
@@ -78,11 +86,11 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
             rx.cond(row.change != "", rx.el.p("Change: ", rx.el.code(row.change))),
             rx.cond(
                 row.evidence,
-                rx.el.div(rx.el.h3("For"), first_rows(row.evidence, _evidence, 3), class_name="evidence"),
+                rx.el.div(rx.el.h3("For"), render_first_rows(row.evidence, _evidence, 3), class_name="evidence"),
             ),
             rx.cond(
                 row.against,
-                rx.el.div(rx.el.h3("Against"), first_rows(row.against, _evidence, 1), class_name="evidence"),
+                rx.el.div(rx.el.h3("Against"), render_first_rows(row.against, _evidence, 1), class_name="evidence"),
             ),
             rx.cond(row.defect.fix != "", rx.el.div(rx.el.h3("Fix"), _fix(row.defect), class_name="evidence defect")),
             open=row.rank == 1,
@@ -94,17 +102,17 @@ def _hypothesis(row: HypothesisRow) -> rx.Component:
 def _fix(row: DefectRow) -> rx.Component:
     return rx.fragment(
         rx.el.p(row.fix),
-        rx.cond(row.command != "", commands.command(row.command, label=f"Command for {row.about}")),
+        rx.cond(row.command != "", commands.render_command(row.command, label=f"Command for {row.about}")),
         rx.el.p(row.about, class_name="row-meta"),
     )
 
 
-def side_notes() -> rx.Component:
+def render_side_notes() -> rx.Component:
     """Render the cluster defects that do not explain the alerts. Render nothing if there are none."""
-    shown = folded_panel(
+    shown = render_folded_panel(
         "Side notes",
         rx.el.p("These problems do not explain this incident.", class_name="row-meta"),
-        rows(LiveState.side_notes, _side_note),
+        render_rows(LiveState.side_notes, _side_note),
         name="side-notes",
     )
     return rx.cond(LiveState.side_notes, shown)
@@ -122,65 +130,65 @@ def _evidence(row: EvidenceRow) -> rx.Component:
         rx.el.span(row.weight),
         class_name="row-meta",
     )
-    return rx.el.li(line([rx.el.span(row.what), sparkline(row.plot)], about))
+    return rx.el.li(render_expandable_line([rx.el.span(row.what), render_sparkline(row.plot)], about))
 
 
-def also_changed(*more: rx.Component) -> rx.Component:
+def render_changed_metrics(*more: rx.Component) -> rx.Component:
     """Render the suspected services' metrics that changed when the problem began.
 
     Render nothing if there are none.
     """
-    shown = folded_panel(
+    shown = render_folded_panel(
         "What else changed",
         rx.el.p(
             "These metrics changed when the problem began. Each may be a cause or an effect.", class_name="row-meta"
         ),
-        rows(LiveState.also_changed, _changed),
+        render_rows(LiveState.also_changed, _render_changed_metric),
         *more,
         name="also-changed",
     )
     return rx.cond(LiveState.also_changed, shown)
 
 
-def _changed(row: ChangedRow) -> rx.Component:
+def _render_changed_metric(row: ChangedRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.code(row.metric), " of ", rx.el.strong(row.subject), " ", row.change, "."),
-        rx.cond(row.help != "", muted(row.help)),
+        rx.cond(row.help != "", render_muted_text(row.help)),
     )
 
 
 def _hint(row: HintRow) -> rx.Component:
-    withdraw = command("Withdraw", "hint", kind=row.kind, subject=row.subject, withdraw="yes")
+    withdraw = render_command_button("Withdraw", "hint", kind=row.kind, subject=row.subject, withdraw="yes")
     return rx.el.li(rx.el.span(row.by, ": ", row.text), rx.cond(IS_OPEN, withdraw), class_name="row-line")
 
 
-def changes() -> rx.Component:
+def render_changes_panel() -> rx.Component:
     """Render the deployments and other changes that the diagnosis took into account."""
-    return panel(
+    return render_panel(
         "Changes",
-        first_rows(LiveState.changes, _change, 2, empty(LiveState.without_changes)),
+        render_first_rows(LiveState.changes, _change, 2, render_empty_state(LiveState.without_changes)),
         name="changes",
     )
 
 
-def _change(row: ChangeRow) -> rx.Component:
+def _change(row: RecentChangeRow) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.strong(row.title),
             rx.el.code(row.reference),
             rx.el.time(row.at, class_name="muted"),
-            rx.cond(IS_OPEN, command("Ignore", "hint", kind="ignore_change", subject=row.reference)),
+            rx.cond(IS_OPEN, render_command_button("Ignore", "hint", kind="ignore_change", subject=row.reference)),
             class_name="row-line",
         ),
         rx.el.p(row.summary),
     )
 
 
-def gaps() -> rx.Component:
+def render_telemetry_gaps() -> rx.Component:
     """Render the telemetry that could not be read."""
-    return panel(
+    return render_panel(
         "Missing data",
-        first_rows(LiveState.gaps, gap, 2, empty("No data is missing.")),
+        render_first_rows(LiveState.gaps, render_gap, 2, render_empty_state("No data is missing.")),
         name="gaps",
         aside=rx.cond(
             IS_REAL & rx.Var.create(LiveState.gaps).bool(),
@@ -189,23 +197,23 @@ def gaps() -> rx.Component:
     )
 
 
-def timeline() -> rx.Component:
+def render_incident_timeline() -> rx.Component:
     """Render this incident's ledger events, newest first."""
-    return panel(
+    return render_panel(
         "Timeline",
-        checkbox("Show every event"),
-        rows(
-            by_row(LiveState.timeline),
-            lambda row: rx.cond(row.kind == "pin", pinned_row(row), event(row)),
-            empty("Nothing has happened yet."),
+        render_checkbox("Show every event"),
+        render_rows(
+            create_row_list_var(LiveState.timeline),
+            lambda row: rx.cond(row.kind == "pin", render_pinned_row(row), render_timeline_event(row)),
+            render_empty_state("Nothing has happened yet."),
             ordered=True,
             class_name="timeline",
         ),
         rx.cond(
             IS_STORED,
-            muted(
+            render_muted_text(
                 "These are the newest events. ",
-                server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
+                render_server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
             ),
         ),
         name="timeline",

@@ -5,35 +5,35 @@ import reflex as rx
 from incident_commander.core.access.rights import Right
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.texts.unseen_changes import NOT_SHOWN
-from incident_commander.core.texts.wording import sentence
-from incident_commander.incidents.people.requests import LONGEST_NOTE, LONGEST_POSTMORTEM
-from incident_commander.web.ui.components.dialogs import dialog, opener
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.core.texts.wording import format_as_label
+from incident_commander.incidents.people.requests import MAX_NOTE_LENGTH, MAX_POSTMORTEM_LENGTH
+from incident_commander.web.ui.components.dialogs import render_dialog, render_dialog_button
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
-    checkbox,
-    choice,
-    control_form,
-    field,
-    for_operators,
-    hidden,
-    option,
-    problem,
-    reason,
-    submit,
-    text_area,
+    render_checkbox,
+    render_choice_field,
+    render_choice_option,
+    render_control_error,
+    render_control_form,
+    render_hidden_field,
+    render_operator_controls,
+    render_reason_field,
+    render_submit_button,
+    render_text_area,
+    render_text_field,
 )
-from incident_commander.web.ui.components.panels import event_button, expandable, muted
+from incident_commander.web.ui.components.panels import render_event_button, render_expandable, render_muted_text
 from incident_commander.web.ui.operator import TOAST, OperatorState
 
-from ..bulk.controls import silence_incidents
-from ..silence_preview import look_again, silence_preview
+from ..bulk.controls import render_bulk_silence_dialog
+from ..silence_preview import create_preview_refresh_event, render_silence_preview
 from ..state import LiveState
 from .commands import DURATIONS
-from .dialog_fields import action_fields, close_fields, no_actions, resolve_fields
-from .people_choice import colleague_field, colleagues_opener, responder_field
+from .dialog_fields import render_action_fields, render_close_fields, render_no_actions_message, resolve_fields
+from .people_choice import render_colleague_field, render_colleagues_button, render_responder_field
 from .people_state import PeopleState
-from .picker import choices, picker_opener, search_field
+from .picker import render_picker_button, render_picker_choices, render_picker_search
 from .responders import VIEWER_HAS_JOINED
 
 IS_REAL = LiveState.about.kind == "real"
@@ -42,11 +42,11 @@ IS_OPEN = IS_REAL & ~LiveState.about.ended
 _NAMED = ("resolve", "close", "merge")
 """The commands whose dialog shows the incident's title."""
 _ORDERS = ("plan", "order")
-"""The commands whose dialog has `order_help`, which shows the warning that part of a fix cannot be shown."""
+"""The commands whose dialog has `render_order_help`, which shows the warning that part of a fix cannot be shown."""
 _REFUSAL = rx.Var.create(OperatorState.problem)
 
 
-def command(
+def render_command_button(
     text: rx.Component | rx.Var[str] | str,
     do: rx.Var[str] | str,
     style: rx.Var[str] | str = "quiet-button",
@@ -63,159 +63,184 @@ def command(
     fill = rx.Var.create({"action": action}).to_string()
     return rx.cond(
         SIGNED_IN,
-        event_button(text, style=style, on_click=run, data_fill=fill),
-        opener(text, "operator", style, action=action),
+        render_event_button(text, style=style, on_click=run, data_fill=fill),
+        render_dialog_button(text, "operator", style, action=action),
     )
 
 
-def label(symbol: str, text: rx.Var[str] | str) -> rx.Component:
+def render_icon_label(symbol: str, text: rx.Var[str] | str) -> rx.Component:
     """Render the content of a button with an icon."""
-    return rx.fragment(icon(symbol), rx.el.span(text))
+    return rx.fragment(render_icon(symbol), rx.el.span(text))
 
 
 def add_note() -> rx.Component:
     """Render the button that opens the dialog for adding a note."""
-    return rx.cond(IS_STORED, opener(label("plus", "Add note"), "note", "quiet-button"))
+    return rx.cond(IS_STORED, render_dialog_button(render_icon_label("plus", "Add note"), "note", "quiet-button"))
 
 
-def note() -> rx.Component:
+def render_note_dialog() -> rx.Component:
     """Render the dialog for adding a note to the timeline."""
-    return command_dialog("note", "Add note", text_area("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
+    return render_command_dialog(
+        "note", "Add note", render_text_area("Note", "text", rows=4, required=True, max_length=MAX_NOTE_LENGTH)
+    )
 
 
-def menu() -> rx.Component:
+def render_command_menu() -> rx.Component:
     """Render the menu of all commands for the current incident."""
     head, about = LiveState.head, LiveState.about
     while_open = rx.fragment(
         rx.cond(
             ((head.taken_by != "") | VIEWER_HAS_JOINED) & (head.taken_by != OperatorState.operator),
-            command(label("hand", "Take over"), "take", "", take_over="yes"),
+            render_command_button(render_icon_label("hand", "Take over"), "take", "", take_over="yes"),
         ),
-        rx.cond(head.taken_by == "", command(label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes")),
-        colleagues_opener(label("user-round-plus", "Add a responder"), "add-responder"),
-        colleagues_opener(label("arrow-right-left", "Hand over"), "hand-over"),
+        rx.cond(
+            head.taken_by == "",
+            render_command_button(render_icon_label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes"),
+        ),
+        render_colleagues_button(render_icon_label("user-round-plus", "Add a responder"), "add-responder"),
+        render_colleagues_button(render_icon_label("arrow-right-left", "Hand over"), "hand-over"),
         rx.cond(
             about.snoozed != "",
-            command(label("alarm-clock-off", "End the snooze"), "snooze", ""),
-            opener(label("alarm-clock", "Snooze"), "snooze", ""),
+            render_command_button(render_icon_label("alarm-clock-off", "End the snooze"), "snooze", ""),
+            render_dialog_button(render_icon_label("alarm-clock", "Snooze"), "snooze", ""),
         ),
-        opener(label("bell-off", "Silence"), "bulk-silence", ""),
+        render_dialog_button(render_icon_label("bell-off", "Silence"), "bulk-silence", ""),
         rx.el.hr(),
-        command(label("refresh-cw", "Investigate again"), "investigate", ""),
-        opener(label("lightbulb", "Give the agents a hint"), "hint", ""),
-        opener(label("play", "Run an action"), "order", "", target=about.service),
+        render_command_button(render_icon_label("refresh-cw", "Investigate again"), "investigate", ""),
+        render_dialog_button(render_icon_label("lightbulb", "Give the agents a hint"), "hint", ""),
+        render_dialog_button(render_icon_label("play", "Run an action"), "order", "", target=about.service),
         rx.el.hr(),
-        picker_opener(label("git-merge", "Merge with another incident"), "merge", ""),
-        opener(label("circle-x", "Close without a fix"), "close", ""),
+        render_picker_button(render_icon_label("git-merge", "Merge with another incident"), "merge", ""),
+        render_dialog_button(render_icon_label("circle-x", "Close without a fix"), "close", ""),
     )
-    return dialog(
+    return render_dialog(
         "more",
         "This incident",
-        opener(label("message-square-plus", "Add note"), "note", ""),
-        opener(label("pencil", "Change title or severity"), "edit", "", title=head.title, severity=head.severity),
+        render_dialog_button(render_icon_label("message-square-plus", "Add note"), "note", ""),
+        render_dialog_button(
+            render_icon_label("pencil", "Change title or severity"),
+            "edit",
+            "",
+            title=head.title,
+            severity=head.severity,
+        ),
         rx.cond(
             about.public,
-            command(label("lock", "Make private"), "edit", "", public="false"),
-            opener(label("globe", "Make public"), "make-public", ""),
+            render_command_button(render_icon_label("lock", "Make private"), "edit", "", public="false"),
+            render_dialog_button(render_icon_label("globe", "Make public"), "make-public", ""),
         ),
         rx.el.hr(),
-        rx.cond(IS_OPEN, while_open, opener(label("rotate-ccw", "Reopen"), "reopen", "")),
+        rx.cond(IS_OPEN, while_open, render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", "")),
         kind="menu",
     )
 
 
-def dialogs() -> rx.Component:
+def render_command_dialogs() -> rx.Component:
     """Render the dialogs of the commands that need further input."""
     hints = (
         ("look_at", "Look at this service"),
         ("rule_out", "Rule out this service"),
         ("ignore_change", "Ignore this change"),
     )
-    new = option("other", "", "A new incident", rx.el.small("The alert is split off and investigated separately."))
+    new = render_choice_option(
+        "other", "", "A new incident", rx.el.small("The alert is split off and investigated separately.")
+    )
     return rx.fragment(
-        command_dialog(
+        render_command_dialog(
             "add-responder",
             "Add a responder",
-            responder_field(),
-            field("Message (optional)", "message", max_length=300),
-            muted("They are paged immediately. The incident is not handed over, and its escalation does not change."),
+            render_responder_field(),
+            render_text_field("Message (optional)", "message", max_length=300),
+            render_muted_text(
+                "They are paged immediately. The incident is not handed over, and its escalation does not change."
+            ),
             button="Page responder",
         ),
-        command_dialog(
+        render_command_dialog(
             "hand-over",
             "Hand over",
-            colleague_field(),
-            field("Message (optional)", "reason", max_length=300),
-            muted("The person is paged immediately, and the incident escalates until somebody acknowledges it."),
+            render_colleague_field(),
+            render_text_field("Message (optional)", "reason", max_length=300),
+            render_muted_text(
+                "The person is paged immediately, and the incident escalates until somebody acknowledges it."
+            ),
         ),
-        command_dialog(
+        render_command_dialog(
             "edit",
             "Change title or severity",
-            field("Title", "title", required=True, max_length=300),
-            choice("Severity", "severity", ((name, sentence(name)) for name in SEVERITIES)),
+            render_text_field("Title", "title", required=True, max_length=300),
+            render_choice_field("Severity", "severity", ((name, format_as_label(name)) for name in SEVERITIES)),
             button="Save",
         ),
-        command_dialog(
+        render_command_dialog(
             "edit",
             "Make public",
-            hidden("public", "true"),
-            muted(
+            render_hidden_field("public", "true"),
+            render_muted_text(
                 "Anyone who visits the Transparency page will be able to read this incident, with its alerts, "
                 "evidence and notes."
             ),
             name="make-public",
         ),
-        command_dialog("resolve", "Resolve incident", *resolve_fields()),
-        command_dialog("close", "Close incident", *close_fields()),
-        command_dialog("reopen", "Reopen", reason()),
-        command_dialog(
+        render_command_dialog("resolve", "Resolve incident", *resolve_fields()),
+        render_command_dialog("close", "Close incident", *render_close_fields()),
+        render_command_dialog("reopen", "Reopen", render_reason_field()),
+        render_command_dialog(
             "snooze",
             "Snooze",
             _lasts(),
-            muted("Nobody is notified during this time, unless the incident gets worse or has a new urgent alert."),
-        ),
-        command_dialog(
-            "hint",
-            "Give the agents a hint",
-            choice("Hint", "kind", hints),
-            field("Service name or change reference", "subject", required=True),
-            muted("A hint changes the order of the possible causes. It cannot confirm a cause."),
-            button="Send hint",
-        ),
-        command_dialog(
-            "merge",
-            "Merge with another incident",
-            choices("Incident to merge into this one"),
-            reason("Reason (optional)", required=False),
-            muted("A merge cannot be undone, but you can move individual alerts out again."),
-            above=search_field(),
-            button="Merge",
-        ),
-        command_dialog(
-            "move",
-            "Move alert",
-            filled("fingerprint"),
-            choices("Move it to", new),
-            reason("Reason (optional)", required=False),
-            above=rx.fragment(
-                rx.el.div(field("Alert", "shown", read_only=True), class_name="control-form"), search_field()
+            render_muted_text(
+                "Nobody is notified during this time, unless the incident gets worse or has a new urgent alert."
             ),
         ),
-        command_dialog(
-            "plan", "Run this plan", filled("plan"), field("Plan", "shown", read_only=True), reason(), order_help()
+        render_command_dialog(
+            "hint",
+            "Give the agents a hint",
+            render_choice_field("Hint", "kind", hints),
+            render_text_field("Service name or change reference", "subject", required=True),
+            render_muted_text("A hint changes the order of the possible causes. It cannot confirm a cause."),
+            button="Send hint",
+        ),
+        render_command_dialog(
+            "merge",
+            "Merge with another incident",
+            render_picker_choices("Incident to merge into this one"),
+            render_reason_field("Reason (optional)", required=False),
+            render_muted_text("A merge cannot be undone, but you can move individual alerts out again."),
+            above=render_picker_search(),
+            button="Merge",
+        ),
+        render_command_dialog(
+            "move",
+            "Move alert",
+            render_prefilled_field("fingerprint"),
+            render_picker_choices("Move it to", new),
+            render_reason_field("Reason (optional)", required=False),
+            above=rx.fragment(
+                rx.el.div(render_text_field("Alert", "shown", read_only=True), class_name="control-form"),
+                render_picker_search(),
+            ),
+        ),
+        render_command_dialog(
+            "plan",
+            "Run this plan",
+            render_prefilled_field("plan"),
+            render_text_field("Plan", "shown", read_only=True),
+            render_reason_field(),
+            render_order_help(),
         ),
         rx.cond(
             LiveState.about.actions,
-            command_dialog(
+            render_command_dialog(
                 "order",
                 "Run an action",
-                action_fields(),
-                field("Service", "target", required=True),
-                reason(),
-                order_help(),
+                render_action_fields(),
+                render_text_field("Service", "target", required=True),
+                render_reason_field(),
+                render_order_help(),
                 button="Run action",
             ),
-            dialog("order", "Run an action", no_actions()),
+            render_dialog("order", "Run an action", render_no_actions_message()),
         ),
         _postmortem(
             "postmortem", "internal", "Save the postmortem", "Markdown (leave it empty to restore the generated text)"
@@ -226,31 +251,40 @@ def dialogs() -> rx.Component:
             "Publish the postmortem",
             "Text for customers. Leave it empty to withdraw the postmortem.",
         ),
-        silence(),
-        silence_incidents(LiveState.head.id, rx.el.p(LiveState.head.title, class_name="selection-names")),
+        render_silence_dialog(),
+        render_bulk_silence_dialog(LiveState.head.id, rx.el.p(LiveState.head.title, class_name="selection-names")),
     )
 
 
-def silence() -> rx.Component:
+def render_silence_dialog() -> rx.Component:
     """Render the dialog for silencing alerts, either immediately or during a maintenance window."""
-    return command_dialog(
+    return render_command_dialog(
         "silence",
         "Silence",
         *(
-            field(name.capitalize(), name, wide=False, placeholder="all", on_change=look_again(), on_focus=look_again())
+            render_text_field(
+                name.capitalize(),
+                name,
+                wide=False,
+                placeholder="all",
+                on_change=create_preview_refresh_event(),
+                on_focus=create_preview_refresh_event(),
+            )
             for name in ("alert", "service", "environment")
         ),
-        field("Labels", "matchers", placeholder='team="data", instance=~"db-.*"', on_change=look_again()),
-        silence_preview(),
-        _lasts(),
-        expandable(
-            "Maintenance window",
-            field(f"From ({OperatorState.time_zone})", "from", type="datetime-local"),
-            field(f"Until ({OperatorState.time_zone})", "until", type="datetime-local"),
-            hidden("zone", OperatorState.time_zone),
+        render_text_field(
+            "Labels", "matchers", placeholder='team="data", instance=~"db-.*"', on_change=create_preview_refresh_event()
         ),
-        reason(),
-        muted(
+        render_silence_preview(),
+        _lasts(),
+        render_expandable(
+            "Maintenance window",
+            render_text_field(f"From ({OperatorState.time_zone})", "from", type="datetime-local"),
+            render_text_field(f"Until ({OperatorState.time_zone})", "until", type="datetime-local"),
+            render_hidden_field("zone", OperatorState.time_zone),
+        ),
+        render_reason_field(),
+        render_muted_text(
             "Silenced alerts are stored and investigated. No notifications are sent for them, and the agents do not "
             "act on them."
         ),
@@ -259,19 +293,19 @@ def silence() -> rx.Component:
 
 def _postmortem(do: str, audience: str, title: str, caption: str) -> rx.Component:
     shown = LiveState.postmortem
-    editor = text_area(
+    editor = render_text_area(
         caption,
         "markdown",
         rows=22,
         default_value=rx.cond(shown.audience == audience, shown.source, ""),
-        max_length=LONGEST_POSTMORTEM,
+        max_length=MAX_POSTMORTEM_LENGTH,
         # Opening another text replaces what was typed; somebody else's edit does not.
         key=f"{LiveState.head.id}-{shown.audience}-{rx.cond(shown.number == shown.revision, -1, shown.number)}",
     )
-    return command_dialog(do, title, filled("revision"), editor)
+    return render_command_dialog(do, title, render_prefilled_field("revision"), editor)
 
 
-def command_dialog(
+def render_command_dialog(
     do: str,
     title: str,
     *fields: rx.Component,
@@ -284,42 +318,46 @@ def command_dialog(
 
     By default, the dialog is named after the command, and its submit button has the same text as its title.
     """
-    form = control_form(
-        hidden("do", do),
-        hidden("incident", LiveState.head.id),
+    form = render_control_form(
+        render_hidden_field("do", do),
+        render_hidden_field("incident", LiveState.head.id),
         *fields,
-        for_operators(submit(button or title, TOAST + do), to="do this", right=right),
+        render_operator_controls(render_submit_button(button or title, TOAST + do), to="do this", right=right),
         on_submit=PeopleState.command,
         reset=False,
     )
     subject = rx.el.p(LiveState.head.title, class_name="dialog-subject") if do in _NAMED else rx.fragment()
-    error = rx.cond(~_REFUSAL.contains(NOT_SHOWN), problem(TOAST + do)) if do in _ORDERS else problem(TOAST + do)
-    return dialog(name or do, title, subject, above or rx.fragment(), form, error)
+    error = (
+        rx.cond(~_REFUSAL.contains(NOT_SHOWN), render_control_error(TOAST + do))
+        if do in _ORDERS
+        else render_control_error(TOAST + do)
+    )
+    return render_dialog(name or do, title, subject, above or rx.fragment(), form, error)
 
 
-def filled(name: str) -> rx.Component:
+def render_prefilled_field(name: str) -> rx.Component:
     """Render a hidden field whose value is set by the button that opens the dialog."""
     return rx.el.input(name=name, hidden=True, read_only=True)
 
 
 def _lasts() -> rx.Component:
-    return choice("For", "lasts", zip(DURATIONS, DURATIONS, strict=True))
+    return render_choice_field("For", "lasts", zip(DURATIONS, DURATIONS, strict=True))
 
 
-def order_help() -> rx.Component:
+def render_order_help() -> rx.Component:
     """Render the safeguards of a manually ordered action, and the warning that has stopped the first attempt."""
     warning = rx.el.div(
-        icon("triangle-alert"), rx.el.p(_REFUSAL), class_name="callout wide", data_tone="warn", role="alert"
+        render_icon("triangle-alert"), rx.el.p(_REFUSAL), class_name="callout wide", data_tone="warn", role="alert"
     )
     # The focus scrolls the checkbox out from under the sticky button.
-    accept = checkbox(
+    accept = render_checkbox(
         "Run it although I cannot see all of it", name="accepted", value=_REFUSAL, wide=True, auto_focus=True
     )
     return rx.fragment(_safeguards(), rx.cond(_REFUSAL.contains(NOT_SHOWN), rx.fragment(warning, accept)))
 
 
 def _safeguards() -> rx.Component:
-    return muted(
+    return render_muted_text(
         "The action runs without a vote. The policy and the kill switch still apply. If its checks fail, it is rolled "
         "back. Some actions, such as a restart or a webhook, cannot be rolled back."
     )

@@ -5,13 +5,13 @@ from datetime import datetime
 import reflex as rx
 
 from incident_commander.core.base import Value
-from incident_commander.core.texts.messages import some_of
-from incident_commander.incidents.people.responders import responder_names
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.incidents.people.responders import list_responder_names
 from incident_commander.oncall.routes.routing import Routing
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.operator import field, may
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.operator import has_viewer_right, render_text_field
 from incident_commander.web.ui.operator import CALLER, OperatorState
-from incident_commander.web.ui.services import running
+from incident_commander.web.ui.services import get_running_services
 
 _MAX_NAMES = 3
 
@@ -32,7 +32,7 @@ class ColleaguesState(OperatorState):
     @rx.event()
     def look(self) -> None:
         """List everybody who can be paged, except the viewer."""
-        operations = running().operations
+        operations = get_running_services().operations
         routing, now = operations.notifications.routing, operations.database.now()
         schedules, own = routing.file.schedules if routing.file else (), routing.person(CALLER.get().name)
         on_call = {each.name for name in schedules for each in routing.recipients_of(name, now)}
@@ -41,24 +41,24 @@ class ColleaguesState(OperatorState):
             Colleague(name=name, label=f"{name} (on call)" if name in on_call else name)
             for name in sorted(names, key=lambda name: (name not in on_call, name.casefold()))
         ]
-        groups = (name for name in responder_names(routing) if not _is_person(routing, name))
+        groups = (name for name in list_responder_names(routing) if not _is_person(routing, name))
         self.groups = [Colleague(name=name, label=_group_label(routing, name, now)) for name in groups]
 
 
-def colleagues_opener(label: rx.Component, dialog: str) -> rx.Component:
+def render_colleagues_button(label: rx.Component, dialog: str) -> rx.Component:
     """Render the button that opens a dialog and loads the colleagues. A visitor signs in first."""
     return rx.cond(
         OperatorState.operator == "",
-        opener(label, "operator", "", action=dialog),
+        render_dialog_button(label, "operator", "", action=dialog),
         rx.cond(
-            may("read"),
-            opener(label, dialog, "", ColleaguesState.look, action=dialog),
-            opener(label, dialog, ""),
+            has_viewer_right("read"),
+            render_dialog_button(label, dialog, "", ColleaguesState.look, action=dialog),
+            render_dialog_button(label, dialog, ""),
         ),
     )
 
 
-def colleague_field() -> rx.Component:
+def render_colleague_field() -> rx.Component:
     """Render a list of the colleagues, or a text field if there is nobody who can be paged."""
     people = rx.el.select(
         rx.foreach(ColleaguesState.colleagues, lambda each: rx.el.option(each.label, value=each.name)),
@@ -68,11 +68,11 @@ def colleague_field() -> rx.Component:
     return rx.cond(
         ColleaguesState.colleagues,
         rx.el.label(rx.el.span("To"), people, class_name="wide"),
-        field("To", "to", max_length=64, placeholder="A name, or empty to remove the acknowledgement"),
+        render_text_field("To", "to", max_length=64, placeholder="A name, or empty to remove the acknowledgement"),
     )
 
 
-def responder_field() -> rx.Component:
+def render_responder_field() -> rx.Component:
     """Render a list of everybody who can be added as a responder. Nobody is preselected."""
 
     def group(label: str, names: list[Colleague]) -> rx.Component:
@@ -98,4 +98,4 @@ def _group_label(routing: Routing, name: str, now: datetime) -> str:
     if name in routing.named:
         return f"{name} (shared channel)"
     recipients = [each.name for each in routing.recipients_of(name, now)]
-    return f"{name} ({some_of(recipients, _MAX_NAMES) or 'nobody can be paged now'})"
+    return f"{name} ({format_shortened_list(recipients, _MAX_NAMES) or 'nobody can be paged now'})"

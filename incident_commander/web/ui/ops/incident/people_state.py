@@ -7,10 +7,10 @@ from reflex.event import EventSpec
 
 from incident_commander.core.base import IncidentId, Value
 from incident_commander.core.store import UnknownIncident
-from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, act
+from incident_commander.web.ui.operator import CALLER, TOAST, OperatorState, run_control
 from incident_commander.web.views.operations import Operations
 
-from .commands import Form, carry_out
+from .commands import Form, run_incident_command
 
 
 class PeopleState(OperatorState):
@@ -31,13 +31,13 @@ class PeopleState(OperatorState):
             async with self:
                 self.undoable, self.about = 0, title
             rights = CALLER.get().rights
-            done = await carry_out(operations, by, form, rights.within("respond"), rights.within("read"))
+            done = await run_incident_command(operations, by, form, rights.within("respond"), rights.within("read"))
             if done.undo is not None:
                 async with self:
                     self.undoable, self._undo = self.done + 1, {**form, **done.undo}
             return done.notice
 
-        await act(self, TOAST + str(form.get("do"))[:40], work)
+        await run_control(self, TOAST + str(form.get("do"))[:40], work)
 
     @rx.event()
     def undo(self, number: int) -> EventSpec | None:
@@ -100,4 +100,4 @@ class InquiryState(OperatorState):
                 ]
             return f"{sum(each.flips for each in found)} of {len(found) - 1} variations change the decision. {differs}"
 
-        await act(self, "what-if", work)
+        await run_control(self, "what-if", work)

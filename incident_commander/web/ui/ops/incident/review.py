@@ -3,20 +3,33 @@
 import reflex as rx
 
 from incident_commander.incidents.people.action_items import ActionItem
-from incident_commander.web.ui.components.badges import chip
-from incident_commander.web.ui.components.dialogs import opener
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.operator import control_form, for_operators, hidden, outcome, submit
-from incident_commander.web.ui.components.panels import empty, event_button, muted, panel, rows, tabs
-from incident_commander.web.ui.components.postmortem import document
-from incident_commander.web.ui.hosting.links import server_link
+from incident_commander.web.ui.components.badges import render_chip
+from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.operator import (
+    render_control_form,
+    render_control_outcome,
+    render_hidden_field,
+    render_operator_controls,
+    render_submit_button,
+)
+from incident_commander.web.ui.components.panels import (
+    render_empty_state,
+    render_event_button,
+    render_muted_text,
+    render_panel,
+    render_rows,
+    render_tabs,
+)
+from incident_commander.web.ui.components.postmortem import render_postmortem_document
+from incident_commander.web.ui.hosting.links import render_server_link
 
 from ..state import LiveState
-from .people import IS_REAL, IS_STORED, command
+from .people import IS_REAL, IS_STORED, render_command_button
 from .people_state import InquiryState, VariantRow
 
 
-def postmortem() -> rx.Component:
+def render_postmortem_tab() -> rx.Component:
     """Render the internal or public postmortem, with controls to edit, copy and download it."""
     shown = LiveState.postmortem
     encoded = rx.vars.FunctionStringVar.create("encodeURIComponent").call(shown.markdown).to(str)
@@ -24,29 +37,31 @@ def postmortem() -> rx.Component:
     download = rx.download(data="data:text/markdown;charset=utf-8," + encoded, filename=name + "-postmortem.md")
     edit = rx.cond(
         shown.audience == "public",
-        opener("Edit and publish", "publish", "quiet-button", revision=shown.revision),
-        opener("Edit", "postmortem", "quiet-button", revision=shown.revision),
+        render_dialog_button("Edit and publish", "publish", "quiet-button", revision=shown.revision),
+        render_dialog_button("Edit", "postmortem", "quiet-button", revision=shown.revision),
     )
     pdf = f"/api/incidents/{LiveState.head.id}/postmortem/file?format=pdf&audience={shown.audience}"
     buttons = rx.el.div(
         rx.cond(shown.editable, edit),
-        rx.el.button(icon("copy"), "Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
-        event_button(icon("download"), "Download", style="quiet-button", on_click=download),
-        rx.cond(IS_STORED, server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")),
+        rx.el.button(render_icon("copy"), "Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
+        render_event_button(render_icon("download"), "Download", style="quiet-button", on_click=download),
+        rx.cond(IS_STORED, render_server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")),
         class_name="buttons",
     )
-    return panel(
+    return render_panel(
         "Postmortem",
-        tabs({"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"),
-        rx.cond(shown.note != "", muted(shown.note)),
-        rx.cond(shown.number != shown.revision, rx.el.p(chip("Earlier version", "degraded", "status"))),
-        document(shown.html, shown.figure, shown.html_after),
+        render_tabs(
+            {"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"
+        ),
+        rx.cond(shown.note != "", render_muted_text(shown.note)),
+        rx.cond(shown.number != shown.revision, rx.el.p(render_chip("Earlier version", "degraded", "status"))),
+        render_postmortem_document(shown.html, shown.figure, shown.html_after),
         name="postmortem",
         aside=rx.cond(shown.html != "", buttons),
     )
 
 
-def versions() -> rx.Component:
+def render_postmortem_versions() -> rx.Component:
     """Render a link to each version of the displayed postmortem, if the postmortem has been edited."""
     shown = LiveState.postmortem
 
@@ -61,18 +76,18 @@ def versions() -> rx.Component:
         return rx.el.li(link, rx.el.p(described, class_name="row-meta"))
 
     listed = rx.el.ul(rx.foreach(shown.versions, version), class_name="rows")
-    return rx.cond(shown.revision > 0, panel("Versions", listed, name="versions"))
+    return rx.cond(shown.revision > 0, render_panel("Versions", listed, name="versions"))
 
 
-def action_items() -> rx.Component:
+def render_action_items() -> rx.Component:
     """Render the open action items of the postmortem, each with its issue or a button to create an issue."""
     how = "To create issues from action items, set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL."
-    return panel(
+    return render_panel(
         "Action items",
-        rows(
+        render_rows(
             LiveState.action_items,
             _item,
-            empty("The postmortem's open action items are listed here after the incident ends."),
+            render_empty_state("The postmortem's open action items are listed here after the incident ends."),
         ),
         rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
         name="action-items",
@@ -81,30 +96,40 @@ def action_items() -> rx.Component:
 
 def _item(item: ActionItem) -> rx.Component:
     create = rx.cond(
-        IS_REAL & (LiveState.tracker != ""), command(f"Create in {LiveState.tracker}", "issue", item=item.id)
+        IS_REAL & (LiveState.tracker != ""),
+        render_command_button(f"Create in {LiveState.tracker}", "issue", item=item.id),
     )
     link = rx.el.a("Open the issue", href=item.url, target="_blank", rel="noreferrer")
     return rx.el.li(rx.el.p(item.text), rx.cond(item.url != "", link, create))
 
 
-def what_if() -> rx.Component:
+def render_incident_what_if() -> rx.Component:
     """Render the What if tab, which repeats the last vote, omitting one agent or kind of telemetry each time."""
     about = LiveState.about
-    form = control_form(
-        hidden("incident", about.name), submit("Vote again", "what-if"), on_submit=InquiryState.repeat_vote
+    form = render_control_form(
+        render_hidden_field("incident", about.name),
+        render_submit_button("Vote again", "what-if"),
+        on_submit=InquiryState.repeat_vote,
     )
-    return panel(
+    return render_panel(
         "Leave one thing out",
-        muted(
+        render_muted_text(
             "The agents repeat their last vote, each time without one agent or one kind of telemetry. No action runs."
         ),
         rx.cond(
             about.kind == "recording",
             rx.el.p(rx.el.a("Try it on this recording", href=f"/transparency?recording={about.recording}&tab=what-if")),
-            rx.cond(IS_STORED, for_operators(form, to="repeat the vote"), empty("This is not possible in a backtest.")),
+            rx.cond(
+                IS_STORED,
+                render_operator_controls(form, to="repeat the vote"),
+                render_empty_state("This is not possible in a backtest."),
+            ),
         ),
-        outcome("what-if"),
-        rx.cond(InquiryState.repeated == about.name, rows(InquiryState.variants, _variant, class_name="rows variants")),
+        render_control_outcome("what-if"),
+        rx.cond(
+            InquiryState.repeated == about.name,
+            render_rows(InquiryState.variants, _variant, class_name="rows variants"),
+        ),
         name="left-out",
     )
 
@@ -114,7 +139,7 @@ def _variant(row: VariantRow) -> rx.Component:
         rx.el.div(
             rx.el.strong(row.title),
             rx.el.span(row.decision),
-            rx.cond(row.flips, chip("Changes the decision", "degraded", "status")),
+            rx.cond(row.flips, render_chip("Changes the decision", "degraded", "status")),
             class_name="row-line",
         ),
         rx.el.p(row.cause, "; ", row.why, class_name="row-meta"),

@@ -2,24 +2,24 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.badges import provenance
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.badges import render_provenance
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.views.charts import Tick
 from incident_commander.web.views.investigate.axis import MIN_SECONDS
-from incident_commander.web.views.investigate.lanes import Lane, Marker
+from incident_commander.web.views.investigate.lanes import EventLane, EventMarker
 from incident_commander.web.views.investigate.tab import Filter
-from incident_commander.web.views.pages.address import LONGEST
+from incident_commander.web.views.pages.address import MAX_PARAMETER_LENGTH
 
 from ..state import LiveState
 from .browser import Board, SearchField
-from .links import selection_link
-from .rows import item_row
-from .source_query import source_button, source_form
+from .links import render_selection_link
+from .rows import render_item_row
+from .source_query import render_source_query_button, render_source_query_form
 
 _KEYS = "The arrow keys move the cursor. Hold Shift to mark a range, and press Enter to select it. Escape resets it."
 
 
-def board() -> rx.Component:
+def render_telemetry_board() -> rx.Component:
     """Render the axis, the alert's metric, the changes, the findings, the logs and the metrics."""
     view, about = LiveState.investigate, LiveState.about
     markers = rx.el.div(
@@ -35,7 +35,7 @@ def board() -> rx.Component:
         _lane("logs", "Logs", view.logs, _search("logs", "q", "Search the logs", "Search, such as timeout | refused")),
         _lane("metrics", "Metrics", view.metrics, _search("metrics", "find", "Find a metric", "Find a metric by name")),
         rx.el.p(
-            rx.cond(about.source_kind != "", provenance(about.source_kind, about.source)),
+            rx.cond(about.source_kind != "", render_provenance(about.source_kind, about.source)),
             view.coverage,
             class_name="row-meta",
             id="coverage",
@@ -79,8 +79,8 @@ def _mark(name: str, percent: float) -> rx.Component:
 
 
 def _filter(applied: Filter) -> rx.Component:
-    return selection_link(
-        rx.el.span(applied.label), icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
+    return render_selection_link(
+        rx.el.span(applied.label), render_icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
     )
 
 
@@ -88,7 +88,7 @@ def _tick(tick: Tick) -> rx.Component:
     return rx.el.span(tick.text, class_name="axis-tick", custom_attrs={"style": rx.Var.create({"left": f"{tick.at}%"})})
 
 
-def _marker(marker: Marker) -> rx.Component:
+def _marker(marker: EventMarker) -> rx.Component:
     """Render a shortcut for the pointer. With the keyboard, the same events are reached through the lane's rows."""
     return rx.el.span(
         class_name="lane-marker",
@@ -100,18 +100,20 @@ def _marker(marker: Marker) -> rx.Component:
 
 
 def _search(signal: str, name: str, label: str, hint: str) -> rx.Component:
-    field = SearchField.create(name=name, label=label, hint=hint, max_length=LONGEST)
-    search = rx.el.div(icon("search"), field, class_name="search-field")
-    return rx.el.div(search, source_button(signal), class_name="lane-search")
+    field = SearchField.create(name=name, label=label, hint=hint, max_length=MAX_PARAMETER_LENGTH)
+    search = rx.el.div(render_icon("search"), field, class_name="search-field")
+    return rx.el.div(search, render_source_query_button(signal), class_name="lane-search")
 
 
-def _lane(name: str, title: str, lane: Lane, *controls: rx.Component) -> rx.Component:
+def _lane(name: str, title: str, lane: EventLane, *controls: rx.Component) -> rx.Component:
     return rx.el.section(
         rx.el.header(rx.el.h2(title, id=f"lane-{name}-title"), *controls),
-        source_form(name) if name in ("metrics", "logs") else rx.fragment(),
-        rx.el.ul(rx.foreach(lane.rows, item_row)),
+        render_source_query_form(name) if name in ("metrics", "logs") else rx.fragment(),
+        rx.el.ul(rx.foreach(lane.rows, render_item_row)),
         rx.el.p(lane.note, class_name="empty", role="status"),
-        rx.cond(lane.more != "", selection_link(lane.more, href=lane.more_href, class_name="quiet-button lane-more")),
+        rx.cond(
+            lane.more != "", render_selection_link(lane.more, href=lane.more_href, class_name="quiet-button lane-more")
+        ),
         id=f"lane-{name}",
         class_name="board-lane",
         aria_labelledby=f"lane-{name}-title",

@@ -3,6 +3,6 @@
 import reflex as rx
 
 
-def selection_link(*children: rx.Component | str, href: str, **attributes: object) -> rx.Component:
+def render_selection_link(*children: rx.Component | str, href: str, **attributes: object) -> rx.Component:
     """Render a link to another selection. Following it keeps the scroll position."""
     return rx.el.a(*children, href=href, prevent_scroll_reset=True, **attributes)

@@ -2,37 +2,37 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.model_trace import cited, models_zone
-from incident_commander.web.ui.components.panels import expandable, muted, panel
+from incident_commander.web.ui.components.model_trace import render_cited_lines, render_model_zone_note
+from incident_commander.web.ui.components.panels import render_expandable, render_muted_text, render_panel
 from incident_commander.web.views.model.steps import StepLine
 
 from ..state import LiveState
 
-_LATEST_STEPS = 3
+_MAX_SHOWN_STEPS = 3
 """The number of steps that are shown at once. `.model-steps` in model.css reserves the same number of lines."""
 
 
-def latest_steps() -> rx.Component:
+def render_latest_steps() -> rx.Component:
     """Render the newest steps. The list has a fixed height, so that a new step does not move the page."""
-    steps = rx.foreach(LiveState.model_work.steps[-_LATEST_STEPS:], _step)
+    steps = rx.foreach(LiveState.model_work.steps[-_MAX_SHOWN_STEPS:], _step)
     return rx.el.div(
         rx.el.ol(steps, class_name="model-steps latest"), role="log", aria_label="The model's latest steps"
     )
 
 
-def model_at_work() -> rx.Component:
+def render_model_progress() -> rx.Component:
     """Render the model's progress or conclusion, with its steps and citations. Render nothing without a model."""
     work = LiveState.model_work
-    everything = expandable(
+    everything = render_expandable(
         rx.cond(work.cited, "Show all steps and the cited lines", "Show all steps"),
         rx.el.ol(rx.foreach(work.steps, _step), class_name="model-steps"),
-        cited(work.cited),
-        rx.cond(work.cited, models_zone()),
+        render_cited_lines(work.cited),
+        rx.cond(work.cited, render_model_zone_note()),
     )
-    shown = panel(
+    shown = render_panel(
         "Investigation by the model",
         rx.el.p(work.status, class_name="model-status", data_running=work.running),
-        latest_steps(),
+        render_latest_steps(),
         everything,
         name="model-at-work",
         aside=rx.el.span("Not verified", class_name="muted"),
@@ -40,26 +40,28 @@ def model_at_work() -> rx.Component:
     return rx.cond(work.status != "", shown)
 
 
-def cited_in_item(item: str) -> rx.Component:
+def render_item_citation(item: str) -> rx.Component:
     """Render the citation that the address names, if it is about the item with this ID."""
     return rx.cond(LiveState.citation.item == item, _citation())
 
 
-def cited_without_item() -> rx.Component:
+def render_standalone_citation() -> rx.Component:
     """Render the citation that the address names if no item shows it, or say that it was not found."""
     opened = LiveState.citation
-    line = panel("Citation", _citation(), muted("No plot or log pattern is stored for this line."), name="citation")
-    unknown = muted("The linked citation does not exist, or it is about a service that you cannot read.")
+    line = render_panel(
+        "Citation", _citation(), render_muted_text("No plot or log pattern is stored for this line."), name="citation"
+    )
+    unknown = render_muted_text("The linked citation does not exist, or it is about a service that you cannot read.")
     return rx.fragment(
         rx.cond((opened.line != "") & (opened.item == ""), line),
-        rx.cond(opened.is_unknown, panel("Citation", unknown, name="citation")),
+        rx.cond(opened.is_unknown, render_panel("Citation", unknown, name="citation")),
     )
 
 
 def _citation() -> rx.Component:
     opened = LiveState.citation
     caption = rx.el.figcaption(rx.el.strong("The model cited this line. "), opened.source, ".")
-    return rx.el.figure(caption, rx.el.code(opened.line), models_zone(), class_name="opened-citation")
+    return rx.el.figure(caption, rx.el.code(opened.line), render_model_zone_note(), class_name="opened-citation")
 
 
 def _step(step: StepLine) -> rx.Component:

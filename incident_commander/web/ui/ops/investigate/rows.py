@@ -2,19 +2,19 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.icons import icon
+from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.views.investigate.plots import HEIGHT, WIDTH
 from incident_commander.web.views.investigate.rows import ItemRow, LineRow
 from incident_commander.web.views.investigate.unread import UnreadStretch
 
 from ..state import LiveState
 from .browser import Wrappable
-from .links import selection_link
-from .model_steps import cited_in_item
-from .pins import pin_button
+from .links import render_selection_link
+from .model_steps import render_item_citation
+from .pins import render_pin_button
 
 
-def item_row(row: ItemRow) -> rx.Component:
+def render_item_row(row: ItemRow) -> rx.Component:
     """Render a row with its plot and its actions. Its name opens the details."""
     return rx.el.li(
         rx.el.details(_name(row), _details(row)),
@@ -52,13 +52,13 @@ def _began(row: ItemRow) -> rx.Component:
 
 def _details(row: ItemRow) -> rx.Component:
     return rx.el.div(
-        cited_in_item(row.id),
+        render_item_citation(row.id),
         rx.foreach(row.unread, lambda stretch: rx.el.p(stretch.text)),
         rx.foreach(row.notes, lambda note: rx.el.p(note)),
         rx.cond(row.lines, rx.el.ol(rx.foreach(row.lines, _line), class_name="item-lines")),
         rx.cond(row.template != "", rx.el.p("Pattern: ", rx.el.code(row.template), class_name="muted")),
         rx.el.p(
-            rx.cond(row.service_href != "", selection_link("Show only ", row.service, href=row.service_href)),
+            rx.cond(row.service_href != "", render_selection_link("Show only ", row.service, href=row.service_href)),
             rx.cond(row.source != "", rx.el.span("Source: ", row.source)),
             class_name="row-meta",
         ),
@@ -107,15 +107,15 @@ def _unread(stretch: UnreadStretch) -> rx.Component:
 
 
 def _actions(row: ItemRow) -> rx.Component:
-    add = selection_link(
-        rx.cond(row.is_added, icon("minus"), icon("plus")),
+    add = render_selection_link(
+        rx.cond(row.is_added, render_icon("minus"), render_icon("plus")),
         href=row.add_href,
         title=rx.cond(row.is_added, "Remove from the plots", "Add to the plots"),
         aria_label=rx.cond(row.is_added, "Remove from the plots", "Add to the plots"),
         class_name="icon-button item-add",
     )
     source = rx.el.a(
-        icon("external-link"),
+        render_icon("external-link"),
         href=row.link,
         target="_blank",
         rel="noopener noreferrer",
@@ -127,9 +127,9 @@ def _actions(row: ItemRow) -> rx.Component:
     return rx.el.div(
         rx.cond(row.add_href != "", add),
         rx.cond(row.link != "", source),
-        pin_button(row.id, f"{row.service} {row.badge} {row.title} {row.labels}"),
-        selection_link(
-            icon("link"),
+        render_pin_button(row.id, f"{row.service} {row.badge} {row.title} {row.labels}"),
+        render_selection_link(
+            render_icon("link"),
             href=row.href,
             title="Link to this row",
             aria_label="Link to this row",

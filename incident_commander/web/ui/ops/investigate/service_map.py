@@ -2,17 +2,17 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.panels import panel
-from incident_commander.web.views.investigate.service_map import ServiceRow
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.panels import render_panel
+from incident_commander.web.views.investigate.service_map import ServiceMapRow
 
 from ..state import LiveState
-from .links import selection_link
+from .links import render_selection_link
 
 _ICONS = {"alerting": "bell-ring", "abnormal": "triangle-alert", "normal": "check"}
 
 
-def service_map() -> rx.Component:
+def render_service_map() -> rx.Component:
     """Render the services from callers to dependencies. Narrow screens show the same links without the drawing."""
     services = LiveState.investigate.services
     graph = services.graph
@@ -23,13 +23,16 @@ def service_map() -> rx.Component:
         class_name="service-drawing",
         custom_attrs={"style": rx.Var.create({"--rows": graph.rows, "--width": f"{graph.width}%"})},
     )
-    shown = panel(
+    shown = render_panel(
         "Services",
         _group("troubled", rx.cond(services.drawn, "Abnormal, with no known calls", "Abnormal"), services.troubled),
         rx.cond(services.drawn, drawing),
         _group("others", "Other services", services.others),
         _group("hosts", "Hosts", services.hosts),
-        rx.cond(services.more != "", selection_link(services.more, href=services.more_href, class_name="quiet-button")),
+        rx.cond(
+            services.more != "",
+            render_selection_link(services.more, href=services.more_href, class_name="quiet-button"),
+        ),
         name="service-map",
         aside=rx.el.span("Select one to filter", class_name="muted"),
     )
@@ -39,15 +42,17 @@ def service_map() -> rx.Component:
     return rx.cond(drawn | troubled | others | hosts, shown)
 
 
-def _group(name: str, label: rx.Var[str] | str, services: tuple[ServiceRow, ...]) -> rx.Component:
+def _group(name: str, label: rx.Var[str] | str, services: tuple[ServiceMapRow, ...]) -> rx.Component:
     listed = rx.el.ul(rx.foreach(services, _service))
     return rx.cond(services, rx.el.div(rx.el.h3(label), listed, class_name="service-group", data_group=name))
 
 
-def _service(service: ServiceRow) -> rx.Component:
+def _service(service: ServiceMapRow) -> rx.Component:
     return rx.el.li(
-        selection_link(
-            rx.match(service.state, *((state, icon(name)) for state, name in _ICONS.items()), icon("eye-off")),
+        render_selection_link(
+            rx.match(
+                service.state, *((state, render_icon(name)) for state, name in _ICONS.items()), render_icon("eye-off")
+            ),
             rx.el.span(service.name, class_name="service-name"),
             rx.el.span(", ", service.note, class_name="sr-only"),
             href=service.href,

@@ -11,12 +11,17 @@ from incident_commander.core.store import UnknownIncident
 from incident_commander.incidents.summaries.live_queries import QueryRefused
 from incident_commander.incidents.summaries.searching import MAX_SEARCH_LENGTH, LiveQuery
 from incident_commander.llm.investigation.source_queries import MAX_RANGE_MINUTES
-from incident_commander.web.ui.components.operator import choice, field, for_operators, hidden
-from incident_commander.web.ui.components.panels import event_button
+from incident_commander.web.ui.components.operator import (
+    render_choice_field,
+    render_hidden_field,
+    render_operator_controls,
+    render_text_field,
+)
+from incident_commander.web.ui.components.panels import render_event_button
 from incident_commander.web.ui.operator import CALLER
-from incident_commander.web.ui.services import NotRunning, running
-from incident_commander.web.views.investigate.source_query import result_query_string, result_text
-from incident_commander.web.views.pages.address import Address, incident_href
+from incident_commander.web.ui.services import NotRunning, get_running_services
+from incident_commander.web.views.investigate.source_query import build_result_query_string, describe_query_result
+from incident_commander.web.views.pages.address import PageAddress, build_incident_href
 
 from ..incident.commands import Form
 from ..state import LiveState
@@ -50,7 +55,7 @@ class SourceQueryState(rx.State):
     @rx.event()
     def toggle(self, signal: str) -> None:
         """Open or close the form of a signal."""
-        about = Address.of(self.router.url.path, {}).incident
+        about = PageAddress.of(self.router.url.path, {}).incident
         is_open = (self.about, self.opened) == (about, signal)
         self.about, self.opened = about, signal if signal in _OPENERS and not is_open else ""
         self.outcome, self.is_running = "", False
@@ -90,14 +95,14 @@ async def _answer(incident: IncidentId, form: Form) -> tuple[str, str]:
     """Return the outcome of a form's query, and the address of the page that shows its result."""
     fields = {name: " ".join(str(form.get(name) or "").split()) for name in LiveQuery.model_fields}
     query, who = LiveQuery.model_validate(fields), CALLER.get()
-    found = await running().operations.live_queries.run(incident, query, who.name, who.rights)
-    target = f"{incident_href(incident)}?{result_query_string(query, found)}"
-    return result_text(query, found, may_read_all=who.rights.has("read")), target
+    found = await get_running_services().operations.live_queries.run(incident, query, who.name, who.rights)
+    target = f"{build_incident_href(incident)}?{build_result_query_string(query, found)}"
+    return describe_query_result(query, found, may_read_all=who.rights.has("read")), target
 
 
-def source_button(signal: str) -> rx.Component:
+def render_source_query_button(signal: str) -> rx.Component:
     """Render the button that opens the form for `logs` or `metrics`."""
-    button = event_button(
+    button = render_event_button(
         _OPENERS[signal],
         style="quiet-button source-button",
         on_click=SourceQueryState.toggle(signal),  # type: ignore[misc]
@@ -106,15 +111,17 @@ def source_button(signal: str) -> rx.Component:
     return rx.cond(_is_offered(signal), button)
 
 
-def source_form(signal: str) -> rx.Component:
+def render_source_query_form(signal: str) -> rx.Component:
     """Render the form for `logs` or `metrics` while it is open, with the outcome of its last query."""
     view, is_logs = LiveState.source_query, signal == "logs"
     form = rx.el.form(
-        hidden("incident", LiveState.about.name),
-        hidden("signal", signal),
-        field("Service", "service", wide=False, required=True, default_value=view.service, list="source-services"),
+        render_hidden_field("incident", LiveState.about.name),
+        render_hidden_field("signal", signal),
+        render_text_field(
+            "Service", "service", wide=False, required=True, default_value=view.service, list="source-services"
+        ),
         rx.el.datalist(rx.foreach(view.services, lambda name: rx.el.option(value=name)), id="source-services"),
-        field(
+        render_text_field(
             "Lines that contain" if is_logs else "Metric names that contain",
             "search",
             wide=False,
@@ -122,7 +129,7 @@ def source_form(signal: str) -> rx.Component:
             max_length=MAX_SEARCH_LENGTH,
             auto_focus=True,
         ),
-        choice("From", "minutes", _STARTS),
+        render_choice_field("From", "minutes", _STARTS),
         rx.el.button(
             rx.cond(SourceQueryState.is_running, "Querying…", "Search" if is_logs else "Load"),
             type="submit",
@@ -137,7 +144,7 @@ def source_form(signal: str) -> rx.Component:
         role="status",
         class_name=rx.cond(SourceQueryState.has_failed, "control-outcome problem", "control-outcome"),
     )
-    content = rx.el.div(for_operators(form, outcome, to="query the source"), id="source-query")
+    content = rx.el.div(render_operator_controls(form, outcome, to="query the source"), id="source-query")
     return rx.cond(_is_offered(signal) & _is_open(signal), content)
 
 

@@ -2,28 +2,30 @@
 
 import reflex as rx
 
-from incident_commander.web.ui.components.icons import icon
-from incident_commander.web.ui.components.panels import muted, panel
+from incident_commander.web.ui.components.icons import render_icon
+from incident_commander.web.ui.components.panels import render_muted_text, render_panel
 
-from ..incident.now import explanation
+from ..incident.now import render_inaction_explanation
 from ..state import LiveState
-from .board import board
-from .clues import clues
-from .model_steps import cited_without_item, model_at_work
-from .service_map import service_map
-from .source_query import source_button, source_form
+from .board import render_telemetry_board
+from .clues import render_clues
+from .model_steps import render_model_progress, render_standalone_citation
+from .service_map import render_service_map
+from .source_query import render_source_query_button, render_source_query_form
 
 
-def investigate() -> rx.Component:
+def render_investigate_tab() -> rx.Component:
     """Render the tab, or the reason why it has nothing to show."""
     view = LiveState.investigate
-    first_clues = rx.cond(LiveState.clues, panel("Look at these first", clues(), name="first-clues"))
-    shown = rx.fragment(rx.el.div(first_clues, service_map(), class_name="clues-and-map"), board())
+    first_clues = rx.cond(LiveState.clues, render_panel("Look at these first", render_clues(), name="first-clues"))
+    shown = rx.fragment(
+        rx.el.div(first_clues, render_service_map(), class_name="clues-and-map"), render_telemetry_board()
+    )
     return rx.el.div(
-        cited_without_item(),
+        render_standalone_citation(),
         _state(),
         rx.cond(view.overview.unread != "", _overview()),
-        model_at_work(),
+        render_model_progress(),
         rx.cond(view.nothing != "", _nothing(), shown),
         class_name="investigate",
     )
@@ -61,7 +63,7 @@ def _overview() -> rx.Component:
                 rx.cond(overview.has_failures, "failed", "unread"),
             ),
         ),
-        rx.foreach(view.notices, lambda notice: rx.el.p(icon("info"), notice, class_name="overview-notice")),
+        rx.foreach(view.notices, lambda notice: rx.el.p(render_icon("info"), notice, class_name="overview-notice")),
         id="overview",
         class_name="panel",
         aria_label="What was read",
@@ -69,16 +71,20 @@ def _overview() -> rx.Component:
 
 
 def _line(symbol: str, name: str, value: rx.Component | str, state: rx.Var[str] | str) -> rx.Component:
-    return rx.el.div(rx.el.dt(icon(symbol), name), rx.el.dd(value), data_state=state)
+    return rx.el.div(rx.el.dt(render_icon(symbol), name), rx.el.dd(value), data_state=state)
 
 
 def _nothing() -> rx.Component:
     view = LiveState.investigate
     return rx.el.section(
         rx.el.h2(view.nothing),
-        rx.cond(view.nothing_detail != "", muted(view.nothing_detail)),
-        explanation(LiveState.about.blind),
-        *(part for signal in ("metrics", "logs") for part in (source_button(signal), source_form(signal))),
+        rx.cond(view.nothing_detail != "", render_muted_text(view.nothing_detail)),
+        render_inaction_explanation(LiveState.about.blind),
+        *(
+            part
+            for signal in ("metrics", "logs")
+            for part in (render_source_query_button(signal), render_source_query_form(signal))
+        ),
         id="nothing-to-investigate",
         class_name="panel nothing",
     )

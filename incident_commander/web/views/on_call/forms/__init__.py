@@ -2,30 +2,30 @@
 
 from collections.abc import Callable, Mapping
 
-from .backup import backup_form
-from .fields import Draft, Form
-from .people import channel_form, person_form, removal_of_channel, removal_of_person
-from .routes import import_form, keeping_form, removal_of_route, route_form
-from .schedules import layer_form, removal_of_layer, removal_of_schedule, schedule_form
+from .backup import build_backup_form
+from .fields import Form, RoutesDraft
+from .people import build_channel_form, build_channel_removal_form, build_person_form, build_person_removal_form
+from .routes import build_keep_routes_form, build_route_form, build_route_removal_form, import_form
+from .schedules import build_layer_form, build_layer_removal_form, build_schedule_form, build_schedule_removal_form
 from .start import start_form
-from .teams import removal_of_team, team_form
+from .teams import build_team_form, build_team_removal_form
 
-FORMS: Mapping[str, Callable[[Draft, str], Form]] = {
+FORMS: Mapping[str, Callable[[RoutesDraft, str], Form]] = {
     "start": start_form,
     "import": import_form,
-    "keep": keeping_form,
-    "person": person_form,
-    "team": team_form,
-    "channel": channel_form,
-    "schedule": schedule_form,
-    "layer": layer_form,
-    "backup": backup_form,
-    "route": route_form,
-    "remove-person": removal_of_person,
-    "remove-team": removal_of_team,
-    "remove-channel": removal_of_channel,
-    "remove-schedule": removal_of_schedule,
-    "remove-layer": removal_of_layer,
-    "remove-route": removal_of_route,
+    "keep": build_keep_routes_form,
+    "person": build_person_form,
+    "team": build_team_form,
+    "channel": build_channel_form,
+    "schedule": build_schedule_form,
+    "layer": build_layer_form,
+    "backup": build_backup_form,
+    "route": build_route_form,
+    "remove-person": build_person_removal_form,
+    "remove-team": build_team_removal_form,
+    "remove-channel": build_channel_removal_form,
+    "remove-schedule": build_schedule_removal_form,
+    "remove-layer": build_layer_removal_form,
+    "remove-route": build_route_removal_form,
 }
 """The forms by kind. Each takes the name or number of the entry to edit, which is empty for a new entry."""

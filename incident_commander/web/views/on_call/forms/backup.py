@@ -1,9 +1,9 @@
 """The change that makes the next person in a rotation its backup."""
 
-from incident_commander.oncall.routes.documents import routes_of, with_urls
+from incident_commander.oncall.routes.documents import parse_routes_document, replace_urls
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 
-from .fields import Answers, Draft, Form
+from .fields import Form, RoutesDraft, SubmittedValues
 
 _ANY_URL = "https://example.com"
 """Stands in for the placeholders of a draft, which are not valid as calendar addresses."""
@@ -11,11 +11,11 @@ _FIRST_PAIR = ("primary", "secondary")
 """The two rotations that earlier versions of the first form created. Their people may differ by now."""
 
 
-def backup_form(draft: Draft, name: str) -> Form:
+def build_backup_form(draft: RoutesDraft, name: str) -> Form:
     """Return the change that converts a rotation's second schedule to its backup, or else adds a backup."""
 
-    def apply(_: Answers) -> None:
-        offers = backup_offers(routes_of(with_urls(draft.routes, lambda *_: _ANY_URL)))
+    def apply(_: SubmittedValues) -> None:
+        offers = find_backup_offers(parse_routes_document(replace_urls(draft.routes, lambda *_: _ANY_URL)))
         if name not in offers:
             raise RoutingError(f"{name} has a backup already, or is not the first step of a route; reload the page")
         backup = offers[name] or draft.new_name(f"{name} backup")
@@ -29,7 +29,7 @@ def backup_form(draft: Draft, name: str) -> Form:
     return Form(f"Make the next person the backup of {name}", [], apply)
 
 
-def backup_offers(file: RoutingFile) -> dict[str, str]:
+def find_backup_offers(file: RoutingFile) -> dict[str, str]:
     """Return the rotations that a route pages first and that could have a backup of their own.
 
     Each is mapped to the schedule that does this job by repeating its people, or to an empty string.

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from incident_commander.oncall.channels.addresses import ContactAddress, Method, address_in
+from incident_commander.oncall.channels.addresses import ContactAddress, Method, parse_contact_address
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import RoutingError
 
@@ -12,13 +12,13 @@ from .contacts import (
     ORDER_LABEL,
     ORDERS,
     USUAL_ORDER,
-    Timeline,
+    ContactTimeline,
     Times,
-    email_field,
-    entered_addresses,
-    phone_field,
+    build_email_field,
+    build_phone_field,
+    parse_entered_addresses,
 )
-from .fields import URL_EXAMPLE, Answers, FormField, number, select
+from .fields import URL_EXAMPLE, FormField, SubmittedValues, build_select_field, parse_number_field
 
 CUSTOM = "custom"
 """The order in which each contact has its own time. on-call.css shows the fields `at-...` only for this choice."""
@@ -32,11 +32,11 @@ class ContactFields:
     """
 
     def __init__(self, person: Document) -> None:
-        self._timeline = Timeline(person)
+        self._timeline = ContactTimeline(person)
         self._entries = self._timeline.entries()
         phone, email = self._timeline.first("sms", "call"), self._timeline.first("email")
         self._phone, self._email = phone.recipient if phone else "", email.recipient if email else ""
-        self._present = entered_addresses("", self._phone, self._email)
+        self._present = parse_entered_addresses("", self._phone, self._email)
         written = [entry for entry, _ in self._entries]
         self._indexes = {method: written.index(entry) for method, entry in self._present.items() if entry in written}
         self._others = [index for index in range(len(written)) if index not in self._indexes.values()]
@@ -48,19 +48,19 @@ class ContactFields:
         times = {**ORDERS[USUAL_ORDER].times, **used}
         url_label = "Add a channel URL (optional)" if self._entries else "Channel URL (optional)"
         return [
-            phone_field("phone", "Phone number", self._phone),
-            email_field("email", "Email address", self._email),
+            build_phone_field("phone", "Phone number", self._phone),
+            build_email_field("email", "Email address", self._email),
             FormField(name="url", label=url_label, example=URL_EXAMPLE, wide=True),
-            select("order", ORDER_LABEL, order, [*ORDER_CHOICES, (CUSTOM, "Choose the times")], wide=True),
+            build_select_field("order", ORDER_LABEL, order, [*ORDER_CHOICES, (CUSTOM, "Choose the times")], wide=True),
             *(_time_field(method, label, times[method], "Never") for method, label in METHOD_LABELS.items()),
             _time_field("url", "New URL", 0),
             *(_time_field(str(place), f"Channel {place}", self._entries[index][1]) for place, index in self._listed()),
-            *(removal_field(place, *self._entries[index]) for place, index in self._listed()),
+            *(build_removal_field(place, *self._entries[index]) for place, index in self._listed()),
         ]
 
-    def apply(self, answers: Answers, name: str) -> Document:
+    def apply(self, answers: SubmittedValues, name: str) -> Document:
         """Return the person's `notify` and `then` after the answers. Raises RoutingError."""
-        addresses, times = entered_addresses(name, answers["phone"], answers["email"]), _times(answers)
+        addresses, times = parse_entered_addresses(name, answers["phone"], answers["email"]), _times(answers)
         wanted = {method: (entry, at) for method, entry in addresses.items() if (at := times[method]) is not None}
         if answers["phone"] and wanted.keys().isdisjoint(("sms", "call")):
             raise RoutingError("enter a time for the text or the call, or remove the phone number")
@@ -92,10 +92,10 @@ class ContactFields:
         return addresses.get(method, "") if method else entry
 
 
-def removal_field(place: int, entry: str, minutes: float = 0) -> FormField:
+def build_removal_field(place: int, entry: str, minutes: float = 0) -> FormField:
     """Return the checkbox that removes a URL or an address."""
     when = f", after {minutes:g} min" if minutes else ""
-    label = f"Remove channel {place} ({_shown(entry, address_in(entry))}{when})"
+    label = f"Remove channel {place} ({_shown(entry, parse_contact_address(entry))}{when})"
     return FormField(name=f"remove-{place}", label=label, kind="checkbox")
 
 
@@ -111,13 +111,13 @@ def _time_field(key: str, label: str, minutes: float | None, example: str = "") 
     )
 
 
-def _times(answers: Answers) -> Times:
+def _times(answers: SubmittedValues) -> Times:
     if answers["order"] != CUSTOM:
         return ORDERS.get(answers["order"], ORDERS[USUAL_ORDER]).times
     return {method: _minutes(written) if (written := answers[f"at-{method}"]) else None for method in METHOD_LABELS}
 
 
 def _minutes(written: str) -> float:
-    if not 0 <= (minutes := number(written)) < float("inf"):
+    if not 0 <= (minutes := parse_number_field(written)) < float("inf"):
         raise RoutingError("a time must be 0 or more minutes after the first page")
     return minutes

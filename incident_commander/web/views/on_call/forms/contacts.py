@@ -8,8 +8,8 @@ from incident_commander.oncall.channels.addresses import (
     BadAddress,
     ContactAddress,
     Method,
-    address_in,
-    normalised_recipient,
+    normalise_recipient,
+    parse_contact_address,
 )
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import RoutingError
@@ -20,7 +20,7 @@ Times = Mapping[Method, float | None]
 """The minutes from the first page until each method is used. None means that it is not used."""
 
 
-class Order(NamedTuple):
+class ContactOrder(NamedTuple):
     """An order of contacts that the forms offer."""
 
     label: str
@@ -28,13 +28,13 @@ class Order(NamedTuple):
 
 
 USUAL_ORDER = "usual"
-ORDERS: Mapping[str, Order] = {
-    USUAL_ORDER: Order(
+ORDERS: Mapping[str, ContactOrder] = {
+    USUAL_ORDER: ContactOrder(
         "Push immediately, text after 2 minutes, call after 5 minutes", {"email": 0, "sms": 2, "call": 5}
     ),
-    "text": Order("Push and text immediately, call after 2 minutes", {"email": 0, "sms": 0, "call": 2}),
-    "all": Order("Push, text and call immediately", {"email": 0, "sms": 0, "call": 0}),
-    "no-call": Order("Push and text immediately, no call", {"email": 0, "sms": 0, "call": None}),
+    "text": ContactOrder("Push and text immediately, call after 2 minutes", {"email": 0, "sms": 0, "call": 2}),
+    "all": ContactOrder("Push, text and call immediately", {"email": 0, "sms": 0, "call": 0}),
+    "no-call": ContactOrder("Push and text immediately, no call", {"email": 0, "sms": 0, "call": None}),
 }
 ORDER_CHOICES = [(key, order.label) for key, order in ORDERS.items()]
 ORDER_LABEL = "Notification order (by default, email is sent immediately)"
@@ -47,7 +47,7 @@ class _Contact:
     entries: list[str] = field(default_factory=list)
 
 
-class Timeline:
+class ContactTimeline:
     """A person's URLs and addresses, each with the minutes from the first page until it is used."""
 
     def __init__(self, person: Document) -> None:
@@ -62,7 +62,7 @@ class Timeline:
 
     def first(self, *methods: Method) -> ContactAddress | None:
         """Return the earliest address with one of these methods."""
-        addresses = (address_in(entry) for entry, _ in self.entries())
+        addresses = (parse_contact_address(entry) for entry, _ in self.entries())
         return next((each for each in addresses if each and each.method in methods), None)
 
     def add(self, entry: str, minutes: float) -> None:
@@ -98,22 +98,22 @@ class Timeline:
         return {"notify": first.entries, "then": then}
 
 
-def phone_field(name: str, label: str, value: str = "") -> FormField:
+def build_phone_field(name: str, label: str, value: str = "") -> FormField:
     """Return the field for a phone number."""
     return FormField(name=name, label=label, kind="tel", value=value, example="+1 415 555 0123")
 
 
-def email_field(name: str, label: str, value: str = "") -> FormField:
+def build_email_field(name: str, label: str, value: str = "") -> FormField:
     """Return the field for an email address."""
     return FormField(name=name, label=label, kind="email", value=value, example="ana@example.com")
 
 
-def entered_addresses(person: str, phone: str, email: str) -> dict[Method, str]:
+def parse_entered_addresses(person: str, phone: str, email: str) -> dict[Method, str]:
     """Return the entry of a `notify` list for each method that has an answer. Raises RoutingError."""
     answers: dict[Method, str] = {"email": email, "sms": phone, "call": phone}
     try:
         return {
-            method: ContactAddress(method, normalised_recipient(method, answer)).written
+            method: ContactAddress(method, normalise_recipient(method, answer)).written
             for method, answer in answers.items()
             if answer
         }
@@ -121,9 +121,9 @@ def entered_addresses(person: str, phone: str, email: str) -> dict[Method, str]:
         raise RoutingError(f"for {person}, {error}") from None
 
 
-def new_contacts(addresses: Mapping[Method, str], url: str, order: str) -> Document:
+def build_new_contacts(addresses: Mapping[Method, str], url: str, order: str) -> Document:
     """Return the `notify` and `then` of a new person, in one of the `ORDERS`."""
-    timeline, times = Timeline({"notify": [url] if url else []}), ORDERS.get(order, ORDERS[USUAL_ORDER]).times
+    timeline, times = ContactTimeline({"notify": [url] if url else []}), ORDERS.get(order, ORDERS[USUAL_ORDER]).times
     for method, entry in addresses.items():
         if (minutes := times[method]) is not None:
             timeline.add(entry, minutes)

@@ -10,7 +10,7 @@ from pydantic import ValidationError
 from incident_commander.core.access.overview import Person
 from incident_commander.core.base import Value
 from incident_commander.oncall.routes.documents import Document
-from incident_commander.oncall.routes.editor import LONGEST_NAME
+from incident_commander.oncall.routes.editor import MAX_NAME_LENGTH
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.oncall.schedules.model import Schedule
 from incident_commander.oncall.schedules.rotation import start_that_keeps_turn
@@ -18,7 +18,7 @@ from incident_commander.oncall.schedules.rotation import start_that_keeps_turn
 URL_EXAMPLE = "ntfys://ntfy.example.com/topic"
 
 
-class Option(Value):
+class FieldOption(Value):
     """One choice in a field."""
 
     value: str
@@ -38,13 +38,13 @@ class FormField(Value):
     ] = "text"
     value: str = ""
     example: str = ""
-    options: list[Option] = []
+    options: list[FieldOption] = []
     required: bool = False
     wide: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class Answers:
+class SubmittedValues:
     """The submitted values of a form, and the names of the fields whose values differ from those that were shown."""
 
     values: Mapping[str, str]
@@ -63,7 +63,7 @@ class Answers:
 
 
 @dataclass(slots=True)
-class Draft:
+class RoutesDraft:
     """A copy of the routes that a form changes.
 
     Attributes:
@@ -88,9 +88,9 @@ class Draft:
 
     def new_name(self, name: str) -> str:
         """Return the name for a new person, team, channel or schedule. Raises RoutingError if it cannot be used."""
-        if not 1 <= len(name) <= LONGEST_NAME or set(name) & set(",+/"):
-            rule = f"1 to {LONGEST_NAME} characters, and no comma, plus sign or slash"
-            raise RoutingError(f"the name {name[:LONGEST_NAME]!r} is not valid; a name must have {rule}")
+        if not 1 <= len(name) <= MAX_NAME_LENGTH or set(name) & set(",+/"):
+            rule = f"1 to {MAX_NAME_LENGTH} characters, and no comma, plus sign or slash"
+            raise RoutingError(f"the name {name[:MAX_NAME_LENGTH]!r} is not valid; a name must have {rule}")
         if name.casefold() in map(str.casefold, self.names()):
             raise RoutingError(f"the name {name} is already in use; choose another one")
         return name
@@ -139,32 +139,36 @@ class Form:
 
     title: str
     fields: list[FormField]
-    apply: Callable[[Answers], None]
+    apply: Callable[[SubmittedValues], None]
     is_removable: bool = False
 
     def submit(self, sent: Mapping[str, str]) -> None:
         """Apply the submitted values to the draft."""
         values = {each.name: sent.get(each.name, "").strip() for each in self.fields}
-        self.apply(Answers(values, frozenset(each.name for each in self.fields if values[each.name] != each.value)))
+        self.apply(
+            SubmittedValues(values, frozenset(each.name for each in self.fields if values[each.name] != each.value))
+        )
 
 
-def select(name: str, label: str, value: str, options: Iterable[tuple[str, str]], *, wide: bool = False) -> FormField:
+def build_select_field(
+    name: str, label: str, value: str, options: Iterable[tuple[str, str]], *, wide: bool = False
+) -> FormField:
     """Return a field with choices, each a pair of a value and its label."""
-    choices = [Option(value=key, label=text) for key, text in options]
+    choices = [FieldOption(value=key, label=text) for key, text in options]
     return FormField(name=name, label=label, kind="select", value=value, options=choices, wide=wide)
 
 
-def heading(text: str) -> FormField:
+def build_heading_field(text: str) -> FormField:
     """Return a heading for the fields that follow it."""
     return FormField(name=text, label=text, kind="heading")
 
 
-def listed(written: str, separator: str = ",") -> list[str]:
+def split_list_field(written: str, separator: str = ",") -> list[str]:
     """Return the items of a list that was typed into one field."""
     return [each.strip() for each in written.split(separator) if each.strip()]
 
 
-def number(written: str) -> float:
+def parse_number_field(written: str) -> float:
     """Return a typed number, as an integer if it is whole."""
     try:
         value = float(written)

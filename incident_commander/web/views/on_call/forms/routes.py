@@ -2,9 +2,9 @@
 
 from pydantic import ValidationError
 
-from incident_commander.core.files.toml import explained
-from incident_commander.oncall.routes.documents import Document, without_urls
-from incident_commander.oncall.routes.editor import imported
+from incident_commander.core.files.toml import explain_validation_error
+from incident_commander.oncall.routes.documents import Document, redact_urls
+from incident_commander.oncall.routes.editor import parse_routes_toml
 from incident_commander.oncall.routes.routing_file import (
     DEFAULT_WAIT_MINUTES,
     MAX_WAIT_MINUTES,
@@ -13,31 +13,41 @@ from incident_commander.oncall.routes.routing_file import (
     RoutingError,
 )
 
-from .fields import Answers, Draft, Form, FormField, heading, listed, number, select, set_steps
+from .fields import (
+    Form,
+    FormField,
+    RoutesDraft,
+    SubmittedValues,
+    build_heading_field,
+    build_select_field,
+    parse_number_field,
+    set_steps,
+    split_list_field,
+)
 from .schedules import HOURS_EXAMPLE
 
 _REPEATS = {"": "Default", "true": "Until somebody acknowledges", "0": "Never", "1": "Once", "2": "Twice"}
 
 
-def route_form(draft: Draft, subject: str) -> Form:
+def build_route_form(draft: RoutesDraft, subject: str) -> Form:
     """Return the form for the route with a number. A new route goes before the last one, which has no conditions."""
     routes = draft.routes["routes"]
     route: Document = routes[int(subject) - 1] if subject else {}
     is_last = subject == str(len(routes))
     names = [("", "Nobody"), *((name, name) for name in draft.names())]
     first = [
-        select(f"notify-{place}", "Also in step 1" if place else "Step 1", name, names)
+        build_select_field(f"notify-{place}", "Also in step 1" if place else "Step 1", name, names)
         for place, name in enumerate((*(route.get("notify") or ("",)), ""))
     ]
     later = [
-        select(f"then-{place}", f"Step {place}", name, names)
+        build_select_field(f"then-{place}", f"Step {place}", name, names)
         for place, name in enumerate((*route.get("then", ()), "", ""), 2)
     ]
     wait, *later_waits = _wait_fields(route, len(later))
     fields = [
         FormField(name="name", label="Name (optional)", value=route.get("name", ""), example="Payments", wide=True),
         *(() if is_last else _conditions(route, subject or str(len(routes)), len(routes) - bool(subject))),
-        heading("Who is paged?"),
+        build_heading_field("Who is paged?"),
         *first,
         wait.updated({"wide": len(first) % 2 == 0}),  # so that each later step shares a row with its wait
         *(field for pair in zip(later, later_waits, strict=True) for field in pair),
@@ -51,11 +61,15 @@ def route_form(draft: Draft, subject: str) -> Form:
         ),
     ]
 
-    def apply(answers: Answers) -> None:
-        answers.copy_to(route, name=str, services=listed, environments=listed, matchers=str)
-        answers.copy_to(route, severities=lambda written: listed(written.lower()), hours=lambda h: listed(h, ";"))
-        answers.copy_to(route, repeat=lambda times: times == "true" or number(times))
-        answers.copy_to(route, page_risks_outside=lambda hours: listed(hours, ";"))
+    def apply(answers: SubmittedValues) -> None:
+        answers.copy_to(route, name=str, services=split_list_field, environments=split_list_field, matchers=str)
+        answers.copy_to(
+            route,
+            severities=lambda written: split_list_field(written.lower()),
+            hours=lambda h: split_list_field(h, ";"),
+        )
+        answers.copy_to(route, repeat=lambda times: times == "true" or parse_number_field(times))
+        answers.copy_to(route, page_risks_outside=lambda hours: split_list_field(hours, ";"))
         route["take_within_minutes"] = _waits(answers, wait, later_waits)
         first_names = [answers[each.name] for each in first if answers[each.name]]
         set_steps(route, first_names, [answers[each.name] for each in later])
@@ -63,27 +77,27 @@ def route_form(draft: Draft, subject: str) -> Form:
         if not is_last:
             if subject:
                 del routes[int(subject) - 1]
-            routes.insert(int(number(answers["position"])) - 1, route)
+            routes.insert(int(parse_number_field(answers["position"])) - 1, route)
 
     title = f"Edit route {subject}" if subject else "Add a route"
     return Form(title, fields, apply, is_removable=bool(subject) and not is_last)
 
 
-def removal_of_route(draft: Draft, subject: str) -> Form:
+def build_route_removal_form(draft: RoutesDraft, subject: str) -> Form:
     return Form(f"Remove route {subject}", [], lambda _: draft.routes["routes"].pop(int(subject) - 1))
 
 
-def import_form(draft: Draft, _: str) -> Form:
+def import_form(draft: RoutesDraft, _: str) -> Form:
     """Return the form that replaces all people, schedules and routes with those of a routes file."""
 
-    def apply(answers: Answers) -> None:
-        draft.routes = imported(answers["toml"])
+    def apply(answers: SubmittedValues) -> None:
+        draft.routes = parse_routes_toml(answers["toml"])
 
     label = "Paste a routes file. It replaces all people, schedules and routes."
     return Form("Import a routes file", [FormField(name="toml", label=label, kind="lines", required=True)], apply)
 
 
-def keeping_form(_draft: Draft, _subject: str) -> Form:
+def build_keep_routes_form(_draft: RoutesDraft, _subject: str) -> Form:
     """Return the change that saves the routes as they are, which ends the warning that they may be out of date."""
     return Form("Keep these routes", [], lambda _: None)
 
@@ -96,7 +110,7 @@ def _repeat_field(route: Document) -> FormField:
         chosen = "true"
     else:
         chosen = str(int(route["repeat"]))
-    return select("repeat", "Repeat the steps", chosen, ({chosen: f"{chosen} times"} | _REPEATS).items())
+    return build_select_field("repeat", "Repeat the steps", chosen, ({chosen: f"{chosen} times"} | _REPEATS).items())
 
 
 def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
@@ -119,14 +133,14 @@ def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
     ]
 
 
-def _waits(answers: Answers, usual: FormField, later: list[FormField]) -> list[float]:
+def _waits(answers: SubmittedValues, usual: FormField, later: list[FormField]) -> list[float]:
     """Return the wait after each step. A step without its own wait has the usual one."""
     minutes = answers[usual.name] or str(DEFAULT_WAIT_MINUTES)
     return [_wait(each, answers[each.name] or minutes) for each in (usual, *later)]
 
 
 def _wait(field: FormField, written: str) -> float:
-    if not MIN_WAIT_MINUTES <= (minutes := number(written)) <= MAX_WAIT_MINUTES:
+    if not MIN_WAIT_MINUTES <= (minutes := parse_number_field(written)) <= MAX_WAIT_MINUTES:
         raise RoutingError(f"{field.label}: enter a number from {MIN_WAIT_MINUTES} to {MAX_WAIT_MINUTES}")
     return minutes
 
@@ -136,9 +150,9 @@ def _check(route: Document, fields: list[FormField]) -> None:
     try:
         Route.model_validate(route)
     except ValidationError as error:
-        location, problem = explained(error, Route, route)
+        location, problem = explain_validation_error(error, Route, route)
         if field := next((each for each in fields if each.name in location[:1]), None):
-            raise RoutingError(without_urls(f"{field.label.partition(' (')[0]}: {problem}")) from None
+            raise RoutingError(redact_urls(f"{field.label.partition(' (')[0]}: {problem}")) from None
 
 
 def _conditions(route: Document, position: str, positions: int) -> list[FormField]:
@@ -148,11 +162,11 @@ def _conditions(route: Document, position: str, positions: int) -> list[FormFiel
 
     places = ((str(place), f"Route {place}") for place in range(1, positions + 1))
     return [
-        heading("Which alerts? Leave a field empty to match all alerts."),
+        build_heading_field("Which alerts? Leave a field empty to match all alerts."),
         condition("matchers", "Label matchers", 'team="data", tier!="3"'),
         condition("services", "Services", "checkout, pay-*"),
         condition("environments", "Environments", "production"),
         condition("severities", "Severities", "critical, high"),
         condition("hours", "Hours", HOURS_EXAMPLE, "; "),
-        select("position", "Position (the first matching route is used)", position, places, wide=True),
+        build_select_field("position", "Position (the first matching route is used)", position, places, wide=True),
     ]

@@ -5,9 +5,18 @@ from zoneinfo import ZoneInfo
 
 from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import RoutingError
-from incident_commander.oncall.schedules.wording import NOBODY, turns_text
+from incident_commander.oncall.schedules.wording import NOBODY, format_turns
 
-from .fields import Answers, Draft, Form, FormField, heading, listed, number, select
+from .fields import (
+    Form,
+    FormField,
+    RoutesDraft,
+    SubmittedValues,
+    build_heading_field,
+    build_select_field,
+    parse_number_field,
+    split_list_field,
+)
 
 HOURS_EXAMPLE = "Mon-Fri 09:00-17:00 Europe/Berlin"
 _PEOPLE_IN_EXAMPLE = 10
@@ -17,23 +26,27 @@ _LIMITS = {"active_from": "Applies from", "active_until": "Applies until"}
 _GAPS = (("", "Warn when nobody is on call"), ("planned", "Do not warn about gaps"))
 
 
-def schedule_form(draft: Draft, name: str) -> Form:
+def build_schedule_form(draft: RoutesDraft, name: str) -> Form:
     """Return the form for a new schedule, or for the settings of an existing one."""
     schedule: Document = draft.section("schedules")[name] if name else {}
     zone = schedule.get("time_zone", "")
     fields = [
         *(() if name else (FormField(name="name", label="Name", required=True, wide=True),)),
         FormField(name="time_zone", label="Time zone", kind="text" if name else "zone", value=zone),
-        select("gaps", "Gaps", "" if schedule.get("warn_of_gaps", True) else "planned", _GAPS),
+        build_select_field("gaps", "Gaps", "" if schedule.get("warn_of_gaps", True) else "planned", _GAPS),
     ]
     if not name:
-        fields += (heading("Rotate people"), *_layer_fields(draft, {}), heading("Or use a calendar or PagerDuty"))
+        fields += (
+            build_heading_field("Rotate people"),
+            *_layer_fields(draft, {}),
+            build_heading_field("Or use a calendar or PagerDuty"),
+        )
     if not name or "ical" in schedule:
         fields.append(FormField(name="ical", label="New calendar URL" if name else "Calendar URL", example="https://"))
     if not name or "pagerduty" in schedule:
         fields.append(FormField(name="pagerduty", label="PagerDuty schedule ID", value=schedule.get("pagerduty", "")))
 
-    def apply(answers: Answers) -> None:
+    def apply(answers: SubmittedValues) -> None:
         answers.copy_to(schedule, time_zone=str, ical=str, pagerduty=str)
         schedule["warn_of_gaps"] = not answers["gaps"]
         if not name and sum(bool(answers[key]) for key in ("people", "ical", "pagerduty")) != 1:
@@ -45,7 +58,7 @@ def schedule_form(draft: Draft, name: str) -> Form:
     return Form(f"Edit {name}" if name else "Add a schedule", fields, apply, is_removable=bool(name))
 
 
-def layer_form(draft: Draft, subject: str) -> Form:
+def build_layer_form(draft: RoutesDraft, subject: str) -> Form:
     """Return the form for a layer. `subject` is the layer's number, or 0 for a new one, a space and the schedule."""
     place, name, layers = _place(draft, subject)
     layer: Document = layers[place - 1] if place else {}
@@ -53,9 +66,9 @@ def layer_form(draft: Draft, subject: str) -> Form:
     fields = [*_layer_fields(draft, layer), *_limit_fields(layer, zone)]
     if place != 1:
         overlap = "joins" if layer.get("joins_previous") else ""
-        fields.append(select("joins_previous", "Where layers overlap", overlap, _OVERLAPS, wide=True))
+        fields.append(build_select_field("joins_previous", "Where layers overlap", overlap, _OVERLAPS, wide=True))
 
-    def apply(answers: Answers) -> None:
+    def apply(answers: SubmittedValues) -> None:
         if place and "people" in answers.changed and answers.changed.isdisjoint(("start", "rotation", "every")):
             draft.set_turns(draft.section("schedules")[name], place - 1, _turns(answers["people"]))
         _layer(layer, answers)
@@ -66,10 +79,10 @@ def layer_form(draft: Draft, subject: str) -> Form:
     return Form(title, fields, apply, is_removable=bool(place) and len(layers) > 1)
 
 
-def removal_of_schedule(draft: Draft, name: str) -> Form:
+def build_schedule_removal_form(draft: RoutesDraft, name: str) -> Form:
     """Return the change that removes a schedule and its backup, also from routes."""
 
-    def apply(_: Answers) -> None:
+    def apply(_: SubmittedValues) -> None:
         backups = [key for key, each in draft.section("schedules").items() if each.get("backup_of") == name]
         for each in (name, *backups):
             draft.remove("schedules", each)
@@ -77,10 +90,10 @@ def removal_of_schedule(draft: Draft, name: str) -> Form:
     return Form(f"Remove {name}", [], apply)
 
 
-def removal_of_layer(draft: Draft, subject: str) -> Form:
+def build_layer_removal_form(draft: RoutesDraft, subject: str) -> Form:
     place, name, layers = _place(draft, subject)
 
-    def apply(_: Answers) -> None:
+    def apply(_: SubmittedValues) -> None:
         removed = layers.pop(place - 1)
         if place <= len(layers) and not removed.get("joins_previous"):
             layers[place - 1].pop("joins_previous", None)  # it would otherwise join a layer that it used to replace
@@ -88,19 +101,19 @@ def removal_of_layer(draft: Draft, subject: str) -> Form:
     return Form(f"Remove layer {place} of {name}", [], apply)
 
 
-def _place(draft: Draft, subject: str) -> tuple[int, str, list[Document]]:
+def _place(draft: RoutesDraft, subject: str) -> tuple[int, str, list[Document]]:
     place, _, name = subject.partition(" ")
     return int(place), name, draft.section("schedules")[name]["layers"]
 
 
-def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
-    turns = turns_text([turn] if isinstance(turn, str) else turn for turn in layer.get("people", ()))
+def _layer_fields(draft: RoutesDraft, layer: Document) -> list[FormField]:
+    turns = format_turns([turn] if isinstance(turn, str) else turn for turn in layer.get("people", ()))
     start = layer.get("start", f"{draft.now - timedelta(days=1):%F}")  # yesterday, so that somebody is on call now
     example, hours = ", ".join(list(draft.section("people"))[:_PEOPLE_IN_EXAMPLE]), "; ".join(layer.get("hours", ()))
     label = "People in order, separated by commas (ana + ben means both are on call)"
     return [
         FormField(name="people", label=label, value=turns, example=example, wide=True),
-        select("rotation", "Rotation", layer.get("rotation", "weekly"), _ROTATIONS),
+        build_select_field("rotation", "Rotation", layer.get("rotation", "weekly"), _ROTATIONS),
         FormField(name="every", label="Weeks, days or hours per turn", kind="number", value=str(layer.get("every", 1))),
         FormField(name="start", label="First day", kind="date", value=start),
         FormField(name="handover", label="Handover time", kind="time", value=layer.get("handover", "09:00")),
@@ -126,11 +139,11 @@ def _moment(typed: str, zone: ZoneInfo) -> str:
 
 
 def _turns(written: str) -> list[list[str]]:
-    return [[] if turn == NOBODY else listed(turn, "+") for turn in listed(written)]
+    return [[] if turn == NOBODY else split_list_field(turn, "+") for turn in split_list_field(written)]
 
 
-def _layer(layer: Document, answers: Answers) -> Document:
-    answers.copy_to(layer, rotation=str, every=number, start=str, handover=str, end=str)
+def _layer(layer: Document, answers: SubmittedValues) -> Document:
+    answers.copy_to(layer, rotation=str, every=parse_number_field, start=str, handover=str, end=str)
     answers.copy_to(layer, people=_turns)
-    answers.copy_to(layer, hours=lambda hours: listed(hours, ";"))
+    answers.copy_to(layer, hours=lambda hours: split_list_field(hours, ";"))
     return layer

@@ -9,8 +9,16 @@ from incident_commander.oncall.routes.documents import Document
 from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.oncall.schedules.model import Zone
 
-from .contacts import ORDER_CHOICES, ORDER_LABEL, USUAL_ORDER, email_field, entered_addresses, new_contacts, phone_field
-from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, heading, select
+from .contacts import (
+    ORDER_CHOICES,
+    ORDER_LABEL,
+    USUAL_ORDER,
+    build_email_field,
+    build_new_contacts,
+    build_phone_field,
+    parse_entered_addresses,
+)
+from .fields import URL_EXAMPLE, Form, FormField, RoutesDraft, SubmittedValues, build_heading_field, build_select_field
 
 _ROWS = (1, 2, 3)
 _HANDOVER_HOUR = 9
@@ -18,28 +26,28 @@ _ROTATIONS = (("weekly", "Mondays, 09:00"), ("daily", "Daily, 09:00"))
 _WARNINGS = (("wait", "Wait for working hours (Mon-Fri, 09:00-17:00)"), ("page", "Page at any time"))
 _OUTSIDE_WORKING_HOURS = ("Mon-Thu 17:00-09:00", "Fri 17:00-Mon 09:00")
 START_FIELDS = [
-    heading("Who is on call?"),
+    build_heading_field("Who is on call?"),
     *(
         field
         for row in _ROWS
         for field in (
             FormField(name=f"name-{row}", label=f"Person {row}", example="Name", required=row == 1),
-            phone_field(f"phone-{row}", f"Phone number {row}"),
-            email_field(f"email-{row}", f"Email address {row}"),
+            build_phone_field(f"phone-{row}", f"Phone number {row}"),
+            build_email_field(f"email-{row}", f"Email address {row}"),
             FormField(name=f"url-{row}", label=f"Channel URL {row} (optional)", example=URL_EXAMPLE),
         )
     ),
-    heading("When are they paged?"),
-    select("order", ORDER_LABEL, USUAL_ORDER, ORDER_CHOICES, wide=True),
-    select("rotation", "Handover", "weekly", _ROTATIONS),
+    build_heading_field("When are they paged?"),
+    build_select_field("order", ORDER_LABEL, USUAL_ORDER, ORDER_CHOICES, wide=True),
+    build_select_field("rotation", "Handover", "weekly", _ROTATIONS),
     FormField(name="zone", label="Time zone", kind="zone", required=True),
-    select("warnings", "Warnings (medium severity)", "wait", _WARNINGS, wide=True),
-    heading("Who is the backup?"),
+    build_select_field("warnings", "Warnings (medium severity)", "wait", _WARNINGS, wide=True),
+    build_heading_field("Who is the backup?"),
     FormField(name="name-backup", label="Backup (default: next person in the rotation)", example="Name"),
-    phone_field("phone-backup", "Backup's phone number"),
-    email_field("email-backup", "Backup's email address"),
+    build_phone_field("phone-backup", "Backup's phone number"),
+    build_email_field("email-backup", "Backup's email address"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
-    heading("Who may sign in and approve fixes?"),
+    build_heading_field("Who may sign in and approve fixes?"),
     FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
     *(
         FormField(name=f"approves-{row}", label=f"If invited, person {row} may approve", kind="checkbox", value="on")
@@ -49,10 +57,10 @@ START_FIELDS = [
 ]
 
 
-def start_form(draft: Draft, _: str) -> Form:
+def start_form(draft: RoutesDraft, _: str) -> Form:
     """Return the form that creates the people, a rotation and a route that escalates to a backup."""
 
-    def apply(answers: Answers) -> None:
+    def apply(answers: SubmittedValues) -> None:
         if draft.routes.get("routes"):
             raise RoutingError("on-call is already set up; reload the page")
         people = [_add_person(draft, answers, row) for row in _ROWS if _is_filled(answers, row)]
@@ -67,23 +75,23 @@ def start_form(draft: Draft, _: str) -> Form:
     return Form("Set up who is on call", START_FIELDS, apply)
 
 
-def _is_filled(answers: Answers, row: int | str) -> bool:
+def _is_filled(answers: SubmittedValues, row: int | str) -> bool:
     return any(answers[f"{key}-{row}"] for key in ("name", "phone", "email", "url"))
 
 
-def _add_person(draft: Draft, answers: Answers, row: int | str) -> str:
+def _add_person(draft: RoutesDraft, answers: SubmittedValues, row: int | str) -> str:
     name, url = draft.new_name(answers[f"name-{row}"]), answers[f"url-{row}"]
-    addresses = entered_addresses(name, answers[f"phone-{row}"], answers[f"email-{row}"])
+    addresses = parse_entered_addresses(name, answers[f"phone-{row}"], answers[f"email-{row}"])
     if not addresses and not url:
         raise RoutingError(
             f"enter a phone number, an email address or a channel URL for {name}, so that they can be paged"
         )
     account = draft.account_for(name, may_approve=bool(answers[f"approves-{row}"])) if answers["invite"] else ""
-    draft.section("people")[name] = new_contacts(addresses, url, answers["order"]) | {"account": account}
+    draft.section("people")[name] = build_new_contacts(addresses, url, answers["order"]) | {"account": account}
     return name
 
 
-def _add_backup(draft: Draft, answers: Answers, people: list[str]) -> list[str]:
+def _add_backup(draft: RoutesDraft, answers: SubmittedValues, people: list[str]) -> list[str]:
     """Return the later steps. A backup who is in the rotation is followed by the next person, for their own turns."""
     named = [name for name in people if name.casefold() == answers["name-backup"].casefold()]
     if not named and _is_filled(answers, "backup"):

@@ -18,17 +18,17 @@ from incident_commander.core.telemetry import Snapshot
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 from incident_commander.demo.simulator.topology import load_company
 from incident_commander.incidents.backtest.folder import Backtests, UnknownBacktest
-from incident_commander.incidents.backtest.rerun import seen_in
+from incident_commander.incidents.backtest.rerun import read_round_state
 from incident_commander.incidents.collecting.observe import has_telemetry, lacked_telemetry
-from incident_commander.incidents.collecting.snapshots import load_snapshot, worth_plotting
-from incident_commander.incidents.last_check import last_check
+from incident_commander.incidents.collecting.snapshots import load_snapshot, select_anomalies_to_plot
+from incident_commander.incidents.last_check import read_last_check
 from incident_commander.incidents.summaries.storage import load_summary
-from incident_commander.oncall.silences import moment
-from incident_commander.web.views.incident.alerts import latest_by_fingerprint
-from incident_commander.web.views.limited import Within, events_within
+from incident_commander.oncall.silences import read_silences_at
+from incident_commander.web.views.incident.alerts import index_latest_alerts
+from incident_commander.web.views.limited import Within, redact_events
 
 from ..address import BACKTEST
-from .summaries import completed, summary_within
+from .summaries import complete_telemetry_summary, redact_telemetry_summary
 from .telemetry_access import FULL_ACCESS, TelemetryAccess
 
 
@@ -78,10 +78,10 @@ class IncidentData:
 
     def with_summary(self, stored: TelemetrySummary | None, within: Within) -> Self:
         """Return this incident with the summary that a reader of the given services may see."""
-        whole = completed(stored, self.record, self.snapshot)
+        whole = complete_telemetry_summary(stored, self.record, self.snapshot)
         incident = self.record.incident
         return replace(
-            self, summary=summary_within(whole, incident, within), access=TelemetryAccess.of(incident, within)
+            self, summary=redact_telemetry_summary(whole, incident, within), access=TelemetryAccess.of(incident, within)
         )
 
     @classmethod
@@ -98,11 +98,11 @@ class IncidentData:
         """Load a stored incident for a viewer with access to the given services. Raises UnknownIncident."""
         key = IncidentId(name)
         async with database.read() as unit:
-            events = events_within(await unit.ledger.of_incident(key), within, is_signed_in=is_signed_in)
+            events = redact_events(await unit.ledger.of_incident(key), within, is_signed_in=is_signed_in)
             record = IncidentRecord(await unit.incidents.get(key), events)
-            group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC), key))
+            group = await unit.incident_list.group_of(key, await read_silences_at(unit, datetime.now(UTC), key))
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
-            checked, counts = await last_check(unit, key), await unit.alerts.counts_by_rule(key)
+            checked, counts = await read_last_check(unit, key), await unit.alerts.counts_by_rule(key)
             summary = await load_summary(unit, key) if needs_summary else None
         live = await environments.environment(None) if record.incident.traits.own_monitoring else None
         data = cls(name, record, alerts, snapshot, group, checked.at if checked else None, counts, live)
@@ -115,7 +115,7 @@ class IncidentData:
         if record is None:
             raise UnreadableRecording("there was no alert in this run, so it has no incident")
         traces = {(trace.service, trace.metric): trace for trace in recording.traces}
-        plotted = worth_plotting(
+        plotted = select_anomalies_to_plot(
             (each for each in record.anomalies if (each.service, each.metric) in traces), record.diagnosis
         )
         snapshot = Snapshot(
@@ -139,7 +139,7 @@ class IncidentData:
         if episode is None:
             raise UnknownBacktest(f"the backtest {id[:40]!r} has no incident {wanted!r}")
         async with folder.database() as database, database.read() as unit:
-            seen = await seen_in(unit, episode.incident, episode.round)
+            seen = await read_round_state(unit, episode.incident, episode.round)
             events = await unit.ledger.of_incident(episode.incident)
         ending = {"status": "closed", "began_at": episode.paged_at, "ended_at": episode.ended_at or episode.at}
         incident = seen.incident.updated({**ending, "title": episode.title, "stage": None})
@@ -148,6 +148,6 @@ class IncidentData:
         if source is not None and source.kind == "live":
             snapshot = snapshot.updated({"provenance": source.updated({"kind": "recorded"})})
         counts = Counter[tuple[str, str, str]](
-            (each.name, each.service or "", each.status) for each in latest_by_fingerprint(seen.alerts).values()
+            (each.name, each.service or "", each.status) for each in index_latest_alerts(seen.alerts).values()
         )
         return cls(name, record, seen.alerts, snapshot, "over", counts=dict(counts))

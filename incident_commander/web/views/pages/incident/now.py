@@ -5,38 +5,47 @@ from typing import Annotated
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.risk import Risk
-from incident_commander.core.fixes.approval_options import shown_options
+from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.llm.investigation import Conclusion, ModelInvestigation, Outcome
-from incident_commander.core.llm.proposals import proposal_of, why_not_requested
-from incident_commander.core.record import IncidentRecord, impact_now
+from incident_commander.core.llm.proposals import explain_refused_proposal, find_proposal
+from incident_commander.core.record import IncidentRecord, find_latest_impact
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.diagnosis_texts import has_finding, quotations_beyond_alert
-from incident_commander.core.texts.messages import some_of
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
-from incident_commander.core.texts.reader_zone import local, zone_name
-from incident_commander.core.texts.stored_reasons import current_wording
-from incident_commander.core.texts.titles import capitalised_title
-from incident_commander.core.texts.wording import one_line
-from incident_commander.core.times import incident_times
-from incident_commander.incidents.event_text import closing_of, event_text
-from incident_commander.oncall.incident_text import (
-    assignment_line,
-    cause_summary,
-    checks_line,
-    defect_to_fix,
-    done_line,
-    manual_fix,
-    next_step,
-    phase_of,
+from incident_commander.core.texts.diagnosis_texts import has_finding, list_quotations_beyond_alert
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.model_texts import (
+    format_opinion_and_agreement,
+    format_opinion_title,
+    list_opinion_notes,
 )
-from incident_commander.web.views.incident.alerts import LinkRow, day_and_time, firing_count, link_rows
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.core.texts.stored_reasons import update_stored_wording
+from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.core.texts.wording import format_as_one_line
+from incident_commander.core.times import compute_incident_times
+from incident_commander.incidents.event_text import describe_ledger_event, parse_closing_event
+from incident_commander.oncall.incident_text import (
+    describe_action_taken,
+    describe_assignment,
+    describe_checks_opinion,
+    describe_manual_fix,
+    describe_next_step,
+    determine_incident_phase,
+    find_defect_to_fix,
+    summarise_cause,
+)
+from incident_commander.web.views.incident.alerts import (
+    LinkRow,
+    build_alert_link_rows,
+    count_firing_alerts,
+    format_day_and_time,
+)
 from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
 
-from ..address import incident_href
+from ..address import build_incident_href
 from .data import IncidentData
-from .inaction import METRICS, Obstacle, obstacle
-from .responders import declarations
+from .inaction import METRICS, InactionReason, explain_inaction
+from .responders import describe_declarations
 
 _WITHOUT_FIX: dict[Outcome, str] = {
     "cause": "The model proposes no fix, because no available action fits its cause.",
@@ -86,7 +95,7 @@ class AnswersView(Value):
     began: str = ""
     affected: str = ""
     doing: str = ""
-    obstacle: Obstacle = Obstacle()
+    obstacle: InactionReason = InactionReason()
     needed: str = ""
     fix: str = ""
     command: Verbatim = ""
@@ -96,30 +105,30 @@ class AnswersView(Value):
     links: tuple[LinkRow, ...] = ()
 
 
-def answers_view(data: IncidentData) -> AnswersView:
+def build_answers_view(data: IncidentData) -> AnswersView:
     """Return the answers to the main questions about an incident, using the same wording as the notifications."""
     if data.record.incident.risk is not None:
         return _of_risk(data.record, data.record.incident.risk)
-    record, blocked = data.record, obstacle(data)
+    record, blocked = data.record, explain_inaction(data)
     over = record.incident.ended_at is not None
-    successor, defect = _successor(record), defect_to_fix(record)
+    successor, defect = _successor(record), find_defect_to_fix(record)
     view = AnswersView(
-        declarations=declarations(data.alerts),
+        declarations=describe_declarations(data.alerts),
         firing=_firing(data),
         what=_cause(data),
-        quotations=quotations_beyond_alert(record.diagnosis),
-        missing=missing_data(record.diagnosis),
+        quotations=list_quotations_beyond_alert(record.diagnosis),
+        missing=describe_missing_data(record.diagnosis),
         began=_began(record),
-        affected=_affected(data),
-        doing="No action was taken." if blocked and not done_line(record) else _doing(record),
-        obstacle=blocked or Obstacle(),
-        needed="" if successor else _needed(data),
-        fix=manual_fix(record),
+        affected=_describe_impact(data),
+        doing="No action was taken." if blocked and not describe_action_taken(record) else _doing(record),
+        obstacle=blocked or InactionReason(),
+        needed="" if successor else _describe_next_step(data),
+        fix=describe_manual_fix(record),
         command=defect.command if defect else "",
-        checked=day_and_time(data.checked_at) if data.checked_at and not over and not data.is_blind else "",
+        checked=format_day_and_time(data.checked_at) if data.checked_at and not over and not data.is_blind else "",
         warning=_warning(data),
         successor=successor,
-        links=link_rows(data.alerts),
+        links=build_alert_link_rows(data.alerts),
     )
     return _with_model_steps(_with_model_opinion(view, record), record)
 
@@ -129,7 +138,7 @@ def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
     needed = {"awaiting_approval": "Approve or deny the fix.", "escalated": risk.advice}
     return AnswersView(
         what=f"{risk.what} {risk.evidence}".rstrip(),
-        began=f"The risk was assessed on {day_and_time(risk.at)}. This page follows its fix, and is not an incident.",
+        began=f"The risk was assessed on {format_day_and_time(risk.at)}. This page follows its fix, and is not an incident.",
         affected=f"{risk.service}. No alert has reported this risk.",
         doing=_doing(record),
         needed=needed.get(status, "No action is needed."),
@@ -139,10 +148,10 @@ def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
 def _firing(data: IncidentData) -> str:
     """Return the number of firing alerts and the text of the most severe alert."""
     firing = [alert for alert in data.alerts if alert.status == "firing" and not alert.is_declared]
-    if not (count := firing_count(data.counts) - data.open_declarations) or not firing:
+    if not (count := count_firing_alerts(data.counts) - data.open_declarations) or not firing:
         return ""
     worst = min(firing, key=lambda alert: SEVERITIES.index(alert.severity))
-    said = text.full_stop(one_line(worst.annotations.get("summary", "").strip() or worst.name, 160))
+    said = text.add_full_stop(format_as_one_line(worst.annotations.get("summary", "").strip() or worst.name, 160))
     return (
         f"1 alert is firing: {said}" if count == 1 else f"{count:,} alerts are firing. The most severe one says: {said}"
     )
@@ -151,42 +160,42 @@ def _firing(data: IncidentData) -> str:
 def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
     if found and (cause := found.cause):
-        return f"{capitalised_title(found)} ({text.share(cause.probability)} confidence)"
+        return f"{format_capitalised_title(found)} ({text.format_probability(cause.probability)} confidence)"
     if data.is_blind and not (found and (found.place or has_finding(found))):
         return "Unknown"
     nothing_found = "No cause was found." if data.record.incident.ended_at else "Not known yet."
-    return cause_summary(data.record, under_heading=True) or nothing_found
+    return summarise_cause(data.record, under_heading=True) or nothing_found
 
 
 def _with_model_opinion(view: AnswersView, record: IncidentRecord) -> AnswersView:
     if (opinion := record.model_opinion) is None:
         return view
     if not opinion.leads:
-        return view.updated({"other_opinion": opinion_with_agreement(opinion)})
+        return view.updated({"other_opinion": format_opinion_and_agreement(opinion)})
     said, caution = opinion.conclusion, "" if record.label else ", not verified"
     return view.updated(
         {
-            "headline": opinion_title(opinion),
+            "headline": format_opinion_title(opinion),
             "model_label": f"The model's conclusion ({said.confidence} confidence{caution})" if said.title else "",
-            "model_notes": tuple(filter(None, (said.summary, *opinion_notes(opinion)))),
-            "other_opinion": checks_line(record, opinion),
+            "model_notes": tuple(filter(None, (said.summary, *list_opinion_notes(opinion)))),
+            "other_opinion": describe_checks_opinion(record, opinion),
             "quotations": view.quotations if opinion.found else (),
             "obstacle": _beside_model(view.obstacle) if opinion.faults else view.obstacle,
         }
     )
 
 
-def _beside_model(found: Obstacle) -> Obstacle:
+def _beside_model(found: InactionReason) -> InactionReason:
     """Reword an obstacle that says that no cause is known, because the page shows the model's cause above it."""
     is_only_about_cause = found.without_cause and found.href != METRICS
-    return Obstacle(reason=_NO_ACTION_ON_MODEL, remedy=found.remedy) if is_only_about_cause else found
+    return InactionReason(reason=_NO_ACTION_ON_MODEL, remedy=found.remedy) if is_only_about_cause else found
 
 
 def _with_model_steps(view: AnswersView, record: IncidentRecord) -> AnswersView:
     """Add the model's steps for a person and the reason why it proposes no fix, while a fix is still needed."""
     standing = record.standing_investigation
     is_replaced = record.label is not None and (record.model_opinion is None or record.model_opinion.is_replaced)
-    needs_fix = record.incident.ended_at is None and not is_replaced and phase_of(record) != "acting"
+    needs_fix = record.incident.ended_at is None and not is_replaced and determine_incident_phase(record) != "acting"
     if not needs_fix or standing is None or standing.conclusion is None:
         return view
     steps = standing.conclusion.check_next
@@ -197,10 +206,10 @@ def _with_model_steps(view: AnswersView, record: IncidentRecord) -> AnswersView:
 def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion: Conclusion) -> str:
     """Say why the model proposes no fix. The result is empty if it proposes one, or has nothing to offer instead."""
     if standing.fix is not None:
-        proposal = proposal_of(standing)
-        refusal = why_not_requested(record, proposal) if proposal else standing.fix.withheld
-        chosen = f"The model chose this fix: {text.full_stop(text.plan_text(standing.fix.plan))}"
-        return refusal and f"{chosen} That fix is not proposed. {text.as_sentence(refusal)}"
+        proposal = find_proposal(standing)
+        refusal = explain_refused_proposal(record, proposal) if proposal else standing.fix.withheld
+        chosen = f"The model chose this fix: {text.add_full_stop(text.plan_text(standing.fix.plan))}"
+        return refusal and f"{chosen} That fix is not proposed. {text.format_clause_as_sentence(refusal)}"
     is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
     is_unsure = conclusion.outcome == "cause" and conclusion.confidence == "low"
     reason = _TOO_UNSURE if is_unsure else _WITHOUT_FIX[conclusion.outcome]
@@ -208,24 +217,35 @@ def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion
 
 
 def _began(record: IncidentRecord) -> str:
-    moments = {each.label: each for each in incident_times(record).moments()}
+    moments = {each.label: each for each in compute_incident_times(record).moments()}
     started, first_sign = moments["Started"], moments.get("First sign")
     basis = "" if started.at == record.incident.began_at else f", when {started.meaning}"
     if record.incident.clock == "simulated":
-        return f"{local(started.at):%H:%M} simulated time{basis}"
-    again = f". It came back on {day_and_time(record.began_at)}" if record.began_at > record.incident.began_at else ""
+        return f"{convert_to_reader_zone(started.at):%H:%M} simulated time{basis}"
+    again = (
+        f". It came back on {format_day_and_time(record.began_at)}"
+        if record.began_at > record.incident.began_at
+        else ""
+    )
     if first_sign is None:
-        return f"{day_and_time(started.at)}{basis}{again}{again and '.'}"
-    is_same_day = local(first_sign.at).date() == local(started.at).date()
-    when = f"at {local(started.at):%H:%M} {zone_name(started.at)}" if is_same_day else f"on {day_and_time(started.at)}"
-    return f"{day_and_time(first_sign.at)}, when {first_sign.meaning}. {text.sentence(started.meaning)} {when}{again}."
+        return f"{format_day_and_time(started.at)}{basis}{again}{again and '.'}"
+    is_same_day = convert_to_reader_zone(first_sign.at).date() == convert_to_reader_zone(started.at).date()
+    when = (
+        f"at {convert_to_reader_zone(started.at):%H:%M} {format_zone_name(started.at)}"
+        if is_same_day
+        else f"on {format_day_and_time(started.at)}"
+    )
+    return f"{format_day_and_time(first_sign.at)}, when {first_sign.meaning}. {text.format_as_label(started.meaning)} {when}{again}."
 
 
-def _affected(data: IncidentData) -> str:
+def _describe_impact(data: IncidentData) -> str:
     record, found = data.record, data.record.diagnosis
     # A defect may be attributed to a node, which is no service.
     names = dict.fromkeys((*found.affected, *record.incident.services)) if found and found.defect else data.services
-    felt, named = impact_now(record.events), some_of([one_line(service, 60) for service in names], 4)
+    felt, named = (
+        find_latest_impact(record.events),
+        format_shortened_list([format_as_one_line(service, 60) for service in names], 4),
+    )
     services = f"{named}." if named else "The alerts do not identify a service."
     if felt is None or not felt.provenance.available:
         return f"{services} Customer impact is not known."
@@ -234,7 +254,7 @@ def _affected(data: IncidentData) -> str:
 
 
 def _doing(record: IncidentRecord) -> str:
-    incident, done = record.incident, text.full_stop(done_line(record))
+    incident, done = record.incident, text.add_full_stop(describe_action_taken(record))
     if incident.stage == "verify":
         fix = "the ordered action" if record.order else "their fix"
         return f"The agents are checking whether {fix} worked: {text.plan_text(record.chosen)}."
@@ -250,7 +270,7 @@ def _doing(record: IncidentRecord) -> str:
 
 
 def _waiting_for(record: IncidentRecord) -> str:
-    options = shown_options(record)
+    options = list_shown_options(record)
     if len(options) > 1:
         return "The agents and the model have proposed different fixes. An approver can choose one."
     if options and options[0].proposal:
@@ -261,18 +281,18 @@ def _waiting_for(record: IncidentRecord) -> str:
 def _ending(record: IncidentRecord) -> str:
     """Describe why the incident has its current status. If a person ended it, use the wording of the timeline."""
     changed = record.latest("incident.status_changed")
-    if changed is not None and (closing := closing_of(changed)):
-        return f"{event_text(changed).title}. {text.as_sentence(one_line(closing.comment, 400))}".rstrip()
+    if changed is not None and (closing := parse_closing_event(changed)):
+        return f"{describe_ledger_event(changed).title}. {text.format_clause_as_sentence(format_as_one_line(closing.comment, 400))}".rstrip()
     if _successor(record):
         return "Its alerts were moved to another incident."
-    return text.as_sentence(one_line(current_wording(record.status_reason), 400))
+    return text.format_clause_as_sentence(format_as_one_line(update_stored_wording(record.status_reason), 400))
 
 
-def _needed(data: IncidentData) -> str:
+def _describe_next_step(data: IncidentData) -> str:
     incident = data.record.incident
     if incident.ended_at is None:
-        return f"{assignment_line(data.record)} {text.full_stop(next_step(data.record))}".lstrip()
-    if incident.silenced_until and firing_count(data.counts):
+        return f"{describe_assignment(data.record)} {text.add_full_stop(describe_next_step(data.record))}".lstrip()
+    if incident.silenced_until and count_firing_alerts(data.counts):
         return "Check that the alerts stop firing. If the problem continues, reopen the incident."
     if incident.status == "escalated":
         return "In a real incident, a person would take over."
@@ -280,19 +300,19 @@ def _needed(data: IncidentData) -> str:
 
 
 def _warning(data: IncidentData) -> str:
-    incident, count = data.record.incident, firing_count(data.counts)
+    incident, count = data.record.incident, count_firing_alerts(data.counts)
     if incident.silenced_until and count:
         firing, they = ("1 alert is", "it is") if count == 1 else (f"{count:,} alerts are", "they are")
         return (
-            f"{firing} still firing. If {they} still firing on {day_and_time(incident.silenced_until)}, "
+            f"{firing} still firing. If {they} still firing on {format_day_and_time(incident.silenced_until)}, "
             "the incident reopens and people are notified."
         )
     if incident.no_news_since and incident.ended_at is None:
-        since = day_and_time(incident.no_news_since)
+        since = format_day_and_time(incident.no_news_since)
         return f"The alert source has sent nothing since {since}, so this page may be out of date."
     return ""
 
 
 def _successor(record: IncidentRecord) -> str:
     successor = record.coded_status_reason.successor
-    return incident_href(successor) if successor else ""
+    return build_incident_href(successor) if successor else ""

@@ -3,53 +3,65 @@
 from datetime import datetime, timedelta
 from typing import get_args
 
-from incident_commander.core.base import ServiceName, utc_now
+from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.diagnosis.findings import Defect
 from incident_commander.core.fixes.ballot import QuorumRule
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.core.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import gaps_text, missing_data
+from incident_commander.core.texts.missing_data import describe_missing_data, describe_telemetry_gaps
 from incident_commander.core.texts.stored_reasons import lacks_source
 from incident_commander.incidents.people.orders import runs_on_hosts
-from incident_commander.web.views.incident.alerts import AlertsView, alert_rows, day_and_time, firing_count, rule_rows
-from incident_commander.web.views.incident.decision import action_view, check_rows, plan_rows, quorum_view, update_rows
+from incident_commander.web.views.incident.alerts import (
+    AlertsView,
+    build_alert_rows,
+    build_alert_rule_rows,
+    count_firing_alerts,
+    format_day_and_time,
+)
+from incident_commander.web.views.incident.decision import (
+    build_action_view,
+    build_quorum_view,
+    check_rows,
+    plan_rows,
+    update_rows,
+)
 from incident_commander.web.views.incident.findings import (
     DefectRow,
     EvidenceRow,
     HypothesisRow,
     PredictionRow,
-    changed_rows,
-    gap_rows,
-    hypothesis_rows,
-    prediction_rows,
-    side_note_rows,
-    time_with_zone,
+    build_changed_metric_rows,
+    build_gap_rows,
+    build_hypothesis_rows,
+    build_prediction_rows,
+    build_side_note_rows,
+    format_time_with_zone,
 )
-from incident_commander.web.views.incident.learning import label_view
-from incident_commander.web.views.incident.stages import stage_rows
-from incident_commander.web.views.incident.timeline import TimelineRow, timeline_rows
-from incident_commander.web.views.model.suggestions import suggestions_view
-from incident_commander.web.views.model.trace import trace_rows, without_trace
-from incident_commander.web.views.model.work import model_work
-from incident_commander.web.views.ops import AboutView, ChangeRow, HintRow, OpsView
-from incident_commander.web.views.trial_mode import withheld_rows
+from incident_commander.web.views.incident.learning import build_cause_label_view
+from incident_commander.web.views.incident.stages import build_stage_rows
+from incident_commander.web.views.incident.timeline import TimelineRow, build_timeline_rows
+from incident_commander.web.views.model.suggestions import build_suggestions_view
+from incident_commander.web.views.model.trace import build_model_trace_rows, explain_missing_model_trace
+from incident_commander.web.views.model.work import summarise_model_work
+from incident_commander.web.views.ops import AboutView, HintRow, OpsView, RecentChangeRow
+from incident_commander.web.views.trial_mode import build_withheld_page_rows
 
 from ..address import BACKTEST, RECORDING
-from ..incident_list import incident_row
-from ..topology import topology_view
+from ..incident_list import build_incident_row
+from ..topology import build_topology_view
 from .data import IncidentData
-from .inaction import Obstacle, without_telemetry
-from .now import answers_view
-from .plots import incident_plots
+from .inaction import InactionReason, explain_missing_telemetry
+from .now import build_answers_view
+from .plots import draw_incident_plots
 
-_LATEST, _CHANGED = 5, 3
+_MAX_SHOWN_EVENTS, _MAX_CHANGED_METRICS = 5, 3
 """The number of events and changed metrics that the Now tab shows. Other tabs show all of them."""
 _SEE_QUOTATION = "See the finding that is quoted under Root cause."
 
 
-def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
+def build_incident_header(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
     """Build the header of an incident's page.
 
     `silence` is how long firing alerts are silenced when the incident is closed.
@@ -64,85 +76,89 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
         service=next(iter(data.services), ""),
         verdict="located" if _is_located(data.record) else incident.verdict or "",
         public=incident.public,
-        snoozed=day_and_time(until) if until and until > now and data.group == "quiet" else "",
+        snoozed=format_day_and_time(until) if until and until > now and data.group == "quiet" else "",
         source_kind=source.kind if source else "",
         source=source.source if source else "",
         ended=incident.ended_at is not None,
-        firing=firing_count(data.counts) - data.open_declarations,
-        close_waits=text.duration(silence.total_seconds()),
-        resolve_waits=text.duration(min(silence, SILENCE_AFTER_RESOLVE).total_seconds()),
-        actions=_offered(data),
-        blind=without_telemetry(data) if data.is_blind else Obstacle(),
+        firing=count_firing_alerts(data.counts) - data.open_declarations,
+        close_waits=text.format_duration(silence.total_seconds()),
+        resolve_waits=text.format_duration(min(silence, SILENCE_AFTER_RESOLVE).total_seconds()),
+        actions=_list_offered_actions(data),
+        blind=explain_missing_telemetry(data) if data.is_blind else InactionReason(),
     )
-    head = incident_row(incident, data.group, data.record.events)
-    return OpsView(head=head, about=about, suggestions=suggestions_view(data.record, now))
+    head = build_incident_row(incident, data.group, data.record.events)
+    return OpsView(head=head, about=about, suggestions=build_suggestions_view(data.record, now))
 
 
-def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
+def build_incident_tab(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
     record, found = data.record, data.record.diagnosis
     match tab:
         case "now":
-            lead = [row for row in hypothesis_rows(record)[:1] if row.leading or _is_located(record)]
-            firing, rules = rule_rows(data.alerts, data.counts)
+            lead = [row for row in build_hypothesis_rows(record)[:1] if row.leading or _is_located(record)]
+            firing, rules = build_alert_rule_rows(data.alerts, data.counts)
             defect = found.defect if found else None
             return OpsView(
-                answers=answers_view(data),
-                withheld=withheld_rows(record),
-                label=label_view(record),
-                model_work=model_work(record, utc_now()),
+                answers=build_answers_view(data),
+                withheld=build_withheld_page_rows(record),
+                label=build_cause_label_view(record),
+                model_work=summarise_model_work(record, get_utc_now()),
                 firing=firing,
                 rules=rules,
-                plots=incident_plots(record, data.snapshot),
-                topology=topology_view(record, data.snapshot.calls, data.snapshot.measured),
+                plots=draw_incident_plots(record, data.snapshot),
+                topology=build_topology_view(record, data.snapshot.calls, data.snapshot.measured),
                 hypotheses=tuple(
                     row.updated(
-                        {"evidence": _varied(row.evidence, defect), "against": row.against[:2], "defect": DefectRow()}
+                        {
+                            "evidence": _select_strongest_evidence(row.evidence, defect),
+                            "against": row.against[:2],
+                            "defect": DefectRow(),
+                        }
                     )
                     for row in lead
                 ),
                 predictions=() if record.incident.ended_at else _still_ahead(data)[:2],
-                also_changed=changed_rows(record)[:_CHANGED],
+                also_changed=build_changed_metric_rows(record)[:_MAX_CHANGED_METRICS],
                 unseen=_unseen(record),
                 timeline=_latest(record),
             )
         case "evidence":
-            alerts, total = alert_rows(record.groupings, data.alerts), sum(data.counts.values())
+            alerts, total = build_alert_rows(record.groupings, data.alerts), sum(data.counts.values())
             causes = _possible_causes(data)
             cited = (each for cause in causes for each in (*cause.evidence, *cause.against))
             return OpsView(
                 hypotheses=causes,
                 evidence_sources=tuple(dict.fromkeys((each.kind, each.source) for each in cited)),
-                also_changed=changed_rows(record),
-                side_notes=side_note_rows(record),
+                also_changed=build_changed_metric_rows(record),
+                side_notes=build_side_note_rows(record),
                 alerts=alerts,
                 firing=AlertsView(more=f"{len(alerts)} of {total:,} alerts are shown." if total > len(alerts) else ""),
-                predictions=prediction_rows(record),
-                gaps=gap_rows(record),
+                predictions=build_prediction_rows(record),
+                gaps=build_gap_rows(record),
                 hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
                 without_changes=_without_changes(data),
                 changes=tuple(
-                    ChangeRow(
+                    RecentChangeRow(
                         reference=each.reference,
                         title=f"Change to {each.service or 'an unknown service'} ({each.kind})",
                         summary=each.summary[:300],
-                        at=time_with_zone(each.at),
+                        at=format_time_with_zone(each.at),
                     )
                     for each in data.snapshot.changes
                 ),
             )
         case "model":
-            traces = trace_rows(record, utc_now(), recorded=data.name.startswith(RECORDING))
-            return OpsView(model_traces=traces, without_trace=without_trace(record))
+            traces = build_model_trace_rows(record, get_utc_now(), recorded=data.name.startswith(RECORDING))
+            return OpsView(model_traces=traces, without_trace=explain_missing_model_trace(record))
         case "decision":
             return OpsView(
-                stages=stage_rows(record),
-                quorum=quorum_view(record, rule),
+                stages=build_stage_rows(record),
+                quorum=build_quorum_view(record, rule),
                 plans=plan_rows(record),
-                action=action_view(record),
+                action=build_action_view(record),
                 checks=check_rows(record),
             )
         case "timeline":
-            return OpsView(timeline=timeline_rows(record), updates=update_rows(record))
+            return OpsView(timeline=build_timeline_rows(record), updates=update_rows(record))
         case _:
             return OpsView()
 
@@ -151,7 +167,7 @@ def _is_located(record: IncidentRecord) -> bool:
     return record.diagnosis is not None and record.diagnosis.place is not None
 
 
-def _offered(data: IncidentData) -> tuple[str, ...]:
+def _list_offered_actions(data: IncidentData) -> tuple[str, ...]:
     """Return the actions that are configured for one of the incident's services, or for their dependencies."""
     if data.live is None or data.live.executor is None:
         return ()
@@ -164,15 +180,15 @@ def _offered(data: IncidentData) -> tuple[str, ...]:
 
 def _possible_causes(data: IncidentData) -> tuple[HypothesisRow, ...]:
     """Return the possible causes. If there is no telemetry, omit causes whose only evidence is a firing alert."""
-    found = hypothesis_rows(data.record, data.snapshot.cited or data.snapshot.traces)
+    found = build_hypothesis_rows(data.record, data.snapshot.cited or data.snapshot.traces)
     return tuple(row for row in found if row.leading or row.change or not data.is_blind)
 
 
 def _unseen(record: IncidentRecord) -> str:
     """Return the missing data for the Key evidence panel, unless the summary of the Now tab already states it."""
-    if missing_data(record.diagnosis):
+    if describe_missing_data(record.diagnosis):
         return ""
-    return gaps_text(record.diagnosis.shown_gaps if record.diagnosis else ()) or "No data is missing."
+    return describe_telemetry_gaps(record.diagnosis.shown_gaps if record.diagnosis else ()) or "No data is missing."
 
 
 def _without_changes(data: IncidentData) -> str:
@@ -195,11 +211,11 @@ def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:
 
     Predictions can become overdue because they are not recomputed when a check finds no change.
     """
-    rows = zip(data.record.predictions, prediction_rows(data.record), strict=True)
+    rows = zip(data.record.predictions, build_prediction_rows(data.record), strict=True)
     return tuple(row for prediction, row in rows if data.checked_at is None or prediction.by >= data.checked_at)
 
 
-def _varied(evidence: tuple[EvidenceRow, ...], defect: Defect | None) -> tuple[EvidenceRow, ...]:
+def _select_strongest_evidence(evidence: tuple[EvidenceRow, ...], defect: Defect | None) -> tuple[EvidenceRow, ...]:
     """Return the strongest piece of evidence from each kind of telemetry.
 
     Evidence that only repeats the description of the defect is replaced by a reference to that description.
@@ -215,8 +231,8 @@ def _varied(evidence: tuple[EvidenceRow, ...], defect: Defect | None) -> tuple[E
 def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     """Return the latest important events. Findings that later investigations repeat are shown only once."""
     found: dict[str, TimelineRow] = {}
-    for row in timeline_rows(record):
+    for row in build_timeline_rows(record):
         if row.tone not in ("quiet", "plain") and row.kind not in ("round.opened", "quorum.failed"):
             detail = "" if row.kind == "diagnosis.made" else row.detail  # the summary already has it
             found.setdefault(row.title + detail, row.updated({"detail": detail}))
-    return tuple(found.values())[:_LATEST]
+    return tuple(found.values())[:_MAX_SHOWN_EVENTS]

@@ -8,15 +8,22 @@ import numpy as np
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Change, MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import local, zone_name
-from incident_commander.web.views.charts import ChartView, Curve, Series, Tone, draw, time_ticks
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.web.views.charts import (
+    ChartSeries,
+    ChartView,
+    SvgCurve,
+    Tone,
+    compute_time_ticks,
+    draw_line_chart,
+)
 
 _BEFORE_SECONDS = 1200
-_FEWEST = 5
+_MIN_BASELINE_SAMPLES = 5
 """The minimum number of samples needed to draw a metric's usual range. Only samples from before the problem count."""
 
 
-def incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
+def draw_incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """Return the charts of an incident, beginning with the alert's metric and its threshold.
 
     Without that metric, the first chart is about the faulty service or an alerting one. If there is no such chart, the
@@ -24,16 +31,16 @@ def incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartVie
     """
     alert = snapshot.alert
     if alert is None:
-        return plots(record, snapshot.updated({"traces": _related_first(record, snapshot.traces)}))
+        return draw_metric_plots(record, snapshot.updated({"traces": _related_first(record, snapshot.traces)}))
     trace = alert.trace
     others = tuple(each for each in snapshot.traces if (each.service, each.metric) != (trace.service, trace.metric))
     first = _plot("plot-alert", trace, record, snapshot.changes, alert.threshold)
     watched = trace.service if trace.metric == alert.name else first.title
     title = f"Alert {alert.name}: {watched}" if watched else f"Alert {alert.name}"
-    return first.updated({"title": title}), *plots(record, snapshot.updated({"traces": others}))
+    return first.updated({"title": title}), *draw_metric_plots(record, snapshot.updated({"traces": others}))
 
 
-def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
+def draw_metric_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """Return a chart for each stored metric, most informative first."""
     traces = [trace for trace in snapshot.traces if any(value is not None for value in trace.values)]
     return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
@@ -68,29 +75,33 @@ def _plot(
     # The alert is often a few seconds newer than the last sample.
     missing = ceil(after(record.began_at) / trace.interval_seconds) + 1 - len(trace.values)
     trace = trace.updated({"values": trace.values + (None,) * min(missing, len(trace.values))})
-    low, high, last = (text.quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
-    limits: tuple[Series, ...] = ()
+    low, high, last = (text.format_quantity(value, trace.unit) for value in (min(known), max(known), known[-1]))
+    limits: tuple[ChartSeries, ...] = ()
     if threshold is not None:
-        label = f"threshold {text.quantity(threshold, trace.unit)}"
-        limits = (Series(name=label, tone="limit", values=(threshold,) * len(trace.values)),)
-    chart = draw(
+        label = f"threshold {text.format_quantity(threshold, trace.unit)}"
+        limits = (ChartSeries(name=label, tone="limit", values=(threshold,) * len(trace.values)),)
+    chart = draw_line_chart(
         name,
-        f"{trace.service} {text.metric_text(trace.metric)}",
+        f"{trace.service} {text.format_metric_name(trace.metric)}",
         f"Lowest {low}, highest {high}, last {last}" + "".join(f", {each.name}" for each in limits),
-        (Series(name="Value", tone="ours", values=trace.values), *limits),
+        (ChartSeries(name="Value", tone="ours", values=trace.values), *limits),
         interval_seconds=trace.interval_seconds,
         unit=trace.unit,
         marks=marks,
         from_zero=False,
-        usual=(float(np.quantile(before, 0.05)), float(np.quantile(before, 0.95))) if len(before) >= _FEWEST else None,
+        usual=(float(np.quantile(before, 0.05)), float(np.quantile(before, 0.95)))
+        if len(before) >= _MIN_BASELINE_SAMPLES
+        else None,
     )
     seconds = max(1, len(trace.values) - 1) * trace.interval_seconds
-    clocks = [f"{local(trace.start + timedelta(seconds=at)):%H:%M}" for at in time_ticks(seconds)]
+    clocks = [
+        f"{convert_to_reader_zone(trace.start + timedelta(seconds=at)):%H:%M}" for at in compute_time_ticks(seconds)
+    ]
     return chart.updated(
         {
-            "axis": zone_name(trace.start),
+            "axis": format_zone_name(trace.start),
             # A plot's legend lists its bands, so the threshold is added as a band without an area.
-            "bands": (*chart.bands, *(Curve(name=each.name, tone="limit", path="", area="") for each in limits)),
+            "bands": (*chart.bands, *(SvgCurve(name=each.name, tone="limit", path="", area="") for each in limits)),
             "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
             "time_ticks": tuple(tick.updated({"text": at}) for tick, at in zip(chart.time_ticks, clocks, strict=True)),
             "rows": tuple(row.updated({"time": at}) for row, at in zip(chart.rows, clocks, strict=True)),

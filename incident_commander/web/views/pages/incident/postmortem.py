@@ -7,57 +7,61 @@ from incident_commander.core.diagnosis.pins import Pin
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.telemetry import Snapshot
-from incident_commander.core.texts.reader_zone import reader_zone
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.people.versions import Version
-from incident_commander.web.views.markdown import as_html_around_figure
+from incident_commander.web.views.markdown import render_html_around_figure
 from incident_commander.web.views.ops import PostmortemView
-from incident_commander.web.views.reports.figure import Figure, figure_of
-from incident_commander.web.views.reports.postmortems import Audience, postmortem_of
+from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
+from incident_commander.web.views.reports.postmortems import Audience, load_postmortem
 from incident_commander.web.views.reports.public_incident import was_an_outage
 from incident_commander.web.views.reports.status.file import StatusFile
 
-from ..address import BACKTEST, Address
-from .postmortem_times import postmortem_in_reader_zone
+from ..address import BACKTEST, PageAddress
+from .postmortem_times import localise_postmortem_times
 
 
-def postmortem_view(
-    record: IncidentRecord, snapshot: Snapshot, address: Address, status: StatusFile | None, pins: Sequence[Pin] = ()
+def build_postmortem_view(
+    record: IncidentRecord,
+    snapshot: Snapshot,
+    address: PageAddress,
+    status: StatusFile | None,
+    pins: Sequence[Pin] = (),
 ) -> PostmortemView:
     """Return the version of the postmortem that the address specifies, or the newest version by default."""
     if address.incident.startswith(BACKTEST):
         return PostmortemView(note="A backtest only replays an incident, so it has no postmortem.")
     audience: Audience = "public" if address.get("audience") == "public" else "internal"
-    figure = figure_of(record, snapshot) if audience == "internal" else None
+    figure = build_postmortem_figure(record, snapshot) if audience == "internal" else None
     number = int(asked) if (asked := address.get("version")) else None
     try:
-        shown = postmortem_of(record, audience, status, number, pins, figure)
+        shown = load_postmortem(record, audience, status, number, pins, figure)
     except NotPossible:
-        shown = postmortem_of(record, audience, status, pins=pins, figure=figure)
+        shown = load_postmortem(record, audience, status, pins=pins, figure=figure)
     is_edited = shown.number > 0 and bool(shown.versions[shown.number - 1].markdown)
     keeps_zone = is_edited or audience == "public"
-    markdown = shown.markdown if keeps_zone else postmortem_in_reader_zone(shown.markdown, record)
-    before, after = as_html_around_figure(markdown, folded=True)
+    markdown = shown.markdown if keeps_zone else localise_postmortem_times(shown.markdown, record)
+    before, after = render_html_around_figure(markdown, folded=True)
     return PostmortemView(
         audience=audience,
         source=shown.source,
         markdown=shown.markdown,
         html=before,
-        figure=figure or Figure(),
+        figure=figure or PostmortemFigure(),
         html_after=after,
         number=shown.number,
         revision=len(shown.versions),
-        versions=("Generated from the ledger", *(_described(each, audience) for each in shown.versions)),
+        versions=("Generated from the ledger", *(_describe_version(each, audience) for each in shown.versions)),
         editable=record.incident.traits.staffed and (audience == "public" or bool(record.postmortem)),
         note=_publication(record, status, shown.versions) if audience == "public" else _zone_note(is_edited),
     )
 
 
 def _zone_note(is_edited: bool) -> str:
-    differs = is_edited and reader_zone() is not UTC
+    differs = is_edited and get_reader_zone() is not UTC
     return "This version was edited, so its times are shown as they were written." if differs else ""
 
 
-def _described(version: Version, audience: Audience) -> str:
+def _describe_version(version: Version, audience: Audience) -> str:
     done, undone = ("Published", "Withdrawn") if audience == "public" else ("Edited", "Reset")
     return f"{done if version.markdown else undone} by {version.by}, {version.at:%d %b %Y %H:%M} UTC"
 

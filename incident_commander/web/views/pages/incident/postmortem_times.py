@@ -7,10 +7,10 @@ import re
 from datetime import UTC, datetime
 
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.texts.reader_zone import local, reader_zone, zone_name
-from incident_commander.core.times import incident_times
-from incident_commander.web.views.incident.timeline import written_by_people
-from incident_commander.web.views.local_times import local_text, nearest_moment
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name, get_reader_zone
+from incident_commander.core.times import compute_incident_times
+from incident_commander.web.views.incident.timeline import list_verbatim_texts
+from incident_commander.web.views.local_times import localise_text_times, parse_nearest_time
 
 _TIME_OF_DAY = r"(?:(?P<day>\d\d? [A-Z][a-z]{2}) )?(?P<clock>\d\d:\d\d:\d\d)"
 _BEGINS_LINE = re.compile(rf"^(?P<before>\| |- |> \*\*.*?\*\*, ){_TIME_OF_DAY}(?= \| | · |: )")
@@ -22,22 +22,24 @@ _VERBATIM_LINES = ("# ", "> ", "- [", "    ")
 """The beginnings of the title, the notes, the action items and the pinned log lines."""
 
 
-def postmortem_in_reader_zone(markdown: str, record: IncidentRecord) -> str:
+def localise_postmortem_times(markdown: str, record: IncidentRecord) -> str:
     """Return a generated postmortem with its times in the reader's time zone."""
-    if reader_zone() is UTC:
+    if get_reader_zone() is UTC:
         return markdown
-    start = incident_times(record).started_at
-    written = [each for event in record.events for each in written_by_people(event)]
+    start = compute_incident_times(record).started_at
+    written = [each for event in record.events for each in list_verbatim_texts(event)]
 
     def converted(line: str) -> str:
         line = _BEGINS_LINE.sub(lambda found: _local_time_of_day(found, start, names_zone=False), line)
         if line.startswith(_VERBATIM_LINES):
             return line
         line = _IN_SUMMARY.sub(lambda found: _local_time_of_day(found, start, names_zone=True), line)
-        return local_text(line, start, written)
+        return localise_text_times(line, start, written)
 
-    markdown = markdown.replace("| Time (UTC) |", f"| Time ({zone_name(start)}) |", 1)
-    markdown = markdown.replace(f"severity** · {_date(start)}", f"severity** · {_date(local(start))}", 1)
+    markdown = markdown.replace("| Time (UTC) |", f"| Time ({format_zone_name(start)}) |", 1)
+    markdown = markdown.replace(
+        f"severity** · {_date(start)}", f"severity** · {_date(convert_to_reader_zone(start))}", 1
+    )
     return "\n".join(map(converted, markdown.split("\n")))
 
 
@@ -49,10 +51,10 @@ def _local_time_of_day(found: re.Match[str], start: datetime, *, names_zone: boo
     """Convert a time. As in the document, it has a date only if that differs from the incident's first day."""
     day = found["day"] or f"{start:%d %b}"
     try:
-        moment = nearest_moment(f"{day} {found['clock']}", start)
+        moment = parse_nearest_time(f"{day} {found['clock']}", start)
     except ValueError:  # quoted text that only looks like a time
         return found[0]
-    shown = local(moment)
-    date = "" if shown.date() == local(start).date() else f"{shown.day} {shown:%b} "
-    zone = f" {zone_name(moment)}" if names_zone or zone_name(moment) != zone_name(start) else ""
+    shown = convert_to_reader_zone(moment)
+    date = "" if shown.date() == convert_to_reader_zone(start).date() else f"{shown.day} {shown:%b} "
+    zone = f" {format_zone_name(moment)}" if names_zone or format_zone_name(moment) != format_zone_name(start) else ""
     return f"{found['before']}{date}{shown:%H:%M:%S}{zone}"

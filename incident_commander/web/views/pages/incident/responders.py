@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from incident_commander.core.alert import DECLARED_BY, Alert
 from incident_commander.core.base import Value
-from incident_commander.core.oncall.responders import ResponderRequest, requests_in
+from incident_commander.core.oncall.responders import ResponderRequest, list_responder_requests
 from incident_commander.core.record import IncidentRecord
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.web.views.local_times import Verbatim
@@ -32,9 +32,9 @@ class RespondersView(Value):
     joined: tuple[str, ...] = ()
 
 
-def responders_view(record: IncidentRecord, routing: Routing, *, is_signed_in: bool) -> RespondersView:
+def build_responders_view(record: IncidentRecord, routing: Routing, *, is_signed_in: bool) -> RespondersView:
     """Return an incident's responders. Visitors are not sent the names of accounts."""
-    requests, has_ended = requests_in(record.events).values(), record.incident.ended_at is not None
+    requests, has_ended = list_responder_requests(record.events).values(), record.incident.ended_at is not None
     rows = tuple(_row(each, has_ended=has_ended) for each in requests)
     if has_ended or not is_signed_in:
         return RespondersView(rows=rows)
@@ -45,7 +45,7 @@ def responders_view(record: IncidentRecord, routing: Routing, *, is_signed_in: b
     )
 
 
-def declarations(alerts: Sequence[Alert]) -> tuple[str, ...]:
+def describe_declarations(alerts: Sequence[Alert]) -> tuple[str, ...]:
     """Return a line for each declaration among an incident's alerts, with its author and its description."""
     return tuple(
         f"By {each.annotations[DECLARED_BY]}: {each.annotations.get('description') or each.name}"

@@ -15,10 +15,10 @@ from incident_commander.core.diagnosis.telemetry_summary import (
     MetricItem,
     ServiceSummary,
     TelemetrySummary,
-    item_id,
+    build_summary_item_id,
 )
 from incident_commander.core.incident import Incident
-from incident_commander.core.privacy.redaction import redact
+from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Gap, MetricTrace, Snapshot, Window
 from incident_commander.llm.masking import Masks
@@ -34,7 +34,7 @@ _HIDDEN_REASON = "not everything could be read from the source"
 _HIDDEN_REMEDY = "ask somebody who has access to all services"
 
 
-def summary_within(summary: TelemetrySummary, incident: Incident, within: Within) -> TelemetrySummary:
+def redact_telemetry_summary(summary: TelemetrySummary, incident: Incident, within: Within) -> TelemetrySummary:
     """Return the part of a summary that a reader of some services may see.
 
     A reader who sees the incident only because it is public gets the metrics and events of its services, without links.
@@ -78,11 +78,13 @@ def _names_in(link: str) -> frozenset[str]:
     return frozenset(re.findall(r"[\w.-]+", unquote(urlsplit(link).query).replace("\\", "").lower()))
 
 
-def completed(stored: TelemetrySummary | None, record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
+def complete_telemetry_summary(
+    stored: TelemetrySummary | None, record: IncidentRecord, snapshot: Snapshot
+) -> TelemetrySummary:
     """Return the stored summary. If it is missing or partial, add what the snapshot and the diagnosis contain."""
     if stored is not None and not stored.is_partial:
         return stored
-    derived = _derived(record, snapshot)
+    derived = _derive_summary(record, snapshot)
     if stored is None:
         return derived
     items = {each.id: each for each in (*derived.items, *stored.items)}
@@ -90,11 +92,11 @@ def completed(stored: TelemetrySummary | None, record: IncidentRecord, snapshot:
     return derived.updated({"items": tuple(items.values()), "queried": stored.queried, "gaps": gaps})
 
 
-def _derived(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
+def _derive_summary(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
     found, onset, masks = record.diagnosis, record.incident.began_at, Masks()
     events = (
         EventItem(
-            id=item_id("change", each.service, each.at.isoformat(), each.reference),
+            id=build_summary_item_id("change", each.service, each.at.isoformat(), each.reference),
             service=each.service,
             began=each.at,
             source=each.source,
@@ -130,7 +132,7 @@ def _metrics(snapshot: Snapshot, anomalies: tuple[Anomaly, ...], masks: Masks) -
     def item(trace: MetricTrace) -> MetricItem:
         anomaly, name = abnormal.get((trace.service, trace.metric)), masks.mask(trace.metric)
         return MetricItem(
-            id=item_id("metric", trace.service, redact(trace.metric)),
+            id=build_summary_item_id("metric", trace.service, redact_text(trace.metric)),
             service=ServiceName(trace.service),
             began=anomaly.onset if anomaly else None,
             weight=anomaly.score if anomaly else 0.0,
@@ -140,14 +142,18 @@ def _metrics(snapshot: Snapshot, anomalies: tuple[Anomaly, ...], masks: Masks) -
 
     if alert := snapshot.alert:
         yield item(alert.trace).updated(
-            {"id": item_id("alert", alert.key), "alert": masks.mask(alert.name), "threshold": alert.threshold}
+            {
+                "id": build_summary_item_id("alert", alert.key),
+                "alert": masks.mask(alert.name),
+                "threshold": alert.threshold,
+            }
         )
     yield from map(item, (*snapshot.traces, *snapshot.cited))
 
 
 def _fact(defect: Defect, weight: float, masks: Masks) -> FactItem:
     fact = FactItem(
-        id=item_id("defect", defect.service, defect.check, defect.object),
+        id=build_summary_item_id("defect", defect.service, defect.check, defect.object),
         service=defect.service,
         began=defect.since,
         weight=weight,

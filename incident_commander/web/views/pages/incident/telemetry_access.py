@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from typing import Self
 
 from incident_commander.core.incident import Incident
-from incident_commander.core.privacy.log_access import LogAccess, current_log_access
+from incident_commander.core.privacy.log_access import LogAccess, get_current_log_access
 from incident_commander.web.views.limited import Within
 
 from ..address import is_within
@@ -28,7 +28,7 @@ class TelemetryAccess:
     def of(cls, incident: Incident, within: Within) -> Self:
         """Return the access of a reader who has a role for the services in `within`."""
         if within is None:
-            return cls(logs=None if incident.traits.simulated else current_log_access())
+            return cls(logs=None if incident.traits.simulated else get_current_log_access())
         if is_within(incident, tuple(within)):
             return cls(frozenset(within))
         return cls(frozenset(name.lower() for name in incident.established_services if incident.public), is_guest=True)

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
 from incident_commander.core.telemetry import MetricTrace
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.missing_data import missing_data
-from incident_commander.core.texts.titles import capitalised_title
-from incident_commander.web.views.incident.sparklines import sparkline
+from incident_commander.core.texts.missing_data import describe_missing_data
+from incident_commander.core.texts.titles import format_capitalised_title
+from incident_commander.web.views.incident.sparklines import draw_sparkline
 
-from ..cause_names import blames_same_change, cause_heading
-from .parts import CauseNode, EvidenceNode, Line, Node
+from ..cause_names import blames_same_change, format_cause_heading
+from .parts import CauseNode, EvidenceNode, PictureLine, PictureNode
 
 LETTERS = "ABC"
 """One letter for each cause that is shown."""
@@ -38,45 +38,48 @@ class _Effect:
     weight: float
 
 
-def competing(diagnosis: Diagnosis) -> tuple[Hypothesis, ...]:
+def select_competing_causes(diagnosis: Diagnosis) -> tuple[Hypothesis, ...]:
     """Return the most likely causes. One that blames the leading cause's change does not compete with it."""
     return tuple(each for each in diagnosis.hypotheses if not blames_same_change(each, diagnosis))[: len(LETTERS)]
 
 
-def cause_nodes(diagnosis: Diagnosis) -> tuple[CauseNode, ...]:
+def build_cause_nodes(diagnosis: Diagnosis) -> tuple[CauseNode, ...]:
     """Return a node for each competing cause, most likely first."""
-    return tuple(_cause(each, letter, diagnosis) for each, letter in zip(competing(diagnosis), LETTERS, strict=False))
+    return tuple(
+        _cause(each, letter, diagnosis)
+        for each, letter in zip(select_competing_causes(diagnosis), LETTERS, strict=False)
+    )
 
 
-def inconclusive_node(diagnosis: Diagnosis) -> Node:
+def build_inconclusive_node(diagnosis: Diagnosis) -> PictureNode:
     """Return the node that says why no cause was accepted. It is empty if one was."""
     if diagnosis.cause:
-        return Node()
+        return PictureNode()
     doubt = "The evidence was too weak for any cause."
     if place := diagnosis.place:
-        doubt = f"The fault is in this service with a probability of {text.share(place.probability)}."
-    return Node(
+        doubt = f"The fault is in this service with a probability of {text.format_probability(place.probability)}."
+    return PictureNode(
         id="inconclusive",
         label="Inconclusive",
-        title=capitalised_title(diagnosis),
-        notes=(missing_data(diagnosis) or doubt,),
+        title=format_capitalised_title(diagnosis),
+        notes=(describe_missing_data(diagnosis) or doubt,),
         tone="warn",
         tab="confidence",
         anchor="causes",
     )
 
 
-def weighed_evidence(
+def build_evidence_nodes(
     diagnosis: Diagnosis, traces: Sequence[MetricTrace]
-) -> tuple[tuple[EvidenceNode, ...], tuple[Line, ...]]:
+) -> tuple[tuple[EvidenceNode, ...], tuple[PictureLine, ...]]:
     """Return the decisive observations, and their lines to the causes that they support or contradict."""
-    ranked = competing(diagnosis)
-    causes = tuple(zip(ranked, cause_nodes(diagnosis), strict=True))
+    ranked = select_competing_causes(diagnosis)
+    causes = tuple(zip(ranked, build_cause_nodes(diagnosis), strict=True))
     nodes, lines = [], []
     for place, evidence in enumerate(_decisive(diagnosis)):
         weights = (_Effect(node, _weight(evidence, hypothesis)) for hypothesis, node in causes)
         effects = [each for each in weights if abs(each.weight) >= MIN_WEIGHT]
-        node = _evidence(f"evidence-{place}", evidence, effects).updated({"plot": sparkline(evidence, traces)})
+        node = _evidence(f"evidence-{place}", evidence, effects).updated({"plot": draw_sparkline(evidence, traces)})
         nodes.append(node)
         lines += [_line(node, each) for each in effects]
     return tuple(nodes), tuple(lines)
@@ -84,11 +87,11 @@ def weighed_evidence(
 
 def _cause(hypothesis: Hypothesis, letter: str, diagnosis: Diagnosis) -> CauseNode:
     is_accepted = hypothesis == diagnosis.cause
-    title = cause_heading(hypothesis, diagnosis)
+    title = format_cause_heading(hypothesis, diagnosis)
     omits_change = hypothesis.change is not None and hypothesis.change not in title
     return CauseNode(
         id=f"cause-{hypothesis.rank}",
-        label=f"{text.sentence(diagnosis.verdict)} root cause" if is_accepted else "",
+        label=f"{text.format_as_label(diagnosis.verdict)} root cause" if is_accepted else "",
         title=title,
         notes=(_attribution(hypothesis),) if is_accepted and omits_change else (),
         tone="leading" if is_accepted else "",
@@ -96,7 +99,7 @@ def _cause(hypothesis: Hypothesis, letter: str, diagnosis: Diagnosis) -> CauseNo
         anchor=f"claim-hypothesis.{hypothesis.rank}",
         letter=letter,
         probability=hypothesis.probability,
-        probability_text=text.share(hypothesis.probability),
+        probability_text=text.format_probability(hypothesis.probability),
     )
 
 
@@ -118,7 +121,7 @@ def _decisive(diagnosis: Diagnosis) -> list[Evidence]:
 
 def _by_importance(diagnosis: Diagnosis) -> Iterator[tuple[Hypothesis, Evidence]]:
     """Yield the leading cause's best evidence and its change, what speaks against each cause, and then the rest."""
-    ranked = competing(diagnosis)
+    ranked = select_competing_causes(diagnosis)
     if not ranked:
         return
     leading = ranked[0]
@@ -154,13 +157,13 @@ def _evidence(node_id: str, evidence: Evidence, effects: Sequence[_Effect]) -> E
     contradicted = [each.cause for each in effects if each.weight < 0]
     return EvidenceNode(
         id=node_id,
-        label=text.sentence(text.signal_word(evidence.signal)),
+        label=text.format_as_label(text.format_signal_name(evidence.signal)),
         title=_briefly(evidence),
         tab="reasoning",
         anchor=effects[0].cause.anchor if effects else "step-diagnose",
         supports=_letters(supported),
         contradicts=_letters(contradicted),
-        effects=text.paragraph(
+        effects=text.join_sentences(
             *(f"Supports: {each.title}." for each in supported),
             *(f"Contradicts: {each.title}." for each in contradicted),
         ),
@@ -168,7 +171,7 @@ def _evidence(node_id: str, evidence: Evidence, effects: Sequence[_Effect]) -> E
 
 
 def _letters(causes: Sequence[CauseNode]) -> str:
-    return text.listed([each.letter for each in causes]) if causes else ""
+    return text.join_with_and([each.letter for each in causes]) if causes else ""
 
 
 def _briefly(evidence: Evidence) -> str:
@@ -178,8 +181,8 @@ def _briefly(evidence: Evidence) -> str:
     return first.group() if first and evidence.weight > 0 else said
 
 
-def _line(node: EvidenceNode, effect: _Effect) -> Line:
-    return Line(
+def _line(node: EvidenceNode, effect: _Effect) -> PictureLine:
+    return PictureLine(
         source=node.id,
         target=effect.cause.id,
         kind="supports" if effect.weight > 0 else "contradicts",

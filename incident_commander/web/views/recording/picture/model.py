@@ -5,9 +5,9 @@ from incident_commander.core.llm.opinion import Agreement
 from incident_commander.core.llm.usage import ENDPOINT_KINDS
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.model_texts import conclusion_text
+from incident_commander.core.texts.model_texts import describe_model_conclusion
 
-from .parts import Node
+from .parts import PictureNode
 
 _AGREEMENTS: dict[Agreement, str] = {
     "agree": "It found the same cause as the agents.",
@@ -17,18 +17,18 @@ _AGREEMENTS: dict[Agreement, str] = {
 }
 
 
-def model_node(record: IncidentRecord) -> Node:
+def build_model_node(record: IncidentRecord) -> PictureNode:
     """Return the node with the model's conclusion. It is empty unless a real model reached one."""
     investigation = record.standing_investigation
     if investigation is None or not investigation.has_answer:
-        return Node()
+        return PictureNode()
     conclusion = investigation.conclusion
     own_words = f"“{conclusion.title}”" if conclusion and conclusion.title else ""
-    return Node(
+    return PictureNode(
         id="model",
         label=_source(investigation),
-        title=own_words or conclusion_text(conclusion, investigation.suggestions),
-        notes=(text.paragraph(_work(investigation), _comparison(record, investigation)),),
+        title=own_words or describe_model_conclusion(conclusion, investigation.suggestions),
+        notes=(text.join_sentences(_work(investigation), _comparison(record, investigation)),),
         tab="services",
         anchor="model-trace",
     )
@@ -41,7 +41,7 @@ def _source(investigation: ModelInvestigation) -> str:
 
 def _work(investigation: ModelInvestigation) -> str:
     calls = sum(step.kind == "tool" and step.title != TOOL_UNAVAILABLE for step in investigation.steps)
-    return f"It made {text.counted(calls, 'lookup')}." if calls else ""
+    return f"It made {text.format_count(calls, 'lookup')}." if calls else ""
 
 
 def _comparison(record: IncidentRecord, investigation: ModelInvestigation) -> str:

@@ -8,7 +8,7 @@ from incident_commander.web.views.incident.sparklines import Sparkline
 Tone = Literal["", "good", "warn", "bad", "leading"]
 
 
-class Node(Value):
+class PictureNode(Value):
     """One box of the picture. `id` is empty if the recording has nothing for it.
 
     Attributes:
@@ -25,7 +25,7 @@ class Node(Value):
     anchor: str = ""
 
 
-class EvidenceNode(Node):
+class EvidenceNode(PictureNode):
     """An observation, with its lines in words for readers who do not see them.
 
     Attributes:
@@ -39,7 +39,7 @@ class EvidenceNode(Node):
     plot: Sparkline = Sparkline()
 
 
-class CauseNode(Node):
+class CauseNode(PictureNode):
     """A possible cause. The evidence refers to it by its `letter`."""
 
     letter: str = ""
@@ -47,7 +47,7 @@ class CauseNode(Node):
     probability_text: str = ""
 
 
-class Line(Value):
+class PictureLine(Value):
     """A line between two nodes. `strength` is from 0 to 1, and sets the width of a line from an observation."""
 
     source: str

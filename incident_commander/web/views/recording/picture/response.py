@@ -3,35 +3,35 @@
 from incident_commander.core.alert import Alert
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import TO_HAND_OVER, TO_RESOLVE, incident_times
-from incident_commander.incidents.event_text import event_text
-from incident_commander.web.views.incident.decision import CheckRow, QuorumView, action_view, check_rows
+from incident_commander.core.times import TO_HAND_OVER, TO_RESOLVE, compute_incident_times
+from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.web.views.incident.decision import CheckRow, QuorumView, build_action_view, check_rows
 
-from ..summary import status_text
-from .parts import Node
+from ..summary import describe_recorded_outcome
+from .parts import PictureNode
 
 
-def alert_node(record: IncidentRecord) -> Node:
+def build_alert_node(record: IncidentRecord) -> PictureNode:
     """Return the alert that opened the incident."""
     grouped = record.of_kind("alert.grouped")
     stored = grouped[0].payload.get("alert") if grouped else None
     alert = Alert.model_validate(stored) if stored else None
     summary = alert.annotations.get("summary", "") if alert else ""
     others = len(grouped) - 1
-    return Node(
+    return PictureNode(
         id="alert",
-        label=text.sentence(alert.severity) if alert else "",
+        label=text.format_as_label(alert.severity) if alert else "",
         title=summary or record.incident.title,
-        notes=(f"{text.counted(others, 'related alert')} followed.",) if others > 0 else (),
+        notes=(f"{text.format_count(others, 'related alert')} followed.",) if others > 0 else (),
         tone="bad",
         tab="reasoning",
         anchor="step-alerts",
     )
 
 
-def vote_node(quorum: QuorumView) -> Node:
+def build_vote_node(quorum: QuorumView) -> PictureNode:
     """Return the count of the newest round. It shows agreement, and none of the voters' percentages."""
-    node = Node(id="vote", tab="decisions", anchor="ballots")
+    node = PictureNode(id="vote", tab="decisions", anchor="ballots")
     if quorum.state == "none":
         return node.updated({"title": "There was no vote", "notes": (quorum.reason,) if quorum.reason else ()})
     node = node.updated({"title": f"{quorum.leading} of {quorum.n} agents agree"})
@@ -41,10 +41,10 @@ def vote_node(quorum: QuorumView) -> Node:
     return node.updated({"notes": (f"No decision: {quorum.required} were needed.", *leading), "tone": "warn"})
 
 
-def fix_node(record: IncidentRecord) -> Node:
+def build_fix_node(record: IncidentRecord) -> PictureNode:
     """Return the action that ran, or else the plan that was chosen, with what became of it."""
-    action = action_view(record)
-    node = Node(id="fix", title=action.text, tab="decisions", anchor="carried-out")
+    action = build_action_view(record)
+    node = PictureNode(id="fix", title=action.text, tab="decisions", anchor="carried-out")
     if action.state == "none":
         return node.updated({"title": "No action ran"})
     if action.state == "nothing":
@@ -58,21 +58,23 @@ def fix_node(record: IncidentRecord) -> Node:
     return node.updated({"label": "Applied after approval" if action.approval else "Applied automatically"})
 
 
-def result_node(record: IncidentRecord) -> Node:
+def build_result_node(record: IncidentRecord) -> PictureNode:
     """Return how the incident ended, with the checks that verified the fix."""
     status, checks = record.incident.status, check_rows(record)
-    durations = incident_times(record).durations()
+    durations = compute_incident_times(record).durations()
     took = [f"{each.label}: {each.text}" for each in durations if each.label in (TO_RESOLVE, TO_HAND_OVER)][:1]
-    node = Node(id="result", tone="good" if status == "resolved" else "warn", tab="decisions")
+    node = PictureNode(id="result", tone="good" if status == "resolved" else "warn", tab="decisions")
     if not checks:
         notes = (_why_not_applied(record), *took)
-        return node.updated({"title": status_text(status), "notes": tuple(filter(None, notes)), "anchor": "course"})
+        return node.updated(
+            {"title": describe_recorded_outcome(status), "notes": tuple(filter(None, notes)), "anchor": "course"}
+        )
     passed = sum(each.state == "met" for each in checks)
     return node.updated(
         {
-            "label": status_text(status),
-            "title": f"{passed} of {text.counted(len(checks), 'check')} passed",
-            "notes": tuple(filter(None, (_measured(record, checks), *took))),
+            "label": describe_recorded_outcome(status),
+            "title": f"{passed} of {text.format_count(len(checks), 'check')} passed",
+            "notes": tuple(filter(None, (_describe_check_result(record, checks), *took))),
             "tab": "reasoning",
             "anchor": "step-verify",
         }
@@ -81,15 +83,15 @@ def result_node(record: IncidentRecord) -> Node:
 
 def _why_not_applied(record: IncidentRecord) -> str:
     changed, plan = record.latest("incident.status_changed"), record.chosen
-    return event_text(changed).detail if changed and plan and plan.action else ""
+    return describe_ledger_event(changed).detail if changed and plan and plan.action else ""
 
 
-def _measured(record: IncidentRecord, checks: tuple[CheckRow, ...]) -> str:
+def _describe_check_result(record: IncidentRecord, checks: tuple[CheckRow, ...]) -> str:
     """Describe the first check that failed, or else the first check, with its value before and after the action."""
     pairs = list(zip(record.registered, checks, strict=True))
     registered, row = next((pair for pair in pairs if pair[1].state == "unmet"), pairs[0])
     check = registered.check
     if registered.before is None or row.observed in ("", "no data") or check.units or check.workload:
         return ""
-    before = text.quantity(registered.before, text.check_unit(check))
+    before = text.format_quantity(registered.before, text.check_unit(check))
     return f"{text.check_subject(check)} went from {before} to {row.observed}."

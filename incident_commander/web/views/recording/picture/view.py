@@ -6,65 +6,65 @@ from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.record import IncidentRecord
 from incident_commander.demo.replay.recording import Recording
-from incident_commander.web.views.incident.decision import VoteRow, quorum_view
+from incident_commander.web.views.incident.decision import VoteRow, build_quorum_view
 
-from ..rule import rule_of
-from .causes import cause_nodes, competing, inconclusive_node, weighed_evidence
-from .model import model_node
-from .parts import CauseNode, EvidenceNode, Line, Node
-from .response import alert_node, fix_node, result_node, vote_node
+from ..rule import find_quorum_rule
+from .causes import build_cause_nodes, build_evidence_nodes, build_inconclusive_node, select_competing_causes
+from .model import build_model_node
+from .parts import CauseNode, EvidenceNode, PictureLine, PictureNode
+from .response import build_alert_node, build_fix_node, build_result_node, build_vote_node
 
 
 class PictureView(Value):
     """The nodes of each step, and the lines between them. Everything is empty if no alert fired."""
 
-    alert: Node = Node()
+    alert: PictureNode = PictureNode()
     evidence: tuple[EvidenceNode, ...] = ()
-    inconclusive: Node = Node()
+    inconclusive: PictureNode = PictureNode()
     causes: tuple[CauseNode, ...] = ()
-    model: Node = Node()
-    vote: Node = Node()
+    model: PictureNode = PictureNode()
+    vote: PictureNode = PictureNode()
     voters: tuple[VoteRow, ...] = ()
-    fix: Node = Node()
-    result: Node = Node()
-    lines: tuple[Line, ...] = ()
+    fix: PictureNode = PictureNode()
+    result: PictureNode = PictureNode()
+    lines: tuple[PictureLine, ...] = ()
 
 
-def picture_view(recording: Recording) -> PictureView:
+def build_picture_view(recording: Recording) -> PictureView:
     """Return the picture of how the agents got from the alert to the result."""
     record = recording.shown_record
     if record is None:
         return PictureView()
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
-    evidence, weighed = weighed_evidence(diagnosis, recording.traces)
-    quorum = quorum_view(record, rule_of(record))
+    evidence, weighed = build_evidence_nodes(diagnosis, recording.traces)
+    quorum = build_quorum_view(record, find_quorum_rule(record))
     view = PictureView(
-        alert=alert_node(record),
+        alert=build_alert_node(record),
         evidence=evidence,
-        inconclusive=inconclusive_node(diagnosis),
-        causes=cause_nodes(diagnosis),
-        model=model_node(record),
-        vote=vote_node(quorum),
+        inconclusive=build_inconclusive_node(diagnosis),
+        causes=build_cause_nodes(diagnosis),
+        model=build_model_node(record),
+        vote=build_vote_node(quorum),
         voters=quorum.votes,
-        fix=fix_node(record),
-        result=result_node(record),
+        fix=build_fix_node(record),
+        result=build_result_node(record),
     )
     return view.updated({"lines": (*_sequence(view), *weighed, *_to_model(view, record, diagnosis))})
 
 
-def _sequence(view: PictureView) -> Iterator[Line]:
+def _sequence(view: PictureView) -> Iterator[PictureLine]:
     conclusion = view.inconclusive if view.inconclusive.id else view.causes[0]
-    yield from (Line(source=view.alert.id, target=each.id) for each in view.evidence or (conclusion,))
-    yield Line(source=conclusion.id, target=view.vote.id)
-    yield Line(source=view.vote.id, target=view.fix.id)
-    yield Line(source=view.fix.id, target=view.result.id)
+    yield from (PictureLine(source=view.alert.id, target=each.id) for each in view.evidence or (conclusion,))
+    yield PictureLine(source=conclusion.id, target=view.vote.id)
+    yield PictureLine(source=view.vote.id, target=view.fix.id)
+    yield PictureLine(source=view.fix.id, target=view.result.id)
 
 
-def _to_model(view: PictureView, record: IncidentRecord, diagnosis: Diagnosis) -> Iterator[Line]:
+def _to_model(view: PictureView, record: IncidentRecord, diagnosis: Diagnosis) -> Iterator[PictureLine]:
     """Yield the line to the model from the cause that it named too, if the picture has that cause."""
     opinion = record.model_opinion
     if opinion is None or (named := opinion.suggested) is None:
         return
-    for hypothesis, node in zip(competing(diagnosis), view.causes, strict=True):
+    for hypothesis, node in zip(select_competing_causes(diagnosis), view.causes, strict=True):
         if (hypothesis.service, hypothesis.fault) == (named.service, named.fault):
-            yield Line(source=node.id, target=view.model.id, kind="model")
+            yield PictureLine(source=node.id, target=view.model.id, kind="model")

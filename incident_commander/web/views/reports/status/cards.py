@@ -3,32 +3,32 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from ..public_incident import PublicIncident, PublicUpdate, Span
+from ..public_incident import OpenPeriod, PublicIncident, PublicUpdate
 
 
-class Card(NamedTuple):
+class StatusCard(NamedTuple):
     """One entry on the status page, with the references of the incidents that it represents, oldest first."""
 
     incident: PublicIncident
     references: tuple[str, ...]
 
 
-def cards_of(incidents: Iterable[PublicIncident]) -> list[Card]:
+def build_status_cards(incidents: Iterable[PublicIncident]) -> list[StatusCard]:
     """Return the cards, newest first."""
     groups: list[list[PublicIncident]] = []
-    latest: dict[str, tuple[list[PublicIncident], Span]] = {}
+    latest: dict[str, tuple[list[PublicIncident], OpenPeriod]] = {}
     for each in sorted(incidents, key=lambda each: (each.began_at, each.reference)):
-        whole = Span(start=each.began_at, end=each.ended_at)
+        whole = OpenPeriod(start=each.began_at, end=each.ended_at)
         group, covered = latest.get(each.title, ([], whole))
         joined = _union((covered, whole))
         if not group or len(joined) > 1:
             groups.append(group := [])
         group.append(each)
         latest[each.title] = group, joined[-1]
-    return [Card(_joined(group), tuple(each.reference for each in group)) for group in reversed(groups)]
+    return [StatusCard(_merge_incidents(group), tuple(each.reference for each in group)) for group in reversed(groups)]
 
 
-def _joined(group: Sequence[PublicIncident]) -> PublicIncident:
+def _merge_incidents(group: Sequence[PublicIncident]) -> PublicIncident:
     """Combine a group of incidents into one. The result is resolved only if every incident in the group is resolved."""
     if len(group) == 1:
         return group[0]
@@ -43,11 +43,11 @@ def _joined(group: Sequence[PublicIncident]) -> PublicIncident:
     return group[0].updated({"spans": tuple(spans), "updates": tuple(updates)})
 
 
-def _union(spans: Iterable[Span]) -> list[Span]:
-    united: list[Span] = []
+def _union(spans: Iterable[OpenPeriod]) -> list[OpenPeriod]:
+    united: list[OpenPeriod] = []
     for span in sorted(spans, key=lambda span: span.start):
         if not united or (united[-1].end is not None and united[-1].end < span.start):
             united.append(span)
         elif united[-1].end is not None:
-            united[-1] = Span(start=united[-1].start, end=span.end and max(span.end, united[-1].end))
+            united[-1] = OpenPeriod(start=united[-1].start, end=span.end and max(span.end, united[-1].end))
     return united

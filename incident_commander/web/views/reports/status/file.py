@@ -14,7 +14,7 @@ from incident_commander.core.files.toml import TomlFile
 from incident_commander.core.incident import Incident
 from incident_commander.core.settings import BadSettings
 
-MOST_COMPONENTS = 100
+MAX_COMPONENTS = 100
 
 
 def _lower_case_list(value: object) -> object:
@@ -44,7 +44,7 @@ class StatusFile(Value):
     url: str = Field(default="", pattern=r"^$|^https?://[^\s?#]+$")
     environments: _Patterns
     severities: Annotated[tuple[Severity, ...], BeforeValidator(_lower_case_list)] = ("critical", "high")
-    components: dict[_Name, _Patterns] = Field(min_length=1, max_length=MOST_COMPONENTS)
+    components: dict[_Name, _Patterns] = Field(min_length=1, max_length=MAX_COMPONENTS)
 
     @field_validator("title", "url", "components")
     @classmethod

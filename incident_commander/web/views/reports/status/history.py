@@ -11,13 +11,13 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import Window
-from incident_commander.incidents.people.versions import PUBLIC_POSTMORTEM, Version, versions_in
+from incident_commander.incidents.people.versions import PUBLIC_POSTMORTEM, Version, find_report_versions
 
-from ..public_incident import READ, Level, PublicIncident, public_incident, was_an_outage
+from ..public_incident import READ, Level, PublicIncident, build_public_incident, was_an_outage
 from .file import StatusFile
 
 DAYS = 90
-SHORTEST_RECORD_SECONDS = 24 * 3600
+MIN_HISTORY_SECONDS = 24 * 3600
 """The minimum length of history that is needed to show the percentage of time without incidents.
 
 With only a few hours of history, a single incident could make the figure 0%.
@@ -39,7 +39,7 @@ class Component(Value):
 
     Attributes:
         share_without_incident: The share of the recorded time during which no incident was open. It is None if the
-            recorded time is less than SHORTEST_RECORD_SECONDS.
+            recorded time is less than MIN_HISTORY_SECONDS.
     """
 
     name: str
@@ -56,7 +56,7 @@ class PublishedPostmortem(Value):
     markdown: str
 
 
-class Status(Value):
+class StatusPageContent(Value):
     """Everything that the status page shows.
 
     Attributes:
@@ -74,10 +74,10 @@ class Status(Value):
     postmortems: dict[str, PublishedPostmortem]
 
 
-async def read_status(unit: Unit, file: StatusFile, now: datetime) -> Status:
+async def read_status(unit: Unit, file: StatusFile, now: datetime) -> StatusPageContent:
     start = datetime.combine(now.date() - timedelta(DAYS - 1), time(), UTC)
     recent = {each.id: each for each in await unit.incidents.real_between(Window(start=start, end=now))}
-    published = _published(await unit.ledger.of_kinds(("report.edited",)))
+    published = _find_published_postmortems(await unit.ledger.of_kinds(("report.edited",)))
     older = [await unit.incidents.get(key) for key in published.keys() - recent.keys()]
     public = await _public(unit, file, [each for each in (*recent.values(), *older) if file.covers(each)])
     incidents = sorted(
@@ -89,7 +89,7 @@ async def read_status(unit: Unit, file: StatusFile, now: datetime) -> Status:
     components = tuple(
         _component(name, [each for each in incidents if name in each.components], known) for name in file.components
     )
-    return Status(
+    return StatusPageContent(
         title=file.title,
         url=file.url,
         as_of=now,
@@ -104,9 +104,11 @@ async def read_status(unit: Unit, file: StatusFile, now: datetime) -> Status:
     )
 
 
-def _published(edits: Iterable[Event]) -> dict[IncidentId, Version]:
+def _find_published_postmortems(edits: Iterable[Event]) -> dict[IncidentId, Version]:
     """Return the newest public postmortem of each incident, unless it was withdrawn."""
-    newest = {event.incident_id: version for event in edits for version in versions_in([event], PUBLIC_POSTMORTEM)}
+    newest = {
+        event.incident_id: version for event in edits for version in find_report_versions([event], PUBLIC_POSTMORTEM)
+    }
     return {key: version for key, version in newest.items() if version.markdown}
 
 
@@ -121,7 +123,7 @@ async def _public(unit: Unit, file: StatusFile, incidents: Sequence[Incident]) -
         for key, incident in batch.items():
             record = IncidentRecord(incident, tuple(events[key]))
             if alerts[key].total and was_an_outage(record):
-                found[key] = public_incident(record, file.components_of(incident))
+                found[key] = build_public_incident(record, file.components_of(incident))
     return found
 
 
@@ -152,9 +154,7 @@ def _component(name: str, incidents: Sequence[PublicIncident], known: Window) ->
     return Component(
         name=name,
         state=_worst(incident.level for incident in incidents if incident.ended_at is None),
-        share_without_incident=max(0.0, 1 - affected / known.seconds)
-        if known.seconds >= SHORTEST_RECORD_SECONDS
-        else None,
+        share_without_incident=max(0.0, 1 - affected / known.seconds) if known.seconds >= MIN_HISTORY_SECONDS else None,
         days=days,
     )
 

@@ -15,12 +15,12 @@ from xml.etree.ElementTree import Element, SubElement, tostring
 
 from incident_commander.core.settings import PROJECT
 from incident_commander.core.texts import wording as text
-from incident_commander.web.views.markdown import as_html
+from incident_commander.web.views.markdown import convert_markdown_to_html
 
-from ..postmortems import with_notice
+from ..postmortems import add_open_incident_notice
 from ..public_incident import STEP_WORDS, PublicIncident
-from .cards import Card, cards_of
-from .history import DAYS, Component, Day, State, Status
+from .cards import StatusCard, build_status_cards
+from .history import DAYS, Component, Day, State, StatusPageContent
 
 INDEX, FEED, SUMMARY = "index.html", "feed.atom", "status.json"
 POSTMORTEM_FILE = re.compile(r"postmortem-[0-9a-f]{12}\.html")
@@ -39,16 +39,16 @@ _HEADLINES: dict[State, str] = {
 }
 
 
-def site(status: Status) -> dict[str, bytes]:
+def build_status_site(status: StatusPageContent) -> dict[str, bytes]:
     """Return all files, keyed by name. The index comes last, after the files that it links to."""
-    files = {SUMMARY: status.model_dump_json(exclude={"postmortems", "url"}), FEED: _feed(status)}
+    files = {SUMMARY: status.model_dump_json(exclude={"postmortems", "url"}), FEED: _render_atom_feed(status)}
     for reference, published in status.postmortems.items():
         incident = published.incident
-        markdown = published.markdown if incident.ended_at else with_notice(published.markdown)
+        markdown = published.markdown if incident.ended_at else add_open_incident_notice(published.markdown)
         files[_postmortem_file(reference)] = _page(
             f"{incident.title}: {status.title}",
             f'<header><a href="{INDEX}">{escape(status.title)}</a></header>'
-            f'<main class="card prose">{as_html(markdown, top_level=1)}</main>'
+            f'<main class="card prose">{convert_markdown_to_html(markdown, top_level=1)}</main>'
             f"<footer>Published {published.at:%Y-%m-%d %H:%M} UTC</footer>",
         )
     files[INDEX] = _index(status)
@@ -59,15 +59,15 @@ def _postmortem_file(reference: str) -> str:
     return f"postmortem-{reference}.html"
 
 
-def _listed(status: Status) -> tuple[list[Card], list[Card], int]:
+def _select_listed_cards(status: StatusPageContent) -> tuple[list[StatusCard], list[StatusCard], int]:
     """Return the cards of open incidents, the cards of recently ended incidents, and the number of omitted cards."""
-    cards = cards_of(status.incidents)
+    cards = build_status_cards(status.incidents)
     ended = [each for each in cards if each.incident.ended_at]
     return [each for each in cards if not each.incident.ended_at], ended[:LISTED], len(ended[LISTED:])
 
 
-def _index(status: Status) -> str:
-    ongoing, ended, unlisted = _listed(status)
+def _index(status: StatusPageContent) -> str:
+    ongoing, ended, unlisted = _select_listed_cards(status)
     legend = "".join(f'<li><i class="{state}"></i>{words}</li>' for state, words in _STATES.items())
     return _page(
         status.title,
@@ -89,26 +89,26 @@ def _component(component: Component) -> str:
     known = sum(day.state != "unknown" for day in component.days)
     figure = "Not enough history yet"
     if share is not None:  # rounded down, so that a short incident does not disappear in 100 %
-        figure = f"{math.floor(share * 10_000) / 100:.2f}% incident-free over {text.counted(known, 'day')}"
+        figure = f"{math.floor(share * 10_000) / 100:.2f}% incident-free over {text.format_count(known, 'day')}"
     return (
         f'<li><div class="line"><h3>{escape(component.name)}</h3>'
         f'<span class="chip {component.state}">{_STATES[component.state]}</span></div>'
-        f'<div class="days" role="img" aria-label="Incidents on {bad} of {text.counted(known, "day")} on record">'
+        f'<div class="days" role="img" aria-label="Incidents on {bad} of {text.format_count(known, "day")} on record">'
         f"{''.join(map(_day, component.days))}</div>"
         f'<div class="line note"><span>{DAYS} days ago</span><span>{figure}</span><span>Today</span></div></li>'
     )
 
 
 def _day(day: Day) -> str:
-    lasted = f", {text.duration(day.seconds)}" if day.seconds else ""
+    lasted = f", {text.format_duration(day.seconds)}" if day.seconds else ""
     return f'<i class="{day.state}" title="{day.date}: {_STATES[day.state]}{lasted}"></i>'
 
 
-def _incidents(cards: Iterable[Card], status: Status) -> str:
+def _incidents(cards: Iterable[StatusCard], status: StatusPageContent) -> str:
     return "".join(_incident(each, status) for each in cards)
 
 
-def _incident(card: Card, status: Status) -> str:
+def _incident(card: StatusCard, status: StatusPageContent) -> str:
     incident = card.incident
     lasted = f" and lasted {incident.lasted}" if incident.ended_at else ""
     anchors = "".join(f'<span id="incident-{each}"></span>' for each in card.references[1:])
@@ -148,7 +148,7 @@ def _styles() -> str:
     return " ".join(re.sub(r"/\*.*?\*/", "", "".join(file.read_text("utf-8") for file in files)).split())
 
 
-def _feed(status: Status) -> str:
+def _render_atom_feed(status: StatusPageContent) -> str:
     """Return an Atom feed with one entry for each card. An entry changes whenever its card gets an update."""
 
     def add(parent: Element, **fields: str) -> None:
@@ -162,7 +162,7 @@ def _feed(status: Status) -> str:
     add(SubElement(feed, "author"), name=status.title)
     SubElement(feed, "link", href=urljoin(base, INDEX))
     SubElement(feed, "link", rel="self", href=urljoin(base, FEED))
-    ongoing, ended, _ = _listed(status)
+    ongoing, ended, _ = _select_listed_cards(status)
     for incident, references in (*ongoing, *ended):
         last = incident.updates[-1]
         published = next((status.postmortems[each] for each in references if each in status.postmortems), None)
