@@ -18,6 +18,8 @@ from ..settings import PROJECT
 
 Group = Literal["alert_sources", "telemetry_sources", "evidence_rules", "action_executors"]
 GROUPS: tuple[Group, ...] = get_args(Group)
+BuiltInGroup = Group | Literal["platforms"]
+"""Plugins cannot add a platform, because its stored types are part of the product."""
 PREFIX = "incident_commander."
 OWN_PACKAGE = "incident-commander"
 PYPROJECT = PROJECT / "pyproject.toml"
@@ -44,7 +46,7 @@ class DeclaredEntryPoint:
 
 
 @cache
-def load_built_in_entry_points(group: Group) -> dict[str, object]:
+def load_built_in_entry_points(group: BuiltInGroup) -> dict[str, object]:
     """Load a group's built-in entry points, keyed by name. They keep the order in which `pyproject.toml` lists them.
 
     Raises:
@@ -54,7 +56,7 @@ def load_built_in_entry_points(group: Group) -> dict[str, object]:
 
 
 @cache
-def list_built_in_references(group: Group) -> dict[str, str]:
+def list_built_in_references(group: BuiltInGroup) -> dict[str, str]:
     """Return the `module:attribute` reference of each built-in entry point, without importing the module.
 
     Raises BuiltInsMissing if the entry points are not listed.

@@ -17,7 +17,7 @@ from .logic import SIGNATURE, classify_logic_change, find_rare_identifiers
 
 
 class _FeatureRule(NamedTuple):
-    """The effect of adding or removing one of the features in `code_features.toml`."""
+    """The effect of adding or removing one of the features in `features.toml`."""
 
     feature: str
     kind: EffectKind

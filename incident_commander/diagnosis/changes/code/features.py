@@ -1,4 +1,4 @@
-"""Recognises code constructs such as locks and checks, using the regular expressions in `code_features.toml`."""
+"""Recognises code constructs such as locks and checks, using the regular expressions in `features.toml`."""
 
 import re
 from collections.abc import Iterable
@@ -29,8 +29,8 @@ class Feature(Value):
 
 @lru_cache(maxsize=1)
 def load_code_features() -> dict[str, Feature]:
-    """Return the constructs defined in `code_features.toml`, by name."""
-    path = Path(__file__).with_name("code_features.toml")
+    """Return the constructs defined in `features.toml`, by name."""
+    path = Path(__file__).with_suffix(".toml")
     return TypeAdapter(dict[str, Feature]).validate_python(read_toml(path))
 
 
