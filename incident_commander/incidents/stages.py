@@ -326,7 +326,10 @@ class Stages:
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         age = now - certificate.issued_at
         if age >= BALLOT_LIFE:
-            reason = f"The approval came {text.format_duration(age.total_seconds())} after the vote, so the vote has expired."
+            reason = (
+                f"The approval came {text.format_duration(age.total_seconds())} after the vote, "
+                "so the vote has expired."
+            )
             return await _open_round(context, "stale", reason, None)
         return "go_on"
 

@@ -73,7 +73,10 @@ def _recommendation(record: IncidentRecord, plan: Plan) -> str:
     decided = _authorisation(record, plan)
     if decided is None or decided.decision != "deny" or decided.rule in _NOT_SET_UP:
         return f"Recommended action: {fix}"
-    return f"This fix was not allowed to run: {fix}. {text.format_clause_as_sentence(format_as_one_line(decided.reason, MAX_SENTENCE_LENGTH))}"
+    return (
+        f"This fix was not allowed to run: {fix}. "
+        f"{text.format_clause_as_sentence(format_as_one_line(decided.reason, MAX_SENTENCE_LENGTH))}"
+    )
 
 
 def _authorisation(record: IncidentRecord, plan: Plan) -> Authorisation | None:

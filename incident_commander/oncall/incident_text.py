@@ -120,7 +120,10 @@ def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
     if change == "needs_person" and has_just_failed(record):
         return "the fix failed, needs you"
     if change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
-        return f"{text.format_identifier(change)} to {format_as_one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
+        return (
+            f"{text.format_identifier(change)} to "
+            f"{format_as_one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
+        )
     if change in ("cause", "service") and determine_incident_phase(record) in ENDED:
         return state
     return _CHANGES.get(change, state)
@@ -169,7 +172,10 @@ def _list_other_alerts(heading: str, names: Sequence[str]) -> Iterator[str]:
 
 def format_request_subject(request: ResponderRequest, incident: Incident) -> str:
     """Return the subject of a page to a responder."""
-    return f"{incident.severity.upper()}, {format_as_one_line(request.by, 60)} asks for help: {format_as_one_line(incident.title, 160)}"
+    return (
+        f"{incident.severity.upper()}, {format_as_one_line(request.by, 60)} asks for help: "
+        f"{format_as_one_line(incident.title, 160)}"
+    )
 
 
 def format_request_line(request: ResponderRequest) -> str:
@@ -351,7 +357,10 @@ def describe_checks_opinion(record: IncidentRecord, opinion: ModelOpinion) -> st
     place = record.diagnosis.place if record.diagnosis and not opinion.found else None
     if place is None:
         return describe_built_in_result(opinion, in_full=True)
-    return f"The built-in checks found only that {describe_failing_service(place, ended=record.incident.ended_at is not None)}."
+    return (
+        "The built-in checks found only that "
+        f"{describe_failing_service(place, ended=record.incident.ended_at is not None)}."
+    )
 
 
 def cause_line(record: IncidentRecord) -> str:

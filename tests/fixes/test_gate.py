@@ -168,8 +168,13 @@ async def test_while_the_kill_switch_is_on_nothing_is_done_or_taken_back() -> No
     await act(place, register=register)
     register.pages.switch = ON
     for again in ("k", "k2"):
-        await refused(StoppedByKillSwitch, r"the kill switch is on \(ana: the region is failing over\)", place, register=register,
-                      key=again)  # fmt: skip
+        await refused(
+            StoppedByKillSwitch,
+            r"the kill switch is on \(ana: the region is failing over\)",
+            place,
+            register=register,
+            key=again,
+        )
     with pytest.raises(StoppedByKillSwitch):
         await gate(register).undo(SCALE, certify(SCALE), incident(), place, "k/undo")
     assert place.executor.done == [SCALE.action]

@@ -268,8 +268,13 @@ async def scripted_incident(
 ) -> AsyncIterator[ScriptedIncident]:
     """An incident with a plan that is certified and permitted, and approved, or answered otherwise."""
     wanted = certified or plan()
-    outcome = tally_ballots(poll((wanted,)), sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,))), load_quorum_rule(),
-                    KEYS.public_keys, NOW)  # fmt: skip
+    outcome = tally_ballots(
+        poll((wanted,)),
+        sent(votes(dict.fromkeys(VOTERS, wanted.digest), (wanted,))),
+        load_quorum_rule(),
+        KEYS.public_keys,
+        NOW,
+    )
     assert outcome.certificate is not None
     async with opened(folder) as database:
         clock = StillClock()

@@ -42,7 +42,8 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
         "detail-type",
         event.kind,
         f"this is an event of {str(body.get('source'))[:60]!r} that is neither an alert nor a change here",
-        f"let the rule match {' and '.join(map(repr, ALARMS))} and, as changes, {', '.join(map(repr, list_change_event_types()))}",
+        f"let the rule match {' and '.join(map(repr, ALARMS))} and, as changes, "
+        f"{', '.join(map(repr, list_change_event_types()))}",
     )
 
 

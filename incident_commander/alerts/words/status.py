@@ -45,7 +45,8 @@ def read_status(value: JsonValue, field: str, notes: list[str], source: str = ""
     stated = parse_status_word(convert_json_to_text(value), source)
     if stated is None:
         notes.append(
-            f"{field} is {format_rejected_value(value)}, an unknown status, so it is treated as firing; send 'firing' or 'resolved'"
+            f"{field} is {format_rejected_value(value)}, an unknown status, so it is treated as firing; "
+            "send 'firing' or 'resolved'"
         )
         return "firing"
     if stated == "unchanged":

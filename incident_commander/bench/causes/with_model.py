@@ -178,8 +178,8 @@ def format_model_comparison(found: ModelComparison) -> str:
     summaries = (*(each for each in found.sets if each.asked), pooled)
     title = make_line_printable(f"With the model ({', '.join((*found.models, found.provenance))})")
     overall = (
-        f"Of all {format_count(before.of, 'case')} with a fault, top-1 is right in {before.right} without the model and in "
-        f"{after.right} with it."
+        f"Of all {format_count(before.of, 'case')} with a fault, top-1 is right in {before.right} without the model "
+        f"and in {after.right} with it."
     )
     return "\n\n".join((title, _answers(summaries), _ANSWERS, _usage(summaries), _USAGE, overall, *_warnings(found)))
 
@@ -295,14 +295,14 @@ def _warnings(found: ModelComparison) -> list[str]:
     if pooled.failed_calls:
         reasons = Counter(_failures(found.cases)).most_common(_MAX_REASONS)
         head = (
-            f"Warning: {pooled.failed_calls} of {format_count(pooled.calls, 'call')} failed. A failed call leaves the local "
-            "answer unchanged, so it does not show whether the model helps or harms."
+            f"Warning: {pooled.failed_calls} of {format_count(pooled.calls, 'call')} failed. A failed call leaves the "
+            "local answer unchanged, so it does not show whether the model helps or harms."
         )
         warnings.append("\n".join((head, *(f"  {count} x {make_line_printable(reason)}" for reason, count in reasons))))
     if pooled.requests_differ:
         head = (
-            f"Warning: In {pooled.requests_differ} of {format_count(pooled.asked, 'case')}, the recorded requests differ "
-            "from today's, so the stored conclusion was scored. Its citations could not be checked against "
+            f"Warning: In {pooled.requests_differ} of {format_count(pooled.asked, 'case')}, the recorded requests "
+            "differ from today's, so the stored conclusion was scored. Its citations could not be checked against "
             "today's data, and it proposes no fix. The cases were recognised by their alerts and the quoted words."
         )
         stored = (each for each in found.cases if each.investigation.requests_differ)

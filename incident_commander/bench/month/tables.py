@@ -22,7 +22,8 @@ def format_month_scores(scores: MonthScores) -> str:
     """Format tables of the three responders, the goals, the promises, and the breakdown of the time to repair."""
     heading = (
         f"Seed {scores.seed}: {format_count(scores.days, 'day')} of {scores.services} services with "
-        f"{format_count(len(scores.problems), 'problem')} (assumed: one for each service in {DAYS_BETWEEN_PROBLEMS} days)."
+        f"{format_count(len(scores.problems), 'problem')} (assumed: one for each service in {DAYS_BETWEEN_PROBLEMS} "
+        "days)."
     )
     return "\n\n".join((heading, _responders(scores), _goals(scores), _promises(scores), _repairs(scores), LEGEND))
 

@@ -56,7 +56,10 @@ async def measure_ingestion(url: str, *, singles: int, incidents: int) -> tuple[
         build_figure("an alert of an open incident durable and answered", "p95", joining, "ms", limit),
         build_figure("an alert that opens an incident durable and answered", "p50", opening, "ms"),
         build_figure("an alert that opens an incident durable and answered", "p95", opening, "ms", limit),
-        build_figure("the same, while others are being answered", "p95", busy, "ms", detail=f"{incidents} incidents at once"),
+        build_figure("the same, while others are being answered", "p95", busy, "ms", detail=(
+            f"{incidents} "
+            "incidents at once"
+        )),
     )  # fmt: skip
 
 

@@ -45,11 +45,13 @@ def summarise_practice(runs: Sequence[WatchedRun]) -> tuple[BenchmarkFigure, ...
     planned = [run.alert_to_plan_seconds for run in runs if run.alert_to_plan_seconds is not None]
     lags = [lag for run in runs for lag in run.lags_ms]
     return (
-        build_figure("alert to signed plan", "p95", planned, "s", 1, "first alert durable to certificate, no language model"),
+        build_figure(
+            "alert to signed plan", "p95", planned, "s", 1, "first alert durable to certificate, no language model"
+        ),
         build_figure("a scenario end to end", "median", [run.seconds for run in runs], "s", 10),
         build_figure("a scenario end to end", "p95", [run.seconds for run in runs], "s", 10),
         build_figure("event loop lag while a scenario runs", "p99", lags, "ms", 50),
-    )  # fmt: skip
+    )
 
 
 def measure_idle_memory(product: Product) -> BenchmarkFigure:

@@ -170,7 +170,10 @@ def format_forecast_result(result: ForecastResult) -> str:
     head = ("", "series", "crossing", "coverage", "lead time", "warned", "false crossings", "alarmed", "Brier")
     rows = [_row(name, scores) for name, scores in result.scores.items()]
     families = [_row(name, scores) for name, scores in result.families.items()]
-    return f"{result.source}\n\n{format_text_table(head, rows)}\n\nOurs by kind:\n{format_text_table(head, families)}\n\n{LEGEND}"
+    return (
+        f"{result.source}\n\n{format_text_table(head, rows)}\n\nOurs by "
+        f"kind:\n{format_text_table(head, families)}\n\n{LEGEND}"
+    )
 
 
 def _row(name: str, scores: ForecastScores) -> tuple[str, ...]:

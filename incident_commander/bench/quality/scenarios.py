@@ -274,5 +274,7 @@ def _median(values: Sequence[float | None]) -> float | None:
 
 def _shares(share: RightAnswerShare) -> tuple[str, str, str]:
     return (
-        format_or_dash(share.ours, ".0%"), format_or_dash(share.random_guesser, ".0%"), format_or_dash(share.oldest_alert_guesser, ".0%")
-    )  # fmt: skip
+        format_or_dash(share.ours, ".0%"),
+        format_or_dash(share.random_guesser, ".0%"),
+        format_or_dash(share.oldest_alert_guesser, ".0%"),
+    )

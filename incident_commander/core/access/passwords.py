@@ -22,7 +22,8 @@ async def hash_password(password: str) -> str:
     """Return the hash of a new password. Raises BadPassword."""
     if not MIN_PASSWORD_LENGTH <= len(password) <= MAX_PASSWORD_LENGTH:
         raise BadPassword(
-            f"a password must have {MIN_PASSWORD_LENGTH} to {MAX_PASSWORD_LENGTH} characters; this one has {len(password)}"
+            f"a password must have {MIN_PASSWORD_LENGTH} to {MAX_PASSWORD_LENGTH} characters; "
+            f"this one has {len(password)}"
         )
     return await asyncio.wrap_future(_thread.submit(_hasher.hash, _encode_password(password)))
 

@@ -144,8 +144,8 @@ class SetToken:
             or not written.isprintable()
         ):
             raise WeakToken(
-                f"IC_OPERATOR_TOKEN has {len(written)} characters; use {MIN_TOKEN_LENGTH} to {MAX_TOKEN_LENGTH} printable ASCII "
-                "characters that are hard to guess, such as the output of `openssl rand -base64 32`"
+                f"IC_OPERATOR_TOKEN has {len(written)} characters; use {MIN_TOKEN_LENGTH} to {MAX_TOKEN_LENGTH} "
+                "printable ASCII characters that are hard to guess, such as the output of `openssl rand -base64 32`"
             )
         if written != written.strip():
             raise WeakToken("IC_OPERATOR_TOKEN begins or ends with a space, which HTTP headers drop; remove it")

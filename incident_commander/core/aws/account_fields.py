@@ -61,7 +61,7 @@ def extract_aws_settings(document: JsonValue, *, with_secrets: bool = False) -> 
 
 
 def is_known_in_full(value: str) -> bool:
-    """Return whether a value from `extract_aws_settings` is the real one, because no part of it was cut off or hidden."""
+    """Return whether a value from `extract_aws_settings` is complete: no part of it was cut off or hidden."""
     return len(value) < _MAX_VALUE_LENGTH and HIDDEN not in value
 
 

@@ -130,7 +130,11 @@ class Assessment(Value):
         else:
             yield f"The incident cost {amount}, at the prices of the cost file."
         if self.people_usd.high:
-            yield f"This includes {text.format_whole_usd(self.people_usd.low, self.people_usd.high)} for the responders' time."
+            yield (
+                "This includes "
+                f"{text.format_whole_usd(self.people_usd.low, self.people_usd.high)} for the "
+                "responders' time."
+            )
         if (avoided := self.avoided_usd) and avoided.high:
             yield f"The automatic fix saved an estimated {text.format_whole_usd(avoided.low, avoided.high)}."
 

@@ -27,7 +27,10 @@ def describe_failing_service(place: Location, *, ended: bool = False) -> str:
     The service's name is not capitalised.
     """
     verb = "was" if ended else "is"
-    return f"{place.service} {verb} failing ({text.format_probability(place.probability)} confidence); the reason is not known"
+    return (
+        f"{place.service} {verb} failing ({text.format_probability(place.probability)} confidence); "
+        "the reason is not known"
+    )
 
 
 def describe_cause_or_lead(diagnosis: Diagnosis) -> str:
@@ -37,7 +40,10 @@ def describe_cause_or_lead(diagnosis: Diagnosis) -> str:
     """
     title = format_diagnosis_title(diagnosis)
     if cause := diagnosis.cause:
-        return f"{text.format_as_one_line(title, _MAX_LINE_CHARACTERS)} ({text.format_probability(cause.probability)} confidence)."
+        return (
+            f"{text.format_as_one_line(title, _MAX_LINE_CHARACTERS)} "
+            f"({text.format_probability(cause.probability)} confidence)."
+        )
     if diagnosis.place:
         title = find_lead_title(diagnosis)
     if title in ("", NO_CAUSE_FOUND):

@@ -1,7 +1,7 @@
 """States a model's conclusion, either with its own title or in a fixed sentence that has none of its text.
 
-The results are not escaped. They contain whatever the opinion contains, so pass the opinion through `replace_model_texts` or
-`prepare_opinion_for_message` first, unless the reader may see the model's text.
+The results are not escaped. They contain whatever the opinion contains, so pass the opinion through
+`replace_model_texts` or `prepare_opinion_for_message` first, unless the reader may see the model's text.
 """
 
 import re

@@ -286,7 +286,10 @@ def describe_vote_reason(judgement: Judgement) -> str:
         return judgement.reason
     if max(fixes) < 0.01:
         return "The diagnosis suggested a fix, but this agent's own evidence does not support it."
-    return f"This agent's own evidence gives the best proposed fix only a {format_probability(max(fixes))} chance of working."
+    return (
+        "This agent's own evidence gives the best proposed fix only a "
+        f"{format_probability(max(fixes))} chance of working."
+    )
 
 
 def describe_model_influence(judgement: Judgement, plan_words: Callable[[Digest], str]) -> str:
@@ -373,8 +376,8 @@ def check_text(check: Check) -> str:
     unit = check_unit(check)
     if check.guard:
         return (
-            f"{check.service} {format_metric_name(check.metric)} stays {check.direction} {format_quantity(check.threshold, unit)} "
-            f"for at least {format_duration(check.deadline_seconds)}"
+            f"{check.service} {format_metric_name(check.metric)} stays {check.direction} "
+            f"{format_quantity(check.threshold, unit)} for at least {format_duration(check.deadline_seconds)}"
         )
     hold = f" and stays there for {format_duration(check.hold_seconds)}" if check.hold_seconds else ""
     subject = (

@@ -79,7 +79,10 @@ def _outlier(series: MetricSeries, until: float) -> Clue | None:
     weight = _DEMAND_WEIGHT if _may_follow_demand(meaning, fell=latest < usual) else 1.0
     strength = weight * size * (1 - math.sqrt(_MIN_SIGMAS / sigmas))
     subject = format_service_metric(series.metric, series.service)
-    sentence = f"{subject} is {format_rounded_amount(latest, series.unit)}, compared with the usual {format_rounded_amount(usual, series.unit)}."
+    sentence = (
+        f"{subject} is {format_rounded_amount(latest, series.unit)}, "
+        f"compared with the usual {format_rounded_amount(usual, series.unit)}."
+    )
     return Clue("metrics", sentence, strength, float(times[n_earlier]))
 
 

@@ -81,7 +81,10 @@ class MedianShift:
         if series.instance:
             subject += f" on {redact_text(series.instance)}"
         verb = "rose" if self.after > self.before else "fell"
-        return f"{subject} {verb} from {format_rounded_amount(self.before, series.unit)} to {format_rounded_amount(self.after, series.unit)}."
+        return (
+            f"{subject} {verb} from {format_rounded_amount(self.before, series.unit)} to "
+            f"{format_rounded_amount(self.after, series.unit)}."
+        )
 
     def deviation(self, onset: float) -> Deviation:
         """Convert the shift to an ongoing deviation that began at `onset`.

@@ -163,7 +163,8 @@ def simulate_future_paths(
     """Return possible future paths of a series up to the horizon, and their weights.
 
     Args:
-        values: At least `MIN_VALUES` evenly spaced values without gaps, as returned by `resample_to_grid`, float64[n_values].
+        values: At least `MIN_VALUES` evenly spaced values without gaps, as returned by `resample_to_grid`,
+            float64[n_values].
 
     Returns:
         The paths, float64[n_paths, n_ahead], and their weights, float64[n_paths], which need not sum to 1. Both arrays

@@ -127,7 +127,10 @@ def _experience(incidents: Sequence[Similar], kind: ProvenanceKind) -> Iterable[
     for tried, cases in by_action.items():
         failed = [each for each in cases if each.memory.remembered.proof == "refuted"]
         proven = len(cases) - len(failed)
-        what = f"The action {format_identifier(tried.action)} on {tried.target} worked in {proven} of {len(cases)} similar incidents"
+        what = (
+            f"The action {format_identifier(tried.action)} on {tried.target} worked in {proven} of "
+            f"{len(cases)} similar incidents"
+        )
         cause = Cause(service=tried.target, fault="unknown")
         yield Experience(
             tried=tried,

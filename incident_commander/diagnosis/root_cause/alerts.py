@@ -140,7 +140,10 @@ def _describe_firing(alert: AlertSignal) -> str:
 def _describe_value(alert: AlertSignal, value: float, unit: str) -> str:
     if alert.threshold is None:
         return f"Its value is {format_rounded_amount(value, unit)}."
-    return f"Its value is {format_rounded_amount(value, unit)}, and its threshold is {format_rounded_amount(alert.threshold, unit)}."
+    return (
+        f"Its value is {format_rounded_amount(value, unit)}, "
+        f"and its threshold is {format_rounded_amount(alert.threshold, unit)}."
+    )
 
 
 def _reported_fault(alert: AlertSignal, is_queue: bool) -> FaultKind:

@@ -68,7 +68,7 @@ class IncidentReading:
 
     @cached_property
     def without_changes(self) -> Observations:
-        """The telemetry without its changes. It is always the same object, so `build_incident_reading` analyses it once."""
+        """The telemetry without its changes. It is always the same object, so that it is analysed only once."""
         return replace(self.telemetry, changes=())
 
     # The system

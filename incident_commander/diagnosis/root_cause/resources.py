@@ -133,7 +133,7 @@ def measure_own_exhaustion(deviation: Deviation) -> float:
 
 
 def _limit_strength(deviation: Deviation) -> float:
-    """Return `measure_own_exhaustion` for a metric that counts what is left of a limit, or how often the limit was hit."""
+    """Return `measure_own_exhaustion` for a metric that counts what is left of a limit, or how often it was hit."""
     excursion = deviation.excursion
     if deviation.meaning.remaining and excursion.baseline > 0:
         used_share = 1.0 - excursion.extreme / excursion.baseline

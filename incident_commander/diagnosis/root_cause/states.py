@@ -19,7 +19,7 @@ from .incident_reading import IncidentReading
 from .requirements import has_evidence_for
 
 CLEAR_STRENGTH = 0.6
-"""The strength of a `ComponentState` at which its observations can make a likely cause. A new error alone stays below it."""
+"""The strength at which a component's observations can make a likely cause. A new error alone stays below it."""
 POSSIBLE_PATH_WEIGHT = 0.85
 """The weight of a path that needs a call that is plausible but not known, relative to a known path."""
 

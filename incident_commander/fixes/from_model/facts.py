@@ -162,7 +162,10 @@ class ComponentFacts:
         start = self.reading.telemetry.window.start.timestamp()
         for series in self.reading.telemetry.metrics:
             if (resource := find_nearly_exhausted_resource(series)) in _NEVER_FULL_ON_PURPOSE:
-                text = f"{format_service_metric(series.metric, series.service)} has been near its limit for as long as it was read."
+                text = (
+                    f"{format_service_metric(series.metric, series.service)} has been near its limit "
+                    "for as long as it was read."
+                )
                 yield ComponentFact(series.service, text, resource, start, find_faults_for_sign(resource))
 
     def _faults_of_symptom(self, deviation: Deviation) -> frozenset[FaultKind]:
@@ -181,7 +184,10 @@ class ComponentFacts:
     def _changes(self) -> Iterator[ComponentFact]:
         for change in self.reading.telemetry.changes:
             if change.service is not None and change.kind in ("deploy", "config"):
-                text = f"The change {change.reference} was made at {change.at:%H:%M:%S} UTC: {add_full_stop(change.summary)}"
+                text = (
+                    f"The change {change.reference} was made at {change.at:%H:%M:%S} UTC: "
+                    f"{add_full_stop(change.summary)}"
+                )
                 yield ComponentFact(change.service, text, "change", change.at.timestamp(), change=change)
 
 
@@ -217,7 +223,10 @@ def _of_last_reading(deviation: Deviation) -> ComponentFact:
     usual, last = (
         format_rounded_amount(each, series.unit) for each in (deviation.excursion.baseline, float(series.values[-1]))
     )
-    text = f"{format_service_metric(series.metric, series.service)} had risen from {usual} to {last} when it could last be read."
+    text = (
+        f"{format_service_metric(series.metric, series.service)} had risen from {usual} to "
+        f"{last} when it could last be read."
+    )
     return ComponentFact(series.service, text, resource, deviation.onset, find_faults_for_sign(resource))
 
 

@@ -58,8 +58,8 @@ def apply_rate_limits(
     lately = select_recent_actions(HOUR, same, now)
     if len(lately) >= spec.max_per_hour:
         reason = (
-            f"This action ran on {action.target} {format_count(len(lately), 'time')} in the last hour, and the limit is "
-            f"{spec.max_per_hour}. It can run again at {format_rate_limit_end(HOUR, lately, spec.max_per_hour)}."
+            f"This action ran on {action.target} {format_count(len(lately), 'time')} in the last hour, and the limit "
+            f"is {spec.max_per_hour}. It can run again at {format_rate_limit_end(HOUR, lately, spec.max_per_hour)}."
         )
         return Authorisation(decision="deny", rule=RATES_RULE, reason=reason)
     cool_down = timedelta(seconds=spec.cool_down_seconds)
@@ -67,8 +67,8 @@ def apply_rate_limits(
     if not hot:
         return by_policy
     reason = (
-        f"This action ran on {action.target} less than {format_duration(spec.cool_down_seconds)} ago, so repeating it before "
-        f"{format_rate_limit_end(cool_down, hot, 1)} needs approval."
+        f"This action ran on {action.target} less than {format_duration(spec.cool_down_seconds)} ago, so repeating it "
+        f"before {format_rate_limit_end(cool_down, hot, 1)} needs approval."
     )
     if by_policy.decision == "needs_approval":
         return by_policy.model_copy(update={"reason": f"{by_policy.reason} {reason}"})

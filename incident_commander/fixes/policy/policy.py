@@ -126,8 +126,8 @@ class FilePolicy(Value):
                 decision="needs_approval",
                 rule=window.id,
                 reason=(
-                    f"A maintenance window is open until {format_utc_date_time(window.until)} UTC ({window.reason}), so a person "
-                    "must approve."
+                    f"A maintenance window is open until {format_utc_date_time(window.until)} UTC ({window.reason}), "
+                    "so a person must approve."
                 ),
                 approvers=approvers,
             )

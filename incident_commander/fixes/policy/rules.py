@@ -118,14 +118,15 @@ class Rule(Value):
         here = sum(past.incident_id == incident.id for past in ours)
         if self.max_uses_per_incident is not None and here >= self.max_uses_per_incident:
             return (
-                f"The rule {self.id!r} allows {format_count(self.max_uses_per_incident, 'such action')} per incident, and "
-                f"{here} already ran. A person must take over."
+                f"The rule {self.id!r} allows {format_count(self.max_uses_per_incident, 'such action')} per incident, "
+                f"and {here} already ran. A person must take over."
             )
         lately = select_recent_actions(HOUR, ours, circumstances.now)
         if self.max_per_hour is not None and len(lately) >= self.max_per_hour:
             return (
-                f"The rule {self.id!r} allows {format_count(self.max_per_hour, 'such action')} per hour, and {len(lately)} "
-                f"already ran. The next can run at {format_rate_limit_end(HOUR, lately, self.max_per_hour)}."
+                f"The rule {self.id!r} allows {format_count(self.max_per_hour, 'such action')} per hour, and "
+                f"{len(lately)} already ran. The next can run at "
+                f"{format_rate_limit_end(HOUR, lately, self.max_per_hour)}."
             )
         return beyond(self.max_dependents, self.max_reach, f"the rule {self.id!r}", action, circumstances)
 
@@ -155,8 +156,8 @@ class Limits(Value):
         here = sum(past.incident_id == incident.id for past in done)
         if self.max_per_incident is not None and here >= self.max_per_incident:
             return (
-                f"The policy allows {format_count(self.max_per_incident, 'action')} per incident, and {here} already ran. "
-                "A person must take over."
+                f"The policy allows {format_count(self.max_per_incident, 'action')} per incident, and {here} already "
+                "ran. A person must take over."
             )
         lately = select_recent_actions(HOUR, done, circumstances.now)
         limited: tuple[tuple[str, int | None, list[PastAction]], ...] = (

@@ -41,7 +41,10 @@ class ClassEvidence(Value):
         if self.harmful:
             return f"would have done harm in {format_count(self.harmful, 'incident')}"
         if self.open:
-            return f"counts nothing until {format_count(self.open, 'more incident')} {'is' if self.open == 1 else 'are'} rated"
+            return (
+                f"counts nothing until {format_count(self.open, 'more incident')} "
+                f"{'is' if self.open == 1 else 'are'} rated"
+            )
         return f"{format_count(self.agreed, 'agreement')} with people"
 
 

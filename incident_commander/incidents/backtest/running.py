@@ -146,4 +146,7 @@ async def _episodes(database: Database) -> list[Episode]:
 def _unseen(episodes: Sequence[Episode]) -> Iterator[str]:
     for signal in ("metrics", "logs", "traces", "changes", "topology"):
         if missing := sum(signal in each.unseen for each in episodes):
-            yield f"{signal.capitalize()}: missing or incomplete in {missing} of {format_count(len(episodes), 'incident')}."
+            yield (
+                f"{signal.capitalize()}: "
+                f"missing or incomplete in {missing} of {format_count(len(episodes), 'incident')}."
+            )

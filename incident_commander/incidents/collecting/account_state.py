@@ -152,7 +152,9 @@ def _without_call(resource: Resource, edits: Sequence[Edit], source: str) -> Ite
         release = resource.value("deployment") if own[0].is_exact else ""
         yield Change(
             at=at, service=resource.service, kind="deploy" if release else "config", call=content, source=source,
-            reference=release or f"{resource.name}@{at:%Y%m%dT%H%M%SZ}", summary=summarise_api_call(content, resource.label),
+            reference=release or (
+                f"{resource.name}@{at:%Y%m%dT%H%M%SZ}"
+            ), summary=summarise_api_call(content, resource.label),
         )  # fmt: skip
 
 

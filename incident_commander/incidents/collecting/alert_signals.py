@@ -48,7 +48,8 @@ async def reread_alert_signal(
 def list_alerts_firing_at(alerts: Sequence[Alert], now: datetime) -> list[Alert]:
     """Return the alerts that were firing at `now`, earliest first.
 
-    At most MAX_ALERTS_PER_DIAGNOSIS are returned. If more were firing, priority goes to the earliest alert of each name.
+    At most MAX_ALERTS_PER_DIAGNOSIS are returned. If more were firing, priority goes to the earliest alert of each
+    name.
     """
     firing = sorted(
         (each for each in alerts if each.status == "firing" or each.starts_at <= now < (each.ends_at or now)),

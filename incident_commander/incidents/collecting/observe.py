@@ -84,7 +84,7 @@ def find_wave_start(incident: Incident, alerts: Sequence[Alert]) -> datetime:
 async def collect_telemetry(
     environment: Environment, began_at: datetime, now: datetime, alerts: Sequence[Alert] = ()
 ) -> tuple[Observations, Impact | None]:
-    """Read all telemetry from `LOOKBACK` before `began_at` until `now`, but at most `MAX_WAVE_DURATION` after `began_at`.
+    """Read all telemetry from `LOOKBACK` before `began_at` until `now`, or at most `MAX_WAVE_DURATION` after it.
 
     Clusters, AWS resources and hosts are always read in their current state, regardless of `now`.
 

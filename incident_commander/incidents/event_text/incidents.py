@@ -163,7 +163,10 @@ def _costs_compared(payload: JsonObject) -> EventText:
     with_engineer = payload.get("human_usd")
     if not isinstance(with_agents, int | float) or not isinstance(with_engineer, int | float):
         return EventText("Customer cost compared")
-    costs = f"{text.format_whole_usd(with_agents)} with the agents, {text.format_whole_usd(with_engineer)} with a simulated engineer"
+    costs = (
+        f"{text.format_whole_usd(with_agents)} with the agents, "
+        f"{text.format_whole_usd(with_engineer)} with a simulated engineer"
+    )
     return EventText("Simulated costs calculated", costs)
 
 

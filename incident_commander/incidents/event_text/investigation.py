@@ -142,7 +142,8 @@ def _diagnosis_made(diagnosis: Diagnosis) -> EventText:
     evidence = format_evidence_sentence(diagnosis)
     if cause := diagnosis.cause:
         return EventText(
-            f"Root cause {diagnosis.verdict}: {format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)})",
+            f"Root cause {diagnosis.verdict}: "
+            f"{format_diagnosis_title(diagnosis)} ({text.format_probability(cause.probability)})",
             evidence or f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
             "mark",
         )

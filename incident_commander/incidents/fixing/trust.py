@@ -61,7 +61,10 @@ class TrustStore:
             change = await self._ladder.failed(unit, incident, plan.digest, plan.action.name, reason)
         if change.before == change.after:
             return ""
-        return f"The trust level for {format_identifier(change.action)} was lowered from {change.before} to {change.after}."
+        return (
+            f"The trust level for {format_identifier(change.action)} was lowered from "
+            f"{change.before} to {change.after}."
+        )
 
     async def report(self, incident_id: IncidentId, right: bool, by: str, reason: str) -> TrustChange | None:
         """Record whether a person considers a plan at the Observe or Advise trust level to have been right.

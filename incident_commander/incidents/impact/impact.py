@@ -284,7 +284,10 @@ def _notes(outage: Outage, services: Sequence[ServiceImpact], shared: Sequence[s
     if not outage.is_warning and any(each.measured_share < 1 for each in services):
         yield "Where nothing was measured, the range runs from no loss to a total outage."
     if shared:
-        yield f"Part of the impact on {format_shortened_list(sorted(shared), 5)} belongs to another incident at the same time."
+        yield (
+            f"Part of the impact on {format_shortened_list(sorted(shared), 5)} belongs to "
+            "another incident at the same time."
+        )
     if outage.fix is not None:
         soonest, latest = (text.format_duration(seconds) for seconds in outage.fix.engineer_seconds)
         yield f"An engineer is assumed to apply the same fix {soonest} to {latest} after the alert."

@@ -366,8 +366,9 @@ async def _require(unit: Unit, incident_id: IncidentId) -> Remembered:
     found = next((each.remembered for each in held if each.remembered.id == incident_id), None)
     if found is None:
         raise NotRemembered(
-            f"incident {incident_id!r} is not in memory: it has not ended yet, is not among the newest {MAX_REMEMBERED_INCIDENTS}, or "
-            "ended while memory was off; `incident-commander memory list` lists those that are"
+            f"incident {incident_id!r} is not in memory: it has not ended yet, is not among the newest "
+            f"{MAX_REMEMBERED_INCIDENTS}, or ended while memory was off; `incident-commander memory list` lists those "
+            "that are"
         )
     return found
 
@@ -378,7 +379,11 @@ async def _index_outcome(unit: Unit, remembered: Remembered, said: Correction | 
         return
     outcome = remembered.outcome
     if said is not None:
-        learned = f"{said.by} says: {text.format_identifier(said.cause.fault) if said.cause else 'nothing was wrong'}; {said.reason}"
+        learned = (
+            f"{said.by} says: "
+            f"{text.format_identifier(said.cause.fault) if said.cause else 'nothing was wrong'}; "
+            f"{said.reason}"
+        )
         outcome = outcome.model_copy(update={"fault": said.cause.fault if said.cause else None, "learnings": learned})
     await unit.outcomes.put(outcome)
 

@@ -81,7 +81,10 @@ class ActionItems:
             raise NotPossible("no issue tracker is configured; set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL")
         issue = NewIssue(
             title=format_as_one_line(item.text, MAX_TITLE_LENGTH),
-            text=f"{item.text}\n\nIncident: {format_as_one_line(record.incident.title)}\nRequested by: {format_as_one_line(by)}",
+            text=(
+                f"{item.text}\n\nIncident: {format_as_one_line(record.incident.title)}\nRequested by: "
+                f"{format_as_one_line(by)}"
+            ),
             link=build_incident_url(self._page, incident_id),
             reference=f"ic{_short_hash(f'{incident_id}/{item.id}')}",
         )

@@ -110,7 +110,8 @@ def _notes(record: IncidentRecord, times: IncidentTimes) -> Iterator[str]:
     max_length = _max_note_length(texts)
     yield "Notes from the responders:"
     yield "\n>\n".join(
-        f"> **{escape_markdown(note.actor, 40)}**, {format_postmortem_time(note.occurred_at, times)}: {escape_markdown(words, max_length)}"
+        f"> **{escape_markdown(note.actor, 40)}**, {format_postmortem_time(note.occurred_at, times)}: "
+        f"{escape_markdown(words, max_length)}"
         for note, words in zip(shown, texts, strict=True)
     )
     if len(notes) > len(shown):

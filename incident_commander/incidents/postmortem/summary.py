@@ -72,7 +72,10 @@ def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
         about = f': "{escape_markdown(first.summary.removesuffix("."), 140)}"' if first.summary else ""
         yield f"The first alert was {escape_markdown(first.name, 60)}{about}."
     if earlier:
-        yield f"{escape_markdown(earlier[0].name, 60)} had begun earlier, at {format_postmortem_time(earlier[0].since, times)}."
+        yield (
+            f"{escape_markdown(earlier[0].name, 60)} had begun earlier, "
+            f"at {format_postmortem_time(earlier[0].since, times)}."
+        )
 
 
 def _summary_of_cause(record: IncidentRecord) -> list[str]:

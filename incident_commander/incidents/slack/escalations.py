@@ -90,7 +90,7 @@ class Escalations:
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))
 
     async def _message(self, incident: Incident) -> tuple[JsonObject, str]:
-        """Return the message, and the `build_posted_conclusion_key` of the model's conclusion in it, which may be empty."""
+        """Return the message, and the key of the model's conclusion in it, which may be empty."""
         async with self._database.read() as unit:
             changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
             found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis

@@ -332,7 +332,8 @@ def _reason_field(needed_to: str) -> JsonValue:
 
 def _link(page: str, incident_id: str, title: str, severity: str) -> JsonValue:
     return _section(
-        f"<{build_incident_url(page, incident_id)}|{escape_slack_text(format_as_one_line(title))}> ({escape_slack_text(severity)})"
+        f"<{build_incident_url(page, incident_id)}|{escape_slack_text(format_as_one_line(title))}> "
+        f"({escape_slack_text(severity)})"
     )
 
 

@@ -48,7 +48,7 @@ _BROKEN_OFF = ("error", "insufficient_system_resource")
 _DROPPED = (httpx.ReadError, httpx.WriteError, httpx.RemoteProtocolError)
 _ANY_TOOL = cast(ToolChoice, {"any": {}})
 _UNUSED_KEY = "unused"
-"""A dummy key that stops a vendor's library from looking for credentials. `create_endpoint_client` sends the real key."""
+"""A dummy key that stops a vendor's library from looking for credentials. The HTTP client sends the real key."""
 
 
 @dataclass(slots=True)

@@ -24,8 +24,9 @@ def check_twilio_replies(settings: Settings, routing: Routing) -> HealthRow | No
         return HealthRow(name=NAME, state="degraded", detail=detail)
     if people := sorted({person for person, line in lines if line.account is None}):
         detail = (
-            f"Replies, key presses and delivery reports are off for {format_shortened_list(people, _MAX_NAMES)}, because their "
-            "Twilio URL uses an API key. Use the account's auth token instead, because Twilio signs requests with it."
+            f"Replies, key presses and delivery reports are off for {format_shortened_list(people, _MAX_NAMES)}, "
+            "because their Twilio URL uses an API key. Use the account's auth token instead, because Twilio signs "
+            "requests with it."
         )
         return HealthRow(name=NAME, state="degraded", detail=detail)
     return HealthRow.untested(

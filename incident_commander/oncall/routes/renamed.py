@@ -26,7 +26,8 @@ def check_renamed_services(routing: Routing, alerts: Iterable[Alert], now: datet
             before = f"was called {former!r}" if former else "had no name"
             warnings.append(
                 f"The service {present!r} {before} in an earlier version, so its critical and high alerts take the "
-                f"routes {join_with_and([numbers[id(each)] for each in routes])}. To page only the first, give it both names."
+                f"routes {join_with_and([numbers[id(each)] for each in routes])}. To page only the first, give it "
+                "both names."
             )
     more = len(warnings) - MAX_SERVICES
     return [*warnings[:MAX_SERVICES], f"The same applies to {more} more."] if more > 0 else warnings

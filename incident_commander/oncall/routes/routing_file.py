@@ -319,7 +319,8 @@ class RoutingFile(Value):
                 if name not in known:
                     raise _bad_name(
                         name,
-                        f"a route notifies {name!r}, which is not in this file{suggest_similar_word(name, tuple(known))}",
+                        f"a route notifies {name!r}, "
+                        f"which is not in this file{suggest_similar_word(name, tuple(known))}",
                     )
         if not self.routes[-1].is_for_all:
             raise ValueError(

@@ -90,7 +90,10 @@ def describe_newest_entry(entry: LogEntry, zone: str) -> str:
     """Describe the newest entry of a log. `zone` says where the zone of its time came from."""
     at = datetime.fromtimestamp(entry.at, UTC)
     message = format_as_one_line(redact_text(read_line(entry.text, at, ServiceName("")).message), MAX_SHOWN_CHARACTERS)
-    return f"the newest entry is from {format_utc_date_time(at)} UTC ({zone}), has the level {entry.level}, and says: {message}"
+    return (
+        f"the newest entry is from {format_utc_date_time(at)} UTC ({zone}), "
+        f"has the level {entry.level}, and says: {message}"
+    )
 
 
 def _doubts(path: str, log: Log, lines: list[ParsedLine]) -> list[Gap]:

@@ -107,7 +107,9 @@ class LokiLogs:
         return await self._cache.get((start, end // _SECONDS), lambda: self._read(start, end))
 
     async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
-        """Return a service's lines other than errors and warnings, up to `MAX_LINES_PER_RESPONSE` for each part of the window.
+        """Return a service's lines other than errors and warnings.
+
+        Each part of the window gives at most `MAX_LINES_PER_RESPONSE` lines.
 
         Raises:
             SourceUnavailable: No label identifies a service.
@@ -280,7 +282,10 @@ class LokiLogs:
     def _left_out(self, complaints: Sequence[_Read]) -> Iterator[Gap]:
         names = sorted({name for read in complaints for name in read.cut})
         if names:
-            reason = f"{self._client.name} has too many errors and warnings from {format_shortened_list(names, _NAMED)} to read them all"
+            reason = (
+                f"{self._client.name} has too many errors and warnings from "
+                f"{format_shortened_list(names, _NAMED)} to read them all"
+            )
             yield _gap(reason, "look at the others in Grafana")
 
 

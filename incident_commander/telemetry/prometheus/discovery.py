@@ -197,7 +197,10 @@ class PrometheusDiscovery:
         gaps = list(convert_warnings_to_gaps("details", warnings)) if len(listed) < MAX_LISTED_SERIES else []
         if left or len(listed) >= MAX_LISTED_SERIES:
             which = f", so {format_shortened_list(left, _NAMED)} were not read" if left else ""
-            reason = f"{suspect.service} has {len(listed):,} series or more, and at most {MAX_SERIES_PER_SERVICE:,} are read{which}"
+            reason = (
+                f"{suspect.service} has {len(listed):,} series or more, "
+                f"and at most {MAX_SERIES_PER_SERVICE:,} are read{which}"
+            )
             gaps.append(Gap(signal="details", reason=reason, remedy=_NARROW))
         return _Listing(
             owner=owner,
@@ -296,8 +299,8 @@ def _batches(
     Each series is selected by exactly one query.
 
     Args:
-        is_whole: Whether the claims select at most `MAX_SERIES_PER_SERVICE` series in total. If so, the matchers do not need to
-            list the metric names.
+        is_whole: Whether the claims select at most `MAX_SERIES_PER_SERVICE` series in total. If so, the matchers do
+            not need to list the metric names.
     """
     rest = [each for each in own if each["__name__"] in chosen]
     earlier: list[str] = []

@@ -90,8 +90,10 @@ def _report_misnamed_requests(forwarders: Sequence[str]) -> Iterator[Gap]:
     if forwarders:
         yield Gap(
             signal="metrics",
-            reason=f"requests are attributed to the scraper {format_shortened_list(forwarders, _NAMED)}, because no label names "
-            "their service",
+            reason=(
+                f"requests are attributed to the scraper {format_shortened_list(forwarders, _NAMED)}, because no "
+                "label names their service"
+            ),
             remedy="add a label `service` to these series, or list your own label under `labels` in the file of "
             "IC_PROMETHEUS_QUERIES",
         )

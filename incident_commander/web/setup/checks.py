@@ -57,7 +57,10 @@ class SourceDiscovery:
     def summary(self) -> str:
         """A sentence that summarises the discovered services."""
         if self.services:
-            listing = f"Found {format_count(len(self.services), 'service')}: {format_shortened_list(self.services, _MAX_NAMES)}."
+            listing = (
+                f"Found {format_count(len(self.services), 'service')}: "
+                f"{format_shortened_list(self.services, _MAX_NAMES)}."
+            )
             return f"{listing} {MAY_BE_INCOMPLETE}" if self.has_failures else listing
         if self.has_failures:
             return UNREADABLE
@@ -203,7 +206,10 @@ async def check_cluster_actions(path: Path | None) -> tuple[HealthRow, ...]:
             remedy = f"apply the roles that `doctor --kubernetes --cluster {name}` prints"
             detail = f"The role does not allow patching {format_shortened_list(denied, _MAX_NAMES)}; {remedy}."
             return HealthRow(name=row, state="degraded", detail=detail)
-        detail = f"The server allows the patches that actions need in {format_shortened_list(clusters[name].act_in, _MAX_NAMES)}."
+        detail = (
+            "The server allows the patches that actions need in "
+            f"{format_shortened_list(clusters[name].act_in, _MAX_NAMES)}."
+        )
         return HealthRow(name=row, state="ok", detail=detail)
 
     return tuple(await asyncio.gather(*(asked(name) for name, each in clusters.items() if each.act_in)))

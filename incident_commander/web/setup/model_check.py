@@ -140,7 +140,10 @@ def _why_not(done: ModelInvestigation) -> str:
 
 def _effort(done: ModelInvestigation, seconds: float) -> str:
     tokens = text.format_count(done.tokens, "token") if done.tokens else "an unknown number of tokens"
-    used = f"The test took {text.format_duration(seconds)}, {text.format_count(_tool_calls(done), 'tool call')} and {tokens}."
+    used = (
+        f"The test took {text.format_duration(seconds)}, "
+        f"{text.format_count(_tool_calls(done), 'tool call')} and {tokens}."
+    )
     cost = "The model's price is not known." if done.usd is None else f"It cost {text.format_exact_usd(done.usd)}."
     return f"{used} {cost}"
 

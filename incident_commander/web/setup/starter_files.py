@@ -90,7 +90,10 @@ def _topology(services: Sequence[str], topology: Topology) -> str:
     def line(text: str, claim: TopologyClaim, indent: str = "") -> str:
         if (of := inferred.get(claim)) is None:
             return f"{indent}{text}\n"
-        return f"{indent}{'# ' * of.is_assumed}{text}  # {'Assumed: ' * of.is_assumed}{format_as_one_line(of.reason, 300)}\n"
+        return (
+            f"{indent}{'# ' * of.is_assumed}{text}  # "
+            f"{'Assumed: ' * of.is_assumed}{format_as_one_line(of.reason, 300)}\n"
+        )
 
     def array(key: str, items: Iterable[TopologyClaim]) -> str:
         texts = {of: f"{of.service} -> {of.value}" if "call" in of.about else of.value or of.service for of in items}

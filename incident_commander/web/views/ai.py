@@ -250,8 +250,8 @@ def _savings(savings: Savings) -> str:
     saved = savings.saved_usd
     more_or_less = f"{text.format_exact_usd(abs(saved))} {'less' if saved >= 0 else 'more'}"
     return (
-        f"{text.format_count(savings.calls, 'model call')} cost {text.format_exact_usd(savings.paid_usd)}: {more_or_less} than "
-        f"{text.format_exact_usd(savings.would_have_usd)} with {savings.model} alone"
+        f"{text.format_count(savings.calls, 'model call')} cost {text.format_exact_usd(savings.paid_usd)}: "
+        f"{more_or_less} than {text.format_exact_usd(savings.would_have_usd)} with {savings.model} alone"
     )
 
 

@@ -19,8 +19,7 @@ def convert_markdown_to_html(markdown: str, top_level: int = 3) -> str:
 
 
 def render_html_around_figure(markdown: str, top_level: int = 3, *, folded: bool = False) -> tuple[str, str]:
-    """Convert Markdown like `convert_markdown_to_html`, but return two parts: the HTML before the document's figure and the HTML after
-    it.
+    """Convert Markdown like `convert_markdown_to_html`, but return the HTML before and after the document's figure.
 
     Args:
         folded: Whether each section after the figure is a `details` element that shows only its heading.

@@ -167,5 +167,8 @@ def _unexplained_activity(deviation: Deviation, strength: float, reading: Incide
     unexplained_factor = compute_growth_factor(deviation) / traffic_growth
     if unexplained_factor > GROWN:
         weight = min(1.0, (unexplained_factor - 1.0) / _FULL_UNEXPLAINED_SHARE)
-        what = f"{describe_deviation(deviation)} That is {format_growth_factor(unexplained_factor)} times as much as its requests explain."
+        what = (
+            f"{describe_deviation(deviation)} That is {format_growth_factor(unexplained_factor)} times "
+            "as much as its requests explain."
+        )
         yield Clue("metrics", what, strength * deviation.score * weight, deviation.onset)

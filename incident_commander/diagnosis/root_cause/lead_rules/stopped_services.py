@@ -141,7 +141,10 @@ def _no_instances_clue(service: ServiceName, reading: IncidentReading, until: fl
     for series in reading.series[service]:
         if stop := find_service_stop(series, until):
             usual = format_rounded_amount(stop.usual, series.unit)
-            what = f"{format_service_metric(series.metric, series.service)} fell from {usual} to 0, so {_meaning(service, reading)}."
+            what = (
+                f"{format_service_metric(series.metric, series.service)} fell from {usual} to 0, "
+                f"so {_meaning(service, reading)}."
+            )
             return Clue("metrics", what, DECISIVE if stop.samples > 1 else STRONG, stop.at)
     return None
 

@@ -209,7 +209,10 @@ def _describe_contribution(added: float, target: str, added_at_target: float, sy
     share = added / added_at_target
     if share <= 1.0:
         return f"In total, that added {format_number(added)} {unit}, or {share:.0%} of the increase at {target}."
-    return f"In total, that added {format_number(added)} {unit}, which is enough to explain all of the increase at {target}."
+    return (
+        f"In total, that added {format_number(added)} {unit}, "
+        f"which is enough to explain all of the increase at {target}."
+    )
 
 
 def _describe_inherited_share(share: float) -> str:

@@ -55,7 +55,10 @@ def _cpu_at_limit(service: ServiceName, reading: IncidentReading) -> Iterator[Cl
 def _memory_far_from_limit(service: ServiceName, reading: IncidentReading) -> Iterator[Clue]:
     limit, peak = _limit(service, "memory", reading), max(_peaks(service, "memory", reading), default=0.0)
     if _MIN_BYTES < peak < _MAX_HARMLESS_MEMORY_SHARE * limit:
-        what = f"{service} uses only {peak / limit:.0%} of its memory limit of {format_kubernetes_quantity('memory', limit)}."
+        what = (
+            f"{service} uses only {peak / limit:.0%} of its memory limit of "
+            f"{format_kubernetes_quantity('memory', limit)}."
+        )
         yield Clue("cluster", what, -1.0)
 
 

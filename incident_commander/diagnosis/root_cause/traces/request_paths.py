@@ -255,5 +255,8 @@ def _describe(habit: _BrokenHabit, replacement: RequestStep | None) -> str:
         f"({skipped_before} of {len(habit.before)} before the problem)"
     )
     if replacement is not None and replacement.is_error:
-        return f"{sentence}; {replacement.service} logged {quote_log_message(replacement.text, _MAX_QUOTED_LENGTH)} instead."
+        return (
+            f"{sentence}; {replacement.service} logged "
+            f"{quote_log_message(replacement.text, _MAX_QUOTED_LENGTH)} instead."
+        )
     return f"{sentence}."

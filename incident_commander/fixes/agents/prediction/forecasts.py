@@ -56,8 +56,8 @@ def _predict_exhaustion(case: Case, trend: ResourceTrend) -> Prediction | None:
         probability=round(min(forecast.probability, _MAX_EXHAUSTION_PROBABILITY), 3),
         usd_per_minute=_cost_per_minute(case),
         basis=(
-            f"{describe_deviation(deviation)} It is now at {format_rounded_amount(forecast.level, series.unit)} and grows by "
-            f"{format_rounded_amount(forecast.slope * 60, series.unit)} per minute."
+            f"{describe_deviation(deviation)} It is now at {format_rounded_amount(forecast.level, series.unit)} and "
+            f"grows by {format_rounded_amount(forecast.slope * 60, series.unit)} per minute."
         ),
         earliest=_time_after(case.now, forecast.earliest),
         latest=_time_after(case.now, forecast.latest),
@@ -77,7 +77,9 @@ def _predict_persistence(case: Case, symptom: Deviation) -> Prediction:
         by=case.now + SYMPTOM_HORIZON,
         probability=round(min(_MAX_SYMPTOM_PROBABILITY, probability), 3),
         usd_per_minute=_cost_per_minute(case),
-        basis=f"{describe_deviation(symptom)} {NOT_RECOVERED} {describe_budget_outlook(symptom.series, case.now)}".rstrip(),
+        basis=(
+            f"{describe_deviation(symptom)} {NOT_RECOVERED} {describe_budget_outlook(symptom.series, case.now)}"
+        ).rstrip(),
     )
 
 

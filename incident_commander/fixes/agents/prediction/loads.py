@@ -53,7 +53,10 @@ class ResourceTrend(NamedTuple):
 
 
 class _Usage(NamedTuple):
-    """The part of a `ResourceLoad` that depends on the capacity. Only an abnormal resource of known capacity has a trend."""
+    """The part of a `ResourceLoad` that depends on the capacity.
+
+    Only an abnormal resource of known capacity has a trend.
+    """
 
     usual: float
     now: float

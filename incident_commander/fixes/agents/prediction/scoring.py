@@ -86,5 +86,8 @@ def _reason_to_wait(plans: tuple[Plan, ...], findings: PredictionFindings) -> st
     if objection := findings.defect_opinions.objection(plans):
         return objection
     if findings.persists < EVEN_ODDS and findings.series_read and not findings.defect_opinions.every:
-        return f"Even without action, customers should be unaffected in {format_duration(SYMPTOM_HORIZON.total_seconds())}."
+        return (
+            "Even without action, "
+            f"customers should be unaffected in {format_duration(SYMPTOM_HORIZON.total_seconds())}."
+        )
     return "None of the plans is expected to help."

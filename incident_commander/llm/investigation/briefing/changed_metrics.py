@@ -27,7 +27,7 @@ from .metric_lines import (
 _SIZE_OF_SHIFT = 0.5
 """The size, from 0 to 1, at which a change in a metric of unknown meaning is listed."""
 _MIN_UNDETECTED_CHANGE = 0.5
-"""A standard metric that changed this much, on the scale of `measure_series_change`, is listed even if no detector reported it."""
+"""A standard metric that changed this much (see `measure_series_change`) is listed even if no detector reported it."""
 _MAX_SERIES_OF_METRIC = 2
 _MIN_RESTART_JUMP_SECONDS = 5.0
 """A start time that is computed from an uptime moves by a second or two without a restart."""

@@ -59,7 +59,10 @@ def describe_earlier_episodes(
 
 def _episode_line(series: MetricSeries, start: float, end: float, extreme: float) -> str:
     period = f"from {convert_epoch_to_utc(start):%H:%M:%S} to {convert_epoch_to_utc(end):%H:%M:%S}"
-    return f"{series.service or '-'}: {series.metric} was abnormal {period}, and reached {format_series_value(extreme, series)}."
+    return (
+        f"{series.service or '-'}: "
+        f"{series.metric} was abnormal {period}, and reached {format_series_value(extreme, series)}."
+    )
 
 
 def _symptoms(reading: IncidentReading) -> list[tuple[MetricSeries, float]]:

@@ -133,7 +133,8 @@ def _minor_section(name: str, entries: Iterable[Entry]) -> Section:
 
 def _times(seen: Observations, onset: datetime) -> str:
     said = [
-        f"The data runs {describe_data_window(seen)}. 'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."
+        f"The data runs {describe_data_window(seen)}. "
+        f"'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."
     ]
     if onset <= seen.window.start:
         said.append("There is no data from before the onset, so the problem may be older.")

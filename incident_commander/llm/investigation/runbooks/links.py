@@ -85,7 +85,10 @@ class RunbookSites:
                 raise _Unread("the page has no text without JavaScript. Link to its Markdown source")
         except _Unread as error:
             return None, f"The runbook {name} was not read, because {error}."
-        missing = f"The runbook {name} has no section #{remove_control_characters(url.fragment)[:100]}, so it was read from the top."
+        missing = (
+            f"The runbook {name} has no section #{remove_control_characters(url.fragment)[:100]}, "
+            "so it was read from the top."
+        )
         return Section(f"runbook {name}", lines, is_evidence=False), "" if has_section else missing
 
     async def _download(self, url: httpx.URL) -> tuple[bytes, str, str]:

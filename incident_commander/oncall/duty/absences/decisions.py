@@ -165,7 +165,10 @@ def decide_absence_cancellation(before: AbsenceSituation, actor: Actor, absence_
     ended = absence.updated({"ends_at": max(now, absence.starts_at), "announced": ()})
     after = before.changed(ended)
     comparison = ShiftComparison.of(before.routing, after.routing, now, absence)
-    cause = f"{actor.name} cancelled the absence of {absence.person} {format_absence_period(absence, now)}. No cover is needed."
+    cause = (
+        f"{actor.name} cancelled the absence of {absence.person} "
+        f"{format_absence_period(absence, now)}. No cover is needed."
+    )
     notified = [
         absence.person,
         *(each.person for each in absence.covers),

@@ -184,7 +184,10 @@ def _last_route(merge: Merge, routes: Sequence[Route]) -> ImportFinding:
     return ImportFinding(
         kind="account",
         subject="All other alerts",
-        problem=f"Alerts that match no other route page {format_shortened_list(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}.",
+        problem=(
+            "Alerts that match no other route page "
+            f"{format_shortened_list(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}."
+        ),
         advice="Use trial mode to check that each sender's alerts take the intended route. "
         "To page somebody else for the "
         "rest, edit the last route on the Escalation tab of the On call page.",

@@ -200,7 +200,10 @@ class _Conversion:
             self._report(problem, "Check the handover times after the next clock change.", affects_paging=False)
 
     def _report_override(self, override: model.ImportedOverride) -> None:
-        subject = f"The override from {format_schedule_time(override.starts_at, self.zone)} to {format_schedule_time(override.ends_at, self.zone)}"
+        subject = (
+            f"The override from {format_schedule_time(override.starts_at, self.zone)} to "
+            f"{format_schedule_time(override.ends_at, self.zone)}"
+        )
         if self._names(override.people):
             problem = f"{subject} was not fully imported, because an override here replaces one person with one other."
         elif override.people:

@@ -156,7 +156,10 @@ def _reached_limit(
         return None
 
     worst = min(current_values) if reach.below else max(current_values)
-    what = f"{reach.used} of {part or resource.service or resource.name} is {format_rounded_amount(current_values[-1], '')}."
+    what = (
+        f"{reach.used} of {part or resource.service or resource.name} is "
+        f"{format_rounded_amount(current_values[-1], '')}."
+    )
     return _ReachedLimit(
         clue=Clue("metrics", what, DETAIL, _reached_at(reach, limit, points, account)),
         placeholders={

@@ -213,7 +213,10 @@ class InspectedAccount:
         if high_times[-1] + period < min(self.onset, self.now - CURRENT_SECONDS + _MIN_HIGH_SECONDS):
             return None
         recent_times = [at for at in high_times if at >= self.onset - LEAD_SECONDS] or high_times[-1:]
-        what = f"{name} of {part or resource.service or resource.name} rose to {format_rounded_amount(max(high_values), '')}."
+        what = (
+            f"{name} of {part or resource.service or resource.name} rose to "
+            f"{format_rounded_amount(max(high_values), '')}."
+        )
         return Clue("metrics", what, DETAIL, _start_of_first_run(recent_times, period))
 
     def stop(self, resource: Resource, name: str, part: str = "") -> Clue | None:

@@ -58,7 +58,10 @@ def observe_expired_certificates(view: HostView) -> Iterator[Observation]:
         changes = (view.time_of(each) for each in view.report.file_changes if each.subject == certificate.path)
         since = max((certificate.expires_at.timestamp(), *changes), key=view.fit_of_change)
         size = view.fit_of_change(since)
-        what = f"the certificate {certificate.path} on {view.name} expired at {format_utc_date_time(certificate.expires_at)}"
+        what = (
+            f"the certificate {certificate.path} on {view.name} expired at "
+            f"{format_utc_date_time(certificate.expires_at)}"
+        )
         advice = view.advice(certificate.path, f"renew {certificate.path}, and reload the services that use it.")
         for component in filter(None, map(view.state.service_named, certificate.services)):
             yield view.observation("certificate", component, what, since, size, advice)

@@ -54,7 +54,10 @@ def observe_suspended_services(view: HostView) -> Iterator[Observation]:
     for service, component in view.services():
         for pause in view.events_of(service.name, "paused"):
             since, until = view.time_of(pause), _end_of(pause, view, "resumed", "restarted", "stopped")
-            what = f"the processes of {service.name} on {view.name} were frozen by a signal such as SIGSTOP {describe_event_time(pause)}"
+            what = (
+                f"the processes of {service.name} on {view.name} were frozen by a signal such as "
+                f"SIGSTOP {describe_event_time(pause)}"
+            )
             advice = _restart(service, view, "resume or restart") if until is None else None
             yield view.observation("suspended", component, what, since, view.fit_of_state(since, until), advice)
 
@@ -71,7 +74,10 @@ def observe_service_restarts(view: HostView) -> Iterator[Observation]:
         recent = [each for each in timely if each.at.timestamp() >= view.period.baseline_end(0)]
         if len(recent) >= _MIN_CRASH_LOOP_RESTARTS or any(each.reason for each in recent):
             count = format_count(len(recent), "time")
-            what = f"the service {subject} restarted {count}, first {describe_event_time(recent[0])}{_because(recent[0].reason)}"
+            what = (
+                f"the service {subject} restarted {count}, "
+                f"first {describe_event_time(recent[0])}{_because(recent[0].reason)}"
+            )
             yield _event("crashed", component, what.removesuffix(","), recent[0], view)
         elif recent and not view.is_response(view.time_of(recent[0])):
             yield _event(

@@ -110,7 +110,10 @@ def _packages_summary(host: HostState, packages: Sequence[PackageChange]) -> str
             return f"{package.subject} {package.before} was removed"
         return f"{package.subject} went from {package.before} to {package.now}"
 
-    return f"Packages were changed on {host.name}: {format_shortened_list(list(map(described, packages)), MAX_NAMED_ITEMS)}"
+    return (
+        f"Packages were changed on {host.name}: "
+        f"{format_shortened_list(list(map(described, packages)), MAX_NAMED_ITEMS)}"
+    )
 
 
 def _firewall_summary(host: HostState, rules: Sequence[FirewallChange]) -> str:

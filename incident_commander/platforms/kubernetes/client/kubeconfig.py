@@ -164,7 +164,10 @@ def _list_ignored_fields(cluster: _Cluster, user: _User) -> Iterator[str]:
     for part, fields in (("cluster", cluster), ("user", user), ("exec", user.exec)):
         known = [each.alias or "" for each in type(fields).model_fields.values()] if fields else []
         for name in (fields and fields.model_extra) or ():
-            yield f"the field {name!r} of the kubeconfig's {part} is unknown and is ignored{suggest_similar_word(name, known)}"
+            yield (
+                f"the field {name!r} of the kubeconfig's {part} is unknown and is "
+                f"ignored{suggest_similar_word(name, known)}"
+            )
     used, *others = _login_methods(user) or [""]
     for name in others:
         yield f"{name!r} of the kubeconfig's user is ignored because {used!r} is used; remove one of them"

@@ -128,8 +128,8 @@ class _Rollout:
 def _steps(revision: WorkloadRevision, pods: list[Pod], began: datetime) -> tuple[ReleaseStep, ...]:
     """Return the times at which a revision's pods first became ready.
 
-    Each time is capped at `_MAX_STARTUP_TIME` after the pod was created. Kubernetes records only a pod's latest transition
-    to ready. A transition long after creation therefore means that the pod had already been ready earlier.
+    Each time is capped at `_MAX_STARTUP_TIME` after the pod was created. Kubernetes records only a pod's latest
+    transition to ready. A transition long after creation therefore means that the pod had already been ready earlier.
     """
     ready = ((pod, pod.status.condition("Ready", "True")) for pod in pods if revision.made(pod))
     return build_release_steps(

@@ -125,7 +125,8 @@ def _describe_tests(known: HealthRow, results: Mapping[str, Probed], *, deliver:
         said.append(f"{format_count(len(failed), 'channel')} failed the test.")
     if untested and deliver:
         said.append(
-            f"No report of the delivery came for {format_shortened_list(untested, _MAX_NAMES)}. Check that it has arrived."
+            f"No report of the delivery came for {format_shortened_list(untested, _MAX_NAMES)}. "
+            "Check that it has arrived."
         )
     elif untested:
         said.append(f"This check sends no messages, so it did not test {format_shortened_list(untested, _MAX_NAMES)}.")

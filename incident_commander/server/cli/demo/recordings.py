@@ -130,7 +130,8 @@ async def _compare_all(runs: DemoRuns, wanted: Sequence[tuple[str, int]], folder
             continue
         found = compare_recordings(before, after)
         typer.echo(
-            f"{file}: {'the same' if not found else f'{len(found)} difference(s)'}, {_describe_answering_services(after)}"
+            f"{file}: {'the same' if not found else f'{len(found)} difference(s)'}, "
+            f"{_describe_answering_services(after)}"
         )
         for each in found:
             typer.echo(f"  {each.what}\n    - {each.before}\n    + {each.after}")

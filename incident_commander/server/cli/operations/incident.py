@@ -80,7 +80,8 @@ def export(
         )
     if seen.hosts:
         typer.echo(
-            f"The case has what is known about {format_count(len(seen.hosts), 'host')}, including diffs of changed files."
+            f"The case has what is known about {format_count(len(seen.hosts), 'host')}, "
+            "including diffs of changed files."
         )
     unlabelled = f"Nobody has confirmed the cause, so there is no {TRUTH}. To add it, use --service and --kind."
     typer.echo(f"The cause is in {folder / TRUTH}." if truth else unlabelled)

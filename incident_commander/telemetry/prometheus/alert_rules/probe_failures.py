@@ -73,7 +73,10 @@ def _failure(target: tuple[str, str], by_target: Mapping[tuple[str, str], Mappin
     if response := _wrong_response(now):
         return f"{probe} {response}."
     if expires <= at:
-        return f"{probe} fails in the TLS handshake: the certificate expired at {format_utc_date_time(convert_epoch_to_utc(expires))} UTC."
+        return (
+            f"{probe} fails in the TLS handshake: "
+            f"the certificate expired at {format_utc_date_time(convert_epoch_to_utc(expires))} UTC."
+        )
     if now.get("connect") or now.get("tls"):
         return f"{probe} connects, but gets no response."
     if now.get("duration_seconds", 0.0) >= _AT_ONCE_SECONDS:

@@ -116,4 +116,7 @@ def _cause(diagnosis: Diagnosis) -> str:
     """Return the service and the kind of fault. The title stands in if no kind of fault fits the cause."""
     if (cause := diagnosis.cause) is None:
         return ""
-    return f"{cause.service}: {format_diagnosis_title(diagnosis) if cause.fault == 'unknown' else text.format_identifier(cause.fault)}"
+    return (
+        f"{cause.service}: "
+        f"{format_diagnosis_title(diagnosis) if cause.fault == 'unknown' else text.format_identifier(cause.fault)}"
+    )

@@ -162,7 +162,10 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
     lead = diagnosis.cause or diagnosis.hypotheses[0]
     title = describe_failing_service(diagnosis.place) if diagnosis.place else format_capitalised_title(diagnosis)
     if diagnosis.cause:
-        title = f"Root cause ({diagnosis.verdict}): {format_diagnosis_title(diagnosis)} ({text.format_probability(lead.probability)})"
+        title = (
+            f"Root cause ({diagnosis.verdict}): "
+            f"{format_diagnosis_title(diagnosis)} ({text.format_probability(lead.probability)})"
+        )
     basis = f"{_SIMULATED} The real agents made this diagnosis without knowing the true cause."
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {

@@ -109,7 +109,10 @@ def _status(absence: AbsenceOverview, tense: str) -> str:
     uncovered = sum(not each.is_covered for each in absence.shifts)
     if uncovered:
         shifts = f"{uncovered:,} shifts" if uncovered > 1 else "1 shift"
-        return f"{absence.person} stays on call for {shifts} until somebody accepts. {_describe_people_asked(absence.asked, tense)}"
+        return (
+            f"{absence.person} stays on call for {shifts} until somebody accepts. "
+            f"{_describe_people_asked(absence.asked, tense)}"
+        )
     if not absence.shifts:
         return f"{absence.person} has no shifts in this period."
     colleagues = list(dict.fromkeys(name for each in absence.shifts for name in each.covered_by))

@@ -51,7 +51,10 @@ class AbsenceState(OnCallState):
         async def change(operations: Operations, _: str, form: Form) -> str:
             actor, asked = _actor(operations), asked_in(dict(self._form), get_viewer_zone(self))
             decision = await operations.absences.add(actor, asked, read_confirmed_warnings(self, form))
-            return f"The absence was saved. {build_absence_row(build_decided_absence_overview(decision, actor), get_utc_now()).status}"
+            return (
+                "The absence was saved. "
+                f"{build_absence_row(build_decided_absence_overview(decision, actor), get_utc_now()).status}"
+            )
 
         await apply_change(self, CONTROL, form, change)
 

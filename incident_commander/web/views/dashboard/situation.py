@@ -109,7 +109,9 @@ class DashboardSituation:
     def views(self, now: datetime) -> tuple[StatusBand, OutageView, ChartView]:
         """Return the band, the large card and the card's plot."""
         routing = self._operations.notifications.routing
-        people = f"{describe_who_is_on_call(routing, self._routes, now)} {describe_upcoming_page(self._upcoming, now)}".rstrip()
+        people = (
+            f"{describe_who_is_on_call(routing, self._routes, now)} {describe_upcoming_page(self._upcoming, now)}"
+        ).rstrip()
         band = StatusBand(headline="No urgent incidents", people=people, unstaffed=routing.file is None)
         if self._found is not None:
             incident = self._found.incident

@@ -224,7 +224,10 @@ def _facts(asked: Exchange, data: IncidentData) -> list[CitableFact]:
         )
     ]
     if window is not None:
-        read = f"These facts cover only {text.format_utc_date_time(window.start)} to {text.format_utc_date_time(window.end)} UTC."
+        read = (
+            f"These facts cover only {text.format_utc_date_time(window.start)} to "
+            f"{text.format_utc_date_time(window.end)} UTC."
+        )
         first.append(CitableFact(text=read, href=build_incident_href(data.name, "evidence")))
     summary = (each for each in known if each.href == now)
     return list(dict.fromkeys((*first, *asked.stored.facts, *summary, *rank_facts(asked.question, known), *known)))

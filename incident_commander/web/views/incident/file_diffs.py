@@ -93,7 +93,10 @@ def _describe_permissions(present: Permissions | None, restored: Permissions | N
         return f"The file will be created, with the owner and mode {format_file_permissions(restored)}."
     if present == restored:
         return f"The file keeps its owner and mode, {format_file_permissions(present)}."
-    return f"The file's owner and mode will change from {format_file_permissions(present)} to {format_file_permissions(restored)}."
+    return (
+        f"The file's owner and mode will change from {format_file_permissions(present)} to "
+        f"{format_file_permissions(restored)}."
+    )
 
 
 def _format_lines(diff: str) -> tuple[DiffLine, ...]:

@@ -184,7 +184,10 @@ def format_time_with_zone(moment: datetime) -> str:
 
 def _odds(weight: float) -> str:
     """Describe a log-odds weight in plain words."""
-    return f"This makes the cause {format_probability_ratio(math.exp(min(abs(weight), 20)))} {'less' if weight < 0 else 'more'} likely."
+    return (
+        f"This makes the cause {format_probability_ratio(math.exp(min(abs(weight), 20)))} "
+        f"{'less' if weight < 0 else 'more'} likely."
+    )
 
 
 def format_probability_ratio(ratio: float) -> str:

@@ -154,7 +154,10 @@ def describe_quarantine(quarantined: Quarantined, *, practice: bool) -> str:
     """
     short = practice or quarantined.until == "incident"
     lasts = "for the rest of this incident" if short else "until a person releases it"
-    return f"{text.format_as_label(quarantined.voter)} is quarantined {lasts}: {text.format_identifier(quarantined.reason)}"
+    return (
+        f"{text.format_as_label(quarantined.voter)} is quarantined {lasts}: "
+        f"{text.format_identifier(quarantined.reason)}"
+    )
 
 
 def explain_vote_result(certified: bool, rule: QuorumRule, faulty: int) -> str:

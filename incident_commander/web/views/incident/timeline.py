@@ -218,7 +218,10 @@ def _alert_runs(events: Sequence[Event]) -> Iterator[list[Event]]:
 
 
 def _alerts_row(run: Sequence[Event]) -> TimelineRow:
-    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, starting at {text.format_utc_time(convert_to_reader_zone(run[0].occurred_at))}"
+    title = (
+        f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, "
+        f"starting at {text.format_utc_time(convert_to_reader_zone(run[0].occurred_at))}"
+    )
     names = format_name_counts((str(each.payload.get("name", "")) for each in run), 4)
     return build_timeline_row(run[-1]).updated({"sequence": -run[0].sequence, "title": title, "detail": names})
 

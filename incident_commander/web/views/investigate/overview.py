@@ -54,7 +54,10 @@ def explain_unread_signal(summary: TelemetrySummary, signal: str) -> str:
     """Return a sentence if a kind of telemetry was not read completely, or else an empty string."""
     gaps = [gap for gap in summary.gaps if gap.signal == signal]
     if failure := next((gap for gap in gaps if not lacks_source(gap)), None):
-        return f"Not all {signal} could be read: {text.add_full_stop(text.format_as_one_line(failure.reason, _MAX_REASON_CHARACTERS))}"
+        return (
+            f"Not all {signal} could be read: "
+            f"{text.add_full_stop(text.format_as_one_line(failure.reason, _MAX_REASON_CHARACTERS))}"
+        )
     return f"No source of {signal} is connected." if gaps else ""
 
 

@@ -100,9 +100,9 @@ def _time_to_answer(record: ModelRecord) -> RecordFigure:
     if times.median_seconds is None or times.p90_seconds is None or times.median_investigation_seconds is None:
         return _without_conclusion(name)
     note = (
-        f"This is the median of {text.format_count(record.concluded, 'incident')}, from detection to the first conclusion. "
-        f"The 90th percentile is {text.format_duration(times.p90_seconds)}. "
-        f"The median investigation took {text.format_duration(times.median_investigation_seconds)}."
+        f"This is the median of {text.format_count(record.concluded, 'incident')}, from detection to the first "
+        f"conclusion. The 90th percentile is {text.format_duration(times.p90_seconds)}. The median investigation took "
+        f"{text.format_duration(times.median_investigation_seconds)}."
     )
     return RecordFigure(name=name, text=text.format_duration(times.median_seconds), note=note)
 

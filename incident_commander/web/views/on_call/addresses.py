@@ -109,7 +109,10 @@ def _last_failure(templates: Mapping[Method, ChannelTemplate], failures: Mapping
     if not failed:
         return ""
     method, last = max(failed.items(), key=lambda each: each[1].at)
-    return f"The last {METHOD_LABELS[method].lower()} failed on {format_local_time(last.at, '%d %b at %H:%M')}: {last.reason}."
+    return (
+        f"The last {METHOD_LABELS[method].lower()} failed on "
+        f"{format_local_time(last.at, '%d %b at %H:%M')}: {last.reason}."
+    )
 
 
 def _twilio_settings(template: ChannelTemplate | None) -> dict[str, str]:

@@ -172,8 +172,8 @@ def _without_findings(services: list[ServiceName], data: IncidentData) -> list[s
         )
     if unread:
         parts.append(
-            f"The state of {text.join_with_and(unread)} is not known. This incident has no related alert, but the metrics "
-            "needed to rule out a problem are missing."
+            f"The state of {text.join_with_and(unread)} is not known. This incident has no related alert, but the "
+            "metrics needed to rule out a problem are missing."
         )
     return parts
 

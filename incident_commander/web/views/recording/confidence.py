@@ -115,9 +115,9 @@ def build_confidence_view(recording: Recording) -> ConfidenceView:
         verdict=diagnosis.verdict,
         verdict_text="Located" if diagnosis.place else text.format_as_label(diagnosis.verdict),
         rule=(
-            f"A cause is confirmed if its probability is at least {text.format_probability(CONFIRMED)}, two kinds of telemetry "
-            "support it, and no metrics are missing. A cause is reported as likely if its probability is at least "
-            f"{text.format_probability(LIKELY)}. Otherwise the result is inconclusive."
+            f"A cause is confirmed if its probability is at least {text.format_probability(CONFIRMED)}, two kinds of "
+            "telemetry support it, and no metrics are missing. A cause is reported as likely if its probability is "
+            f"at least {text.format_probability(LIKELY)}. Otherwise the result is inconclusive."
         ),
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),

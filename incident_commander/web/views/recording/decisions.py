@@ -195,8 +195,8 @@ def _against(plan: Plan, chosen: Plan, judgements: Mapping[Voter, Judgement]) ->
             continue
         if ours >= theirs - INDISTINGUISHABLE:
             yield (
-                f"{text.format_as_label(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}. Scores that differ "
-                f"by less than {INDISTINGUISHABLE:g} count as a tie, and the plan that was proposed first wins."
+                f"{text.format_as_label(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}. Scores that "
+                f"differ by less than {INDISTINGUISHABLE:g} count as a tie, and the plan that was proposed first wins."
             )
         else:
             yield f"{text.format_as_label(voter)} scored it {ours:.2f} and the chosen plan {theirs:.2f}."

@@ -246,7 +246,10 @@ def _ballot(recording: Recording, record: IncidentRecord, signed: SignedBallot) 
             *_without_models(record, judgement),
             FactRow(name="Signature", text=signed.signature),
         ),
-        note=f"This vote cites {text.format_count(unknown, 'more observation')}, for which the ledger stores only hashes."
+        note=(
+            f"This vote cites {text.format_count(unknown, 'more observation')}, "
+            "for which the ledger stores only hashes."
+        )
         if unknown
         else "",
         producer=build_producer_row(recording, ballot.voter),

@@ -258,7 +258,8 @@ def _build_refused_rows(ballot: ReplayedBallot) -> Sequence[RefusedRow]:
 def _describe_quarantines(ballots: Sequence[ReplayedBallot]) -> Sequence[str]:
     until = load_rules().until
     return [
-        f"{text.format_as_label(ballot.voter)} is quarantined for the rest of this incident: {text.format_identifier(reason)}"
+        f"{text.format_as_label(ballot.voter)} is quarantined for the rest of this incident: "
+        f"{text.format_identifier(reason)}"
         for ballot in ballots
         for reason in ballot.rejected[:1]
         if reason in until

@@ -142,7 +142,10 @@ def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
         yield f"The error budget is used up for **{', '.join(missed)}**."
     if live.open:
         are, they = ("is", "Its") if live.open == 1 else ("are", "Their")
-        yield f"**{text.format_count(live.open, 'incident')} {are} still open.** {they} duration and cost are not known yet."
+        yield (
+            f"**{text.format_count(live.open, 'incident')} {are} still open.** {they} duration "
+            "and cost are not known yet."
+        )
 
 
 def _counts(found: EnvironmentResults) -> str:

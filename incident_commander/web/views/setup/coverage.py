@@ -98,7 +98,10 @@ def describe_non_services(coverage: Coverage) -> list[str]:
         lists.setdefault(f"Services in the group {group}", []).append(name)
     lists = dict(list(lists.items())[:MAX_SHOWN_ITEMS])
     lists |= {"Machines": [each.name for each in coverage.machines], "Ignored names": list(coverage.ignored)}
-    more = f"Only {MAX_SHOWN_SERVICES} of {len(coverage.services):,} services are shown; doctor --services --json lists all."
+    more = (
+        f"Only {MAX_SHOWN_SERVICES} of {len(coverage.services):,} services are shown; "
+        "doctor --services --json lists all."
+    )
     return [more] * (len(coverage.services) > MAX_SHOWN_SERVICES) + _sentences(lists)
 
 

@@ -52,7 +52,10 @@ async def check_account_readiness(identity: Identity, policy: Policy, who: Opera
 
 def _own_right(who: Operator, *, has_named_approvers: bool) -> str:
     services = who.rights.within("approve")
-    right = f"You can approve fixes for {'all services' if services is None else format_shortened_list(services, MAX_NAMED_APPROVERS)}."
+    right = (
+        "You can approve fixes for "
+        f"{'all services' if services is None else format_shortened_list(services, MAX_NAMED_APPROVERS)}."
+    )
     return f"{right} The policy may reserve some fixes for other people." if has_named_approvers else right
 
 

@@ -95,8 +95,8 @@ class RestoreSetting(AwsOperation[ActionResource, SettingState, SettingState]):
         what = f"{self._written} of {self._identifier}"
         if start.value != current:
             raise Impossible(
-                f"{what} is now {format_aws_setting_value(start.value)}, but it was {format_aws_setting_value(current)} when the cause was "
-                "found, so it was left as it is"
+                f"{what} is now {format_aws_setting_value(start.value)}, but it was "
+                f"{format_aws_setting_value(current)} when the cause was found, so it was left as it is"
             )
         if previous == current or not (self._setting.accepts(previous) and self._setting.accepts(current)):
             raise Impossible(f"{what} cannot be changed from {current!r} to {previous!r}")
@@ -105,8 +105,8 @@ class RestoreSetting(AwsOperation[ActionResource, SettingState, SettingState]):
         lowest, highest = (self.resource.names.get(key, "") for key in self._group.bounds)
         if previous and highest and not int(lowest or 0) <= int(previous) <= int(highest):
             raise Impossible(
-                f"{what} would go from {format_aws_setting_value(current)} to {previous}, but its bounds in the resources file "
-                f"are {lowest or 0} to {highest}"
+                f"{what} would go from {format_aws_setting_value(current)} to {previous}, but its bounds in the "
+                f"resources file are {lowest or 0} to {highest}"
             )
         return SettingState(value=previous)
 

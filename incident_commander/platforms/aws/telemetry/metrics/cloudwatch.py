@@ -259,7 +259,8 @@ class CloudWatchMetrics:
             yield Gap(
                 signal="metrics",
                 reason=(
-                    f"{self._place.name}: CloudWatch returned incomplete data for {format_shortened_list(names, _NAMED)}: {reason}"
+                    f"{self._place.name}: CloudWatch returned incomplete data for "
+                    f"{format_shortened_list(names, _NAMED)}: {reason}"
                 ),
                 remedy="allow cloudwatch:GetMetricData on it"
                 if reason.startswith("Forbidden")

@@ -106,7 +106,10 @@ class CloudWatchDiscovery:
         gaps += [gap.updated({"signal": "details"}) for gap in incomplete]
         for selection in selections:
             if selection.is_partial:
-                reason = f"{self._place.name}: {selection.service} has more metrics than the {MAX_METRICS_PER_SERVICE} that are read"
+                reason = (
+                    f"{self._place.name}: {selection.service} has more metrics than the "
+                    f"{MAX_METRICS_PER_SERVICE} that are read"
+                )
                 gaps.append(Gap(signal="details", reason=reason, remedy="list those you need in IC_CLOUDWATCH_METRICS"))
         return Details.of([*parts, Details(gaps=tuple(gaps))])
 

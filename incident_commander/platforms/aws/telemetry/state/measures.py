@@ -70,7 +70,7 @@ def count_measures(resources: Sequence[Resource], survey: AccountSurvey) -> int:
 
 
 def count_unread_measures(resources: Sequence[Resource], survey: AccountSurvey, requests: int) -> int:
-    """Return the number of metrics that `add_resource_measures` leaves out, because they do not fit into its requests."""
+    """Return how many metrics `add_resource_measures` leaves out, because they do not fit into its requests."""
     wanted = sum(1 for resource in resources for _ in _queries(resource.id, survey))
     return max(0, wanted - _A_REQUEST * requests)
 

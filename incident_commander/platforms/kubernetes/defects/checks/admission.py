@@ -272,10 +272,16 @@ def _out_of_range(container: Container, *, minimum: dict[str, str], maximum: dic
     resources = container.resources
     for name, value in (resources.requests | resources.limits).items():
         if name in maximum and parse_kubernetes_quantity(value) > parse_kubernetes_quantity(maximum[name]):
-            yield f"allows at most {format_resource_amount(name, maximum[name])}, but container {container.name} sets {value}"
+            yield (
+                f"allows at most {format_resource_amount(name, maximum[name])}, "
+                f"but container {container.name} sets {value}"
+            )
     for name, value in (resources.limits | resources.requests).items():
         if name in minimum and parse_kubernetes_quantity(value) < parse_kubernetes_quantity(minimum[name]):
-            yield f"requires at least {format_resource_amount(name, minimum[name])}, but container {container.name} sets {value}"
+            yield (
+                f"requires at least {format_resource_amount(name, minimum[name])}, "
+                f"but container {container.name} sets {value}"
+            )
 
 
 def _webhook(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | None:
@@ -339,7 +345,10 @@ def _other(refusal: _Refusal, cluster: InspectedCluster) -> DetectedDefect | Non
     app = refusal.app
     message = _PREAMBLE.sub("", refusal.message)
     if _QUOTA.search(message) or _ACCOUNT.search(message):
-        what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote_message(message)}."
+        what = (
+            f"{app.name} is still missing pods, although the error that blocked them has cleared: "
+            f"{quote_message(message)}."
+        )
         fix = f"Wait up to 17 minutes for Kubernetes to retry, or run a rollout restart of {app.name}."
         return DetectedDefect(
             app=app,

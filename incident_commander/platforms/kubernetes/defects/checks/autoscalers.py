@@ -32,7 +32,10 @@ def limited_autoscaler(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
 def _without_metric(
     scaler: Autoscaler, app: App, condition: StatusCondition, cluster: InspectedCluster
 ) -> DetectedDefect:
-    what = f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote_message(condition.message)}."
+    what = (
+        f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: "
+        f"{quote_message(condition.message)}."
+    )
     fix = f"Check that the metrics API works, and that the containers of {app.name} have resource requests."
     return DetectedDefect(
         app=app,
@@ -50,8 +53,8 @@ def _without_metric(
 def _at_maximum(scaler: Autoscaler, app: App, condition: StatusCondition) -> DetectedDefect:
     max_replicas = scaler.spec.max_replicas
     what = (
-        f"The autoscaler (HPA) of {app.name} is at its maximum of {format_count(max_replicas, 'replica')}, and the load "
-        "requires more."
+        f"The autoscaler (HPA) of {app.name} is at its maximum of {format_count(max_replicas, 'replica')}, and the "
+        "load requires more."
     )
     fix = f"Raise maxReplicas of the autoscaler {scaler.name}, or reduce the load on {app.name}."
     command = format_patch_command(scaler, {"spec": {"maxReplicas": _SUGGESTED_GROWTH_FACTOR * max_replicas}})

@@ -133,7 +133,10 @@ def _missing_port(route: _Route, cluster: InspectedCluster) -> DetectedDefect | 
         return None
     ports = [each.port for each in service.spec.ports]
     explanation = DefectExplanation(
-        reason=f"port {port} of the backend Service {service.name}, which only has port {join_with_and([*map(str, ports)])}",
+        reason=(
+            f"port {port} of the backend Service {service.name}, "
+            f"which only has port {join_with_and([*map(str, ports)])}"
+        ),
         fix=f"Route {route.path} to port {ports[0]} of Service {service.name}.",
         command=route.replace_command("port", {"number": ports[0]}),
     )

@@ -104,7 +104,10 @@ def _blocker(app: App, pod: Pod, node: Node, cluster: InspectedCluster) -> _Bloc
         if each.spec.selector is not None and each.spec.selector.matches(pod.metadata.labels)
     ]
     if len(budgets) > 1:
-        reason = f"the pods of {app.name} match more than one PodDisruptionBudget: {join_with_and([each.name for each in budgets])}"
+        reason = (
+            f"the pods of {app.name} match more than one PodDisruptionBudget: "
+            f"{join_with_and([each.name for each in budgets])}"
+        )
         fix = f"Change the selectors so that only one budget matches the pods of {app.name}."
         return _Blocker(app, budgets[0], reason, fix)
     if budgets and not (status := budgets[0].status).disruptions_allowed:
@@ -139,7 +142,10 @@ def _pods_using(deleted: Object, cluster: InspectedCluster) -> list[Pod]:
 
 
 def _deletion(deleted: Object, began: datetime, cluster: InspectedCluster) -> DetectedDefect:
-    what = f"{deleted.kind} {deleted.name} has been terminating for {format_duration((cluster.now - began).total_seconds())}"
+    what = (
+        f"{deleted.kind} {deleted.name} has been terminating for "
+        f"{format_duration((cluster.now - began).total_seconds())}"
+    )
     fix = "Repair the controller that has to finish the deletion. Removing a finalizer skips its clean-up."
     if finalizers := deleted.metadata.finalizers:
         what += f", because it still has the finalizer {join_with_and(finalizers)}"

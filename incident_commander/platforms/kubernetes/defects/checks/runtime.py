@@ -250,7 +250,10 @@ def _evictions(cluster: InspectedCluster) -> Iterator[DetectedDefect]:
         evictions = sorted((_last_change(pod), pod.status.message) for pod in pods)
         if not evictions or cluster.now - evictions[-1][0] >= SETTLED:
             continue
-        what = f"Pods of {app.name} are evicted because they use too much ephemeral storage: {quote_message(evictions[-1][1])}."
+        what = (
+            f"Pods of {app.name} are evicted because they use too much ephemeral storage: "
+            f"{quote_message(evictions[-1][1])}."
+        )
         fix = f"Reduce what {app.name} writes to its local disk, or raise its ephemeral storage limit."
         certainty = CERTAIN if len(evictions) > 1 or app.ready_pods < app.desired_pods else POSSIBLE
         yield DetectedDefect(

@@ -300,7 +300,10 @@ def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], place
         )
         return replace(defect, needs_node=True, waits_for=_failing_device_plugin(nodes, placement.cluster))
     if request > largest:
-        reason = f"{request_text}, but the largest available node has only {format_kubernetes_quantity(resource, largest)} allocatable"
+        reason = (
+            f"{request_text}, but the largest available node has only "
+            f"{format_kubernetes_quantity(resource, largest)} allocatable"
+        )
         fix = f"Lower the {resource} request of {app.name}, or add a larger node."
         return _short_of(failing, resource, reason, fix, format_workload_command(app, "edit"))
     reason = f"{request_text}, but no available node has more than {format_kubernetes_quantity(resource, free)} left"

@@ -144,7 +144,10 @@ def _without_workload(service: KubernetesService, callers: list[App], cluster: I
         is_dated=False,
     )
     if full := find_full_quota(cluster, service.namespace, "deployments.apps", "statefulsets.apps"):
-        what = f"The workload behind Service {service.name} does not exist and cannot be created: {describe_quota_usage(*full)}."
+        what = (
+            f"The workload behind Service {service.name} does not exist and cannot be created: "
+            f"{describe_quota_usage(*full)}."
+        )
         fix = f"Raise the limit on {full.resource} in ResourceQuota {full.quota.name}, and deploy the workload again."
         return replace(
             defect,

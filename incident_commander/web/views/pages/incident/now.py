@@ -138,7 +138,10 @@ def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
     needed = {"awaiting_approval": "Approve or deny the fix.", "escalated": risk.advice}
     return AnswersView(
         what=f"{risk.what} {risk.evidence}".rstrip(),
-        began=f"The risk was assessed on {format_day_and_time(risk.at)}. This page follows its fix, and is not an incident.",
+        began=(
+            f"The risk was assessed on {format_day_and_time(risk.at)}. "
+            "This page follows its fix, and is not an incident."
+        ),
         affected=f"{risk.service}. No alert has reported this risk.",
         doing=_doing(record),
         needed=needed.get(status, "No action is needed."),
@@ -235,7 +238,10 @@ def _began(record: IncidentRecord) -> str:
         if is_same_day
         else f"on {format_day_and_time(started.at)}"
     )
-    return f"{format_day_and_time(first_sign.at)}, when {first_sign.meaning}. {text.format_as_label(started.meaning)} {when}{again}."
+    return (
+        f"{format_day_and_time(first_sign.at)}, when {first_sign.meaning}. "
+        f"{text.format_as_label(started.meaning)} {when}{again}."
+    )
 
 
 def _describe_impact(data: IncidentData) -> str:
@@ -282,7 +288,10 @@ def _ending(record: IncidentRecord) -> str:
     """Describe why the incident has its current status. If a person ended it, use the wording of the timeline."""
     changed = record.latest("incident.status_changed")
     if changed is not None and (closing := parse_closing_event(changed)):
-        return f"{describe_ledger_event(changed).title}. {text.format_clause_as_sentence(format_as_one_line(closing.comment, 400))}".rstrip()
+        return (
+            f"{describe_ledger_event(changed).title}. "
+            f"{text.format_clause_as_sentence(format_as_one_line(closing.comment, 400))}"
+        ).rstrip()
     if _successor(record):
         return "Its alerts were moved to another incident."
     return text.format_clause_as_sentence(format_as_one_line(update_stored_wording(record.status_reason), 400))

@@ -232,7 +232,9 @@ def _alert_states(data: IncidentData) -> Iterator[str]:
 
 def _predictions(record: IncidentRecord) -> Iterator[str]:
     for prediction in record.predictions:
-        yield f"Predicted if nobody acts: {describe_prediction(prediction)} by {text.format_utc_time(prediction.by)} UTC"
+        yield (
+            f"Predicted if nobody acts: {describe_prediction(prediction)} by {text.format_utc_time(prediction.by)} UTC"
+        )
 
 
 def _timeline(record: IncidentRecord) -> Iterator[str]:
