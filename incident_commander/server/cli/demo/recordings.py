@@ -47,9 +47,7 @@ def record_scenarios(
     services: Services = "local",
     diff: Annotated[
         bool,
-        typer.Option(
-            "--diff", help="Only list compare_recordings from the existing files. Exits with 1 if there are any."
-        ),
+        typer.Option("--diff", help="Only list differences from the existing files. Exits with 1 if there are any."),
     ] = False,
     record: Annotated[
         Path | None,

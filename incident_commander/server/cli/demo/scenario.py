@@ -81,9 +81,7 @@ def record(
     out: Annotated[Path, typer.Option(help="The file to write. An existing file is replaced at the end of the run.")],
     assumes: Annotated[
         list[str] | None,
-        typer.Option(
-            "--override_assumptions", metavar="NAME=VALUE", help="Override one of the simulation's assumed values."
-        ),
+        typer.Option("--assume", metavar="NAME=VALUE", help="Override one of the simulation's assumed values."),
     ] = None,
     faults: Faults = None,
     progress: Annotated[
@@ -94,7 +92,7 @@ def record(
         Path | None, typer.Option("--record", metavar="FILE", help="Save the model's answers in this file.")
     ] = None,
     replay_from: Annotated[
-        Path | None, typer.Option("--replay_vote", metavar="FILE", help="Take the model's answers from this file.")
+        Path | None, typer.Option("--replay", metavar="FILE", help="Take the model's answers from this file.")
     ] = None,
 ) -> None:
     """Run a scenario and record it in one file, with everything needed to show and verify it."""
